@@ -106,7 +106,7 @@ cdef _PendingCall completed_call(value):
     return pending
 
 
-cdef _PendingCall DONE = completed_call(None)
+cdef _PendingCall COMPLETED_CALL = completed_call(None)
 
 
 @cython.final
@@ -151,7 +151,7 @@ cdef class Caller:
         self.loop.remove_reader(self.queue.get().ended.fd())
         if self.renewal_timer is not None:
             self.renewal_timer.cancel()
-        for pending in self.take_ended():
+        for pending in self.take_completed_calls():
             pending.end(None)
         for pending in self.running:
             if pending is not None:
@@ -162,7 +162,7 @@ cdef class Caller:
                 self.complete(pending.call).end(None)
 
     def _receive(self):
-        cdef list completed = self.take_ended()
+        cdef list completed = self.take_completed_calls()
         cdef _PendingCall pending
         cdef int64_t now, flushed = now_ns()
         self.will_flush = True
@@ -197,7 +197,7 @@ cdef class Caller:
                 transaction.renew_locks()
                 self.keep_locks_alive(transaction)
 
-    cdef list take_ended(self):
+    cdef list take_completed_calls(self):
         self.queue.get().ended.take(self.ended)
         return [self.complete(self.ended[position]) for position in range(self.ended.size())]
 
@@ -399,7 +399,7 @@ cdef class Access:
 
     cdef _PendingCall write_many(self, dict writes, uint64_t checked_ttl):
         if not writes:
-            return DONE
+            return COMPLETED_CALL
         cdef _PendingCall pending = self.make(CallKind.write, NOTHING)
         pending.call.ttl = checked_ttl
         for key, value in writes.items():
@@ -435,7 +435,7 @@ cdef class Transaction:
         require_bytes(key, "key")
         if self.has_local_value(key):
             return completed_call(self.local_value(key))
-        return self.send(self.access.read_one(self.read_kind(to_write), key))
+        return self.send(self.access.read_one(self.read_call_kind(to_write), key))
 
     def get_many(self, keys, *, bint to_write=False):
         self.check_open()
@@ -445,7 +445,7 @@ cdef class Transaction:
                 others.append(key)
             elif (value := self.local_value(key)) is not None:
                 local_values[key] = value
-        return self.send(self.access.read_many(self.read_kind(to_write), others, local_values))
+        return self.send(self.access.read_many(self.read_call_kind(to_write), others, local_values))
 
     def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
         if not self.writes and not self.locked:
@@ -470,13 +470,13 @@ cdef class Transaction:
         self.writes[key] = value
         if self.local_values is not None:
             self.local_values.update({key: value})
-        return DONE
+        return COMPLETED_CALL
 
     def put_many(self, pairs, *, ttl=None):
         self.check_open()
         self.access.checked_ttl(ttl)
         self.write(checked_pairs(pairs))
-        return DONE
+        return COMPLETED_CALL
 
     def delete(self, key):
         return self.delete_many((key,))
@@ -484,7 +484,7 @@ cdef class Transaction:
     def delete_many(self, keys):
         self.check_open()
         self.write(checked_keys(keys))
-        return DONE
+        return COMPLETED_CALL
 
     def commit(self):
         self.check_open()
@@ -497,7 +497,7 @@ cdef class Transaction:
         if not self.has_ended:
             self.has_ended = True
             self.unlock()
-        return DONE
+        return COMPLETED_CALL
 
     cdef int check_open(self) except -1:
         if self.has_ended:
@@ -515,7 +515,7 @@ cdef class Transaction:
     cdef object local_value(self, key):
         return self.writes[key] if key in self.writes else self.locked[key]
 
-    cdef CallKind read_kind(self, bint to_write) noexcept:
+    cdef CallKind read_call_kind(self, bint to_write) noexcept:
         return CallKind.lock if to_write and self.state.is_pessimistic else CallKind.get
 
     cdef unlock(self):

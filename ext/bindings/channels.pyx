@@ -180,9 +180,9 @@ cdef class Channel:
         if self.timer is not None:
             self.timer.cancel()
         self.timer_ns = self.deadline_ns
-        self.timer = self.loop.call_later(max(0.001, (self.deadline_ns - now_ns()) / 1e9), self._check_time)
+        self.timer = self.loop.call_later(max(0.001, (self.deadline_ns - now_ns()) / 1e9), self._check_deadline)
 
-    def _check_time(self):
+    def _check_deadline(self):
         self.timer = None
         if self.deadline_ns != 0 and self.deadline_ns <= now_ns():
             self._receive()  # the response may have arrived while a scenario blocked the event loop

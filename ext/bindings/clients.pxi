@@ -110,7 +110,7 @@ cdef class ClientLoop:
         self._check = check
         self._not_started = not_started
 
-    async def run(self, place):
+    async def run(self, key_order_slot):
         from asyncio import CancelledError, current_task, sleep  # `ycsbpy --help` imports this module
 
         cdef DispenserBase dispenser = self._shared.dispenser
@@ -123,8 +123,8 @@ cdef class ClientLoop:
         task, result_type, intended = current_task(), type(self._not_started), 0
         while not is_cancelled and (number := dispenser.take()) is not None:
             operation = None if draws_late else draw(phase, number)
-            if place is not None:
-                place.take(operation)
+            if key_order_slot is not None:
+                key_order_slot.take(operation)
             if dispenser.schedule is not None:
                 intended, start = dispenser.schedule.due_ns(number), now_ns()
                 begins = dispenser.start_ns(number, intended, start)
@@ -132,7 +132,7 @@ cdef class ClientLoop:
                     if draws_late:
                         operation = draw(phase, number)
                     self._shared.give_up(operation, intended)
-                    self.complete(phase, operation, self._not_started)
+                    self.notify_completed(phase, operation, self._not_started)
                     await sleep(0)
                     continue
                 if begins > start:
@@ -140,15 +140,15 @@ cdef class ClientLoop:
                     try:
                         await clock.sleep_until_ns(begins)
                     except CancelledError:
-                        self.complete(phase, operation, self._not_started)
+                        self.notify_completed(phase, operation, self._not_started)
                         return
                     finally:
                         self.waiting.discard(task)
-            if place is not None and place.must_wait:
-                await place.wait()
+            if key_order_slot is not None and key_order_slot.must_wait:
+                await key_order_slot.wait()
             start = now_ns()
             if not dispenser.begin(start):
-                self.complete(phase, operation, self._not_started)
+                self.notify_completed(phase, operation, self._not_started)
                 return
             if draws_late:
                 operation = draw(phase, number)
@@ -165,7 +165,7 @@ cdef class ClientLoop:
             if checks or outcome_of(result):
                 result = self._check(workload, operation, result)
             record(kind_of(operation), outcome_of(result), intended, start, end)
-            self.complete(phase, operation, result)
+            self.notify_completed(phase, operation, result)
             if dispenser.begun != begun:  # another client has run, so this one has waited
                 self._yielded_ns = end
             elif <int64_t> end - self._yielded_ns >= YIELD_AFTER_NS and not is_cancelled:
@@ -173,7 +173,7 @@ cdef class ClientLoop:
                 if self._yielded_ns < <int64_t> end:  # otherwise another client has set it meanwhile
                     self._yielded_ns = now_ns()
 
-    cdef int complete(self, phase, operation, result) except -1:
+    cdef int notify_completed(self, phase, operation, result) except -1:
         if self._completed is not None and operation is not None:
             self._completed(phase, operation, result)
         return 0

@@ -53,7 +53,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
     cdef cppclass CallQueue:
         pass
 
-    cdef cppclass KindNumbers:
+    cdef cppclass RecorderIndexByKind:
         size_t size()
         uint8_t* data()
 
@@ -82,7 +82,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
         CxxSampleQueue* samples
         bool samples_inner
         uint64_t batch_size
-        KindNumbers recorded_as
+        RecorderIndexByKind recorded_as
         uint8_t absent_as
         vector[int64_t] backoff_ns
         vector[string] transient
@@ -217,5 +217,5 @@ cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
         vector[LostStore] lost_stores() except +
         cppmap[uint64_t, string] addresses() except +
         vector[StoreStatsRow] take_store_counts() except +
-        vector[TimeBreakdownRow] take_times() except +
-        vector[SampledRequest] take_keys() except +
+        vector[TimeBreakdownRow] take_latency_breakdown() except +
+        vector[SampledRequest] take_key_sample() except +

@@ -146,7 +146,7 @@ cdef extern from "common/generators/key_names.hpp" namespace "ycsbpy" nogil:
 
     cdef cppclass KeyNames:
         KeyNames(string, size_t, KeyOrder) except +
-        size_t room()
+        size_t buffer_space()
         size_t write(uint64_t, char*)
 
 
@@ -155,7 +155,7 @@ cdef extern from "common/generators/live_keys.hpp" namespace "ycsbpy" nogil:
         uint64_t oldest() except +
         uint64_t limit()
         uint64_t inserted()
-        uint64_t settled()
+        uint64_t finished_prefix()
         uint64_t failed_insert_hits()
         vector[pair[uint64_t, uint64_t]] failed(uint64_t, uint64_t) except +
         vector[pair[uint64_t, uint64_t]] records_of(uint64_t, uint64_t) except +
@@ -165,7 +165,7 @@ cdef extern from "common/generators/live_keys.hpp" namespace "ycsbpy" nogil:
 cdef extern from "common/generators/loaded_records.hpp" namespace "ycsbpy" nogil:
     cdef cppclass LoadedRecords:
         uint64_t count()
-        uint64_t settled()
+        uint64_t finished_prefix()
         vector[pair[uint64_t, uint64_t]] failed(uint64_t, uint64_t) except +
         void acknowledge(uint64_t, bool) except +
 

@@ -23,6 +23,6 @@ cdef extern from "common/integrity/strict_data.hpp" namespace "ycsbpy::integrity
         uint64_t writer()
         WriteLog& log()
         void expect(const string&) except +
-        uint64_t expected_end()
-        void set_loaded_end(uint64_t)
+        uint64_t logged_records_end()
+        void allow_missing_from(uint64_t)
         vector[Finding] findings() except +

@@ -250,25 +250,25 @@ cdef class DbCalls:
             self._tally = CallCounters()
         return self._tally
 
-    cdef void begin_waiting(self) noexcept:
+    cdef void begin_db_wait(self) noexcept:
         """Stop timing the scenario's Python code, because the operation now waits for the database."""
-        cdef DbCalls whole = self if self._outer is None else self._outer
+        cdef DbCalls operation_db = self if self._outer is None else self._outer
         cdef int64_t own_ns
-        if whole._in_flight == 0 and whole._code_since_ns != 0:
-            own_ns = monotonic_ns() - whole._code_since_ns
-            whole._tally.sums.own_ns += own_ns
+        if operation_db._in_flight == 0 and operation_db._code_since_ns != 0:
+            own_ns = monotonic_ns() - operation_db._code_since_ns
+            operation_db._tally.sums.own_ns += own_ns
             if self._outer is not None and self._has_called:
-                whole._tally.sums.own_in_transactions_ns += own_ns
+                operation_db._tally.sums.own_in_transactions_ns += own_ns
         self._has_called = True
-        whole._in_flight += 1
+        operation_db._in_flight += 1
 
-    cdef void end_waiting(self) noexcept:
-        cdef DbCalls whole = self if self._outer is None else self._outer
-        whole._in_flight -= 1
-        if whole._in_flight == 0:
-            whole._code_since_ns = monotonic_ns()
+    cdef void end_db_wait(self) noexcept:
+        cdef DbCalls operation_db = self if self._outer is None else self._outer
+        operation_db._in_flight -= 1
+        if operation_db._in_flight == 0:
+            operation_db._code_since_ns = monotonic_ns()
 
-    cdef int check(self) except -1:
+    cdef int check_unhandled_errors(self) except -1:
         if self._pending_calls or self._failure is not None or self._unawaited_error is not None:
             self._raise_unhandled_errors()
         return 0
@@ -292,7 +292,7 @@ cdef class _CountedCall(_DelegatingCoroutine):
         self.db._writes += self.writes
         if self.category != COMPOSITE:
             tally.sums.calls += 1
-            self.db.begin_waiting()
+            self.db.begin_db_wait()
         if self.counts is not None:
             self.began_ns = monotonic_ns()
         awaitable, self.awaitable = self.awaitable, None
@@ -308,7 +308,7 @@ cdef class _CountedCall(_DelegatingCoroutine):
     cdef object failed(self, error):
         values, self.values = self.values, None
         if values is not None and getattr(error, "is_autocommit_conflict", False):
-            return self.wait_for(self.db._retry_statement(error, self.subject, values))
+            return self.delegate_to(self.db._retry_statement(error, self.subject, values))
         self.end(True)
         self.db._record_failure(error, self.writes)
         raise error
@@ -318,7 +318,7 @@ cdef class _CountedCall(_DelegatingCoroutine):
             self.counts.record_call(self.began_ns, has_failed)
         self.db._pending_calls -= 1
         if self.category != COMPOSITE:
-            self.db.end_waiting()
+            self.db.end_db_wait()
 
 
 @cython.final
@@ -379,9 +379,9 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         cdef CallCounters tally = self.outer.tally()
         tally.sums.transactions += 1
         self.began_ns = monotonic_ns()
-        return self.attempt()
+        return self.start_attempt()
 
-    cdef object attempt(self):
+    cdef object start_attempt(self):
         table = self.outer._table
         self.state = WORKING
         self.db = None
@@ -397,15 +397,15 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
     cdef object on_result(self, response):
         cdef CallSums* sums = &self.outer._tally.sums
         if self.state == WORKING:
-            self.db.check()
+            self.db.check_unhandled_errors()
             if self.outer._unawaited_error is not None:
                 raise self.outer._unawaited_error
             self.response = response
             self.state = COMMITTING
-            self.db.begin_waiting()
+            self.db.begin_db_wait()
             self.commit_began_ns = monotonic_ns()
-            return self.wait_for(self.db._calls.commit())
-        self.outer.end_waiting()
+            return self.delegate_to(self.db._calls.commit())
+        self.outer.end_db_wait()
         if self.state == COMMITTING:
             self.outer._tally.counts_for("commit").record_call(self.commit_began_ns, False)
             sums.bytes_written += self.db._written
@@ -415,23 +415,23 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         sums.repeated_transactions += 1
         sums.paused_ns += monotonic_ns() - self.failed_ns
         self.outer._unawaited_error = None  # the conflict may have come between making a coroutine and awaiting it
-        return self.wait_for(self.attempt())
+        return self.delegate_to(self.start_attempt())
 
     cdef object failed(self, error):
         if self.db is None:
             raise error
         if self.state == BACKING_OFF:
-            self.outer.end_waiting()
+            self.outer.end_db_wait()
             self.merge_events()
             raise error
         if self.state == WORKING:
-            self.db.begin_waiting()
+            self.db.begin_db_wait()
         else:
             self.outer._tally.counts_for("commit").record_call(self.commit_began_ns, True)
         self.state = BACKING_OFF
         self.failed_ns = monotonic_ns()
         seconds = (self.failed_ns - self.began_ns) / 1e9
-        return self.wait_for(self.db._prepare_retry(error, self.conflicts, seconds))
+        return self.delegate_to(self.db._prepare_retry(error, self.conflicts, seconds))
 
     cdef int merge_events(self) except -1:
         if self.db._events is not None:

@@ -16,7 +16,7 @@ cdef class _DelegatingCoroutine:
     """A hand-written coroutine that delegates to other awaitables.
 
     A subclass's `begin` returns the first awaitable. `on_result` receives its result and `failed` its exception. Each
-    then returns the final result, raises, or continues with `wait_for`. `failed` also receives the exceptions of
+    then returns the final result, raises, or continues with `delegate_to`. `failed` also receives the exceptions of
     `begin` and `on_result`.
     """
 
@@ -34,7 +34,7 @@ cdef class _DelegatingCoroutine:
         raise NotImplementedError
 
     @cython.final
-    cdef object wait_for(self, awaitable):
+    cdef object delegate_to(self, awaitable):
         self.iterator = steps_of(awaitable)
 
     @cython.final
@@ -48,7 +48,7 @@ cdef class _DelegatingCoroutine:
             try:
                 if not self.has_begun:
                     self.has_begun = True
-                    self.wait_for(self.begin())
+                    self.delegate_to(self.begin())
                 if thrown is None:
                     status = PyIter_Send(self.iterator, value, &given)
                     value = <object> given

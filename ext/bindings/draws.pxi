@@ -8,8 +8,8 @@ from libc.math cimport INFINITY
 
 from cxx_generators cimport CxxDraws, ZipfCache, kMaxExponent, kMaxFieldLength, kMaxRecords
 
-cdef uint64_t MAX_SAMPLE = 1 << 24
-cdef int SAMPLE_TRIES = 100
+cdef uint64_t MAX_SAMPLE_SIZE = 1 << 24
+cdef int MAX_SAMPLE_ATTEMPTS = 100
 cdef int64_t SMALL_INT_LIMIT = (<int64_t> 1) << 62
 cdef object TWO_POW_64 = 0x1_0000_0000_0000_0000
 
@@ -147,8 +147,8 @@ cdef class Draw:
         return self._draws.random()
 
     def chance(self, probability):
-        cdef double share = require_number(probability, 1, "draw.chance: the probability")
-        return self._draws.random() < share
+        cdef double threshold = require_number(probability, 1, "draw.chance: the probability")
+        return self._draws.random() < threshold
 
     def choice(self, items, weights=None):
         cdef vector[double] sums
@@ -166,7 +166,7 @@ cdef class Draw:
 
     def sample(self, n, count, exponent=0):
         cdef uint64_t size = require_count(n, 0, kMaxRecords, "draw.sample: n")
-        cdef uint64_t wanted = require_count(count, 0, min(size, MAX_SAMPLE), "draw.sample: count")
+        cdef uint64_t wanted = require_count(count, 0, min(size, MAX_SAMPLE_SIZE), "draw.sample: count")
         cdef double skew = require_number(exponent, kMaxExponent, "draw.sample: exponent")
         return self._sample_uniform(size, wanted) if skew == 0 else self._sample_zipfian(size, wanted, skew)
 
@@ -185,7 +185,7 @@ cdef class Draw:
         cdef dict taken = {}
         cdef uint64_t smallest_free = 0
         while <uint64_t> len(taken) < count:
-            for _ in range(SAMPLE_TRIES):
+            for _ in range(MAX_SAMPLE_ATTEMPTS):
                 number = <object> self._draws.zipfian(self._source._zipf, n, exponent, False)
                 if number not in taken:
                     break

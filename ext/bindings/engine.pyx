@@ -200,16 +200,16 @@ cdef class Engine(PhaseEngine):
             rows = engine.take_store_counts()
         return [(row.id, <bytes> row.service, row.failed) for row in rows]
 
-    def take_times(self):
+    def take_latency_breakdown(self):
         cdef CxxEngine* engine = self.require_native()
         cdef vector[TimeBreakdownRow] rows
         with nogil:
-            rows = engine.take_times()
+            rows = engine.take_latency_breakdown()
         return [(row.kind, row.name.decode(), row.sum) for row in rows]
 
-    def take_keys(self):
+    def take_key_sample(self):
         cdef CxxEngine* engine = self.require_native()
         cdef vector[SampledRequest] keys
         with nogil:
-            keys = engine.take_keys()
+            keys = engine.take_key_sample()
         return [(<bytes> one.key, one.region_id, one.store_id) for one in keys]

@@ -10,8 +10,8 @@ from collections.abc import Mapping as _Mapping
 
 from ycsbpy._native.workload import Operation as _Operation
 
-cdef size_t BLOCK_BYTES = 1 << 16
-cdef int64_t BLOCK_NS = 1_000_000  # maximum time before control returns to the event loop
+cdef size_t MAX_BLOCK_BYTES = 1 << 16
+cdef int64_t MAX_BLOCK_FILL_NS = 1_000_000  # maximum time before control returns to the event loop
 cdef uint64_t MAX_SCAN_LENGTH = (1 << 31) - 1
 cdef int64_t NO_FIELD = -1
 
@@ -76,7 +76,7 @@ cdef class OperationQueue:
 
     def generate_block(self, draw, phase, numbers, bint are_batches):
         cdef OperationHeader head
-        cdef int64_t until_ns = now_ns() + BLOCK_NS
+        cdef int64_t until_ns = now_ns() + MAX_BLOCK_FILL_NS
         for number in numbers:
             drawn = draw(phase, number)
             if self._are_statements:
@@ -93,7 +93,7 @@ cdef class OperationQueue:
                 head.gap_ns, self._last_due_ns = head.due_ns - self._last_due_ns, head.due_ns
             self._block.end_operation(head)
             self.count += 1
-            if self._block.size() >= BLOCK_BYTES or now_ns() >= until_ns:
+            if self._block.size() >= MAX_BLOCK_BYTES or now_ns() >= until_ns:
                 return
 
     cdef add_statement(self, tuple call):

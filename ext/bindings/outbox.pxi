@@ -15,41 +15,41 @@ cdef object outboxes = _WeakValueDictionary()  # keyed by the id of the event lo
 @cython.final
 cdef class Outbox:
     cdef object loop
-    cdef list held  # the channels that have a statement to send
-    cdef bint is_holding  # true while a response is being processed
-    cdef bint is_scheduled  # whether the event loop will call `_end_pass`
+    cdef list pending_channels  # the channels that have a statement to send
+    cdef bint is_deferring_sends  # true while a response is being processed
+    cdef bint is_scheduled  # whether the event loop will call `_flush_after_iteration`
     cdef int64_t began_ns  # arrival time of the response that led to the first held statement
     cdef object __weakref__
 
     cdef process_response(self, SqlChannel channel):
         cdef int64_t now = now_ns()
-        if self.held and now - self.began_ns > MAX_SEND_DELAY_NS:
-            self.send_held()
-        if not self.held:
+        if self.pending_channels and now - self.began_ns > MAX_SEND_DELAY_NS:
+            self.send_pending()
+        if not self.pending_channels:
             self.began_ns = now
-        self.is_holding = True
+        self.is_deferring_sends = True
         try:
             channel.process_response()
         finally:
-            self.is_holding = False
-            if self.held and not self.is_scheduled:
-                self.loop.call_soon(self._end_pass)
+            self.is_deferring_sends = False
+            if self.pending_channels and not self.is_scheduled:
+                self.loop.call_soon(self._flush_after_iteration)
                 self.is_scheduled = True
 
-    def _end_pass(self):
+    def _flush_after_iteration(self):
         self.is_scheduled = False
-        self.send_held()
+        self.send_pending()
 
-    cdef send_held(self):
+    cdef send_pending(self):
         """Send the buffered statements. Their timeouts start only now, because a client may have blocked the event
         loop."""
         cdef SqlChannel channel
         cdef int64_t now = now_ns()
-        held, self.held = self.held, []
-        for channel in held:
+        pending_channels, self.pending_channels = self.pending_channels, []
+        for channel in pending_channels:
             if channel.current is not None:  # otherwise it was closed
                 channel.set_deadline(now, channel.current.timeout_ns)
-        for channel in held:
+        for channel in pending_channels:
             channel.send_output()
 
 
@@ -57,5 +57,5 @@ cdef Outbox outbox_of(loop):
     cdef Outbox outbox = outboxes.get(id(loop))
     if outbox is None:
         outbox = outboxes[id(loop)] = Outbox.__new__(Outbox)
-        outbox.loop, outbox.held = loop, []
+        outbox.loop, outbox.pending_channels = loop, []
     return outbox

@@ -140,8 +140,8 @@ cdef class PhaseEngine:
     def take_store_counts(self):
         return []
 
-    def take_times(self):
+    def take_latency_breakdown(self):
         return []
 
-    def take_keys(self):
+    def take_key_sample(self):
         return []

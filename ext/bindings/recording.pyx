@@ -361,19 +361,19 @@ cdef class Recorder:
             raise ValueError(f"ended at {end_ns} ns, before its start ({start_ns} ns, meant to be {intended_ns} ns)")
         dereference(self._recorder).record(kind, outcome, intended_ns, start_ns, end_ns)
         if self._samples is not None and dereference(self._samples._queue).is_full():
-            self.wait_for_room()
+            self.wait_for_space()
 
     def record_dropped(self, int kind, int64_t intended_ns, int64_t now_ns):
         if kind < 0 or kind >= self._kinds or not self._response:
             raise ValueError(f"there are no response times of a kind {kind}")
         dereference(self._recorder).record_dropped(kind, intended_ns, now_ns)
 
-    cdef wait_for_room(self):
+    cdef wait_for_space(self):
         """Wait briefly for the writer of samples. The wait is short, so that an event loop can still be stopped. The
         GIL is released, because the writer needs it."""
         cdef CxxSampleQueue* queue = self._samples._queue.get()
         with nogil:
-            queue.wait_for_room()
+            queue.wait_for_space()
 
     def flush_samples(self):
         dereference(self._recorder).flush_samples()

@@ -32,16 +32,16 @@ cdef list encode_arguments(args):
 
 cdef cbool call_python_handler(void* function, const vector[string]& query, vector[string]& args) noexcept with gil:
     cdef vector[string] reply
-    cdef list asked
-    cdef cbool is_answered = True
+    cdef list query_args
+    cdef cbool has_succeeded = True
     try:
-        asked = query
-        reply = encode_arguments((<object> function)(asked))
+        query_args = query
+        reply = encode_arguments((<object> function)(query_args))
     except BaseException as error:
         reply = [repr(error).encode(errors="replace")]
-        is_answered = False
+        has_succeeded = False
     args.swap(reply)
-    return is_answered
+    return has_succeeded
 
 
 @cython.final

@@ -94,7 +94,7 @@ cdef class SqlChannel(Channel):
     cdef SqlRequest current
     cdef list queued
     cdef int64_t sent_ns
-    cdef bint is_reversible  # whether the current statement cannot commit anything
+    cdef bint cannot_commit  # whether the current statement cannot commit anything
     cdef bint was_in_transaction  # when the current statement was sent
     cdef object type_queries  # generator of the queries that look up the current statement's parameter types
     cdef object lookup  # the future that other connections wait for, while this connection looks up types
@@ -162,20 +162,20 @@ cdef class SqlChannel(Channel):
         self.set_deadline(self.sent_ns, request.timeout_ns)
         if request.assign_types():
             return self.send_current()
-        self.is_reversible = True
+        self.cannot_commit = True
         if statement.types is None or statement.types.lookup is None:
             self.look_up_types()
         else:
-            self.wait_for_lookup(statement.types)
+            self.wait_for_type_lookup(statement.types)
 
-    cdef wait_for_lookup(self, types):
+    cdef wait_for_type_lookup(self, types):
         """Wait for another connection that is already looking up the same parameter types."""
         seconds = min(types.max_wait_s, self.timeout_ns / 1e9 / 4)
-        resume = _partial(self._stop_waiting, self.current)
+        resume = _partial(self._resume_after_type_lookup, self.current)
         self.lookup_timer = self.loop.call_later(seconds, resume, None)
         types.lookup.add_done_callback(resume)
 
-    def _stop_waiting(self, SqlRequest request, _lookup):
+    def _resume_after_type_lookup(self, SqlRequest request, _lookup):
         if request is not self.current or self.lookup_timer is None:
             return
         self.lookup_timer.cancel()
@@ -192,7 +192,7 @@ cdef class SqlChannel(Channel):
         self.type_queries = self.current.make_type_queries(self.was_in_transaction)
         self.send_next_type_query(None)
 
-    cdef end_lookup(self):
+    cdef end_type_lookup(self):
         if self.lookup is not None:
             self.lookup.set_result(None)
             self.lookup = self.current.statement.types.lookup = None
@@ -200,7 +200,7 @@ cdef class SqlChannel(Channel):
     cdef send_current(self):
         cdef StatementCodec* codec = self.codec.get()
         cdef SqlStatement statement = self.current.statement
-        self.is_reversible = statement.effect == CONTROLS_TRANSACTION or (
+        self.cannot_commit = statement.effect == CONTROLS_TRANSACTION or (
             self.was_in_transaction and statement.effect < CONTROLS_TRANSACTION
         )
         codec.parameters.swap(self.current.parameters)
@@ -208,26 +208,26 @@ cdef class SqlChannel(Channel):
         codec.is_uncached = statement.is_uncached
         codec.send(statement.id, view(statement.text))
         if codec.reply.is_complete:  # the codec has rejected the statement, or has nothing to prepare
-            self.loop.call_soon(self._finish)
-        elif self.outbox.is_holding:
+            self.loop.call_soon(self._finish_unsent_request)
+        elif self.outbox.is_deferring_sends:
             self.deadline_ns = 0  # until it is sent
-            self.outbox.held.append(self)
+            self.outbox.pending_channels.append(self)
         else:
             self.send_output()
 
-    cdef send_next_type_query(self, answer):
+    cdef send_next_type_query(self, response):
         """Send the next query that looks up parameter types, or the statement itself after the last query."""
         cdef StatementCodec* codec = self.codec.get()
         cdef size_t position
         try:
-            text, types = self.type_queries.send(answer)
+            text, types = self.type_queries.send(response)
         except StopIteration:
             self.type_queries = None
-            self.end_lookup()
+            self.end_type_lookup()
             self.current.assign_types()
             return self.send_current()
         if self.lookup is not None and self.current.assign_types():  # only the release of its savepoint is left
-            self.end_lookup()
+            self.end_type_lookup()
         if types is None:
             codec.send(0, view(text))
         else:
@@ -248,7 +248,7 @@ cdef class SqlChannel(Channel):
         self.send_next_type_query(code or rows_of(reply))
         return True
 
-    def _finish(self):
+    def _finish_unsent_request(self):
         self.finish_calls()
 
     cdef Output* output(self) except NULL:
@@ -293,7 +293,7 @@ cdef class SqlChannel(Channel):
         if not reply.error_code.empty():
             code, text = reply.error_code.decode("utf-8", "replace"), reply.error_text.decode("utf-8", "replace")
             effect = None if self.was_in_transaction else self.current.statement.effect
-            error = self.errors.on_server_error(self.server, code, text, self.is_reversible, effect)
+            error = self.errors.on_server_error(self.server, code, text, self.cannot_commit, effect)
             if error is None:
                 self.close_with_error("connection_lost", text)
             elif reply.has_run and self.type_queries is None and self.current.statement.effect == UNKNOWN_EFFECT:
@@ -317,7 +317,7 @@ cdef class SqlChannel(Channel):
 
     cdef finish_current(self, SqlRequest request, error):
         """Record the latency and the outcome of the current statement, and make the connection idle."""
-        self.end_lookup()
+        self.end_type_lookup()
         self.current = self.type_queries = None
         self.deadline_ns = 0
         request.statement.counts.record_call(now_ns() - self.sent_ns, error is not None)
@@ -330,7 +330,7 @@ cdef class SqlChannel(Channel):
         cdef SqlRequest request = self.current
         self.problem = detail
         if request is not None:
-            failure = self.errors.lost(error, detail, self.is_reversible)
+            failure = self.errors.lost(error, detail, self.cannot_commit)
             self.finish_current(request, failure)
             request.end(failure)
         while self.queued:

@@ -87,7 +87,7 @@ cdef class _OperationExecution(_DelegatingCoroutine):
         return transaction
 
     cdef object on_result(self, response):
-        self.db.check()
+        self.db.check_unhandled_errors()
         if self.step._has_sessions:
             self.db._calls.check_ended()
         self.end()
@@ -100,7 +100,7 @@ cdef class _OperationExecution(_DelegatingCoroutine):
         return self.step._result_of_error(self.db, error)
 
     cdef end(self):
-        self.db.begin_waiting()  # never ended, so that leftover calls add no time to the scenario's code
+        self.db.begin_db_wait()  # never ended, so that leftover calls add no time to the scenario's code
         if self.client is not None:
             self.client.db = None
         if self.step._has_sessions:
@@ -128,12 +128,12 @@ cdef class RecordLoadLoop(_DelegatingCoroutine):
         return self.function(self.db, Draw.__new__(Draw, self.source, self.first + self.count))
 
     cdef object on_result(self, response):
-        self.db.check()
+        self.db.check_unhandled_errors()
         self.end_record()
         self.count += 1
         if self.count == self.size or self.count >= <uint64_t> self.blocks.max_transaction_records:
             return self.count
-        return self.wait_for(self.begin())
+        return self.delegate_to(self.begin())
 
     cdef object failed(self, error):
         raise error

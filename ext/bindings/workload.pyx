@@ -125,7 +125,7 @@ cdef Domain domain_of(int domain) except *:
     raise ValueError(f"there is no domain {domain}")
 
 
-cdef int _set_numbers(WorkloadSpec& spec, dict numbers) except -1:
+cdef int _set_numeric_parameters(WorkloadSpec& spec, dict numbers) except -1:
     """Set the numeric parameters. Raises ``TypeError`` if one is missing or unknown."""
     cdef WorkloadNumbers* target = <WorkloadNumbers*> &spec
     names = (<dict> target[0]).keys()
@@ -173,7 +173,7 @@ cdef class OperationSource:
         **numbers,
     ):
         cdef WorkloadSpec spec
-        _set_numbers(spec, numbers)
+        _set_numeric_parameters(spec, numbers)
         spec.seed = seed
         spec.firstinsert = firstinsert
         spec.gaps = [(gap.start, gap.stop) for gap in gaps]
@@ -232,44 +232,44 @@ cdef class OperationSource:
 
     def draw(self, int domain, uint64_t number):
         self.require_native().draw(domain_of(domain), number, self._generated)
-        return self._operation(number)
+        return self._build_operation(number)
 
     def draw_as(self, int kind, int domain, uint64_t number):
         if kind < 0 or kind >= <int> kOpKinds or kind == <int> OpKind.scan:
             raise ValueError(f"no row of a batch is of kind {kind}")
         self.require_native().draw_as(<OpKind> <unsigned char> kind, domain_of(domain), number, self._generated)
-        return self._operation(number)
+        return self._build_operation(number)
 
-    cdef Operation _operation(self, uint64_t number):
+    cdef Operation _build_operation(self, uint64_t number):
         cdef Operation op = Operation.__new__(Operation)
         op.number = number
         op.kind = <int> self._generated.kind
         op.key_number = self._generated.record
         op.scan_length = self._generated.scan_length
-        op.key = self._key(self._generated.record)
+        op.key = self._build_key(self._generated.record)
         if self._generated.reads:
             op.fields = (
                 self._all_fields if self._generated.read_field < 0 else self._one_field[self._generated.read_field]
             )
         if self._generated.values.size() != 0:
-            op.values = self._values(op.key)
+            op.values = self._build_values(op.key)
         return op
 
     def key(self, uint64_t record):
         self.require_native()
-        return self._key(record)
+        return self._build_key(record)
 
-    cdef bytes _key(self, uint64_t record):
-        cdef char room[128]
+    cdef bytes _build_key(self, uint64_t record):
+        cdef char buffer_space[128]
         cdef vector[char] more
-        cdef char* out = room
-        if self._key_buffer_size > sizeof(room):
+        cdef char* out = buffer_space
+        if self._key_buffer_size > sizeof(buffer_space):
             more.resize(self._key_buffer_size)
             out = more.data()
         cdef size_t size = dereference(self._source).write_key(record, out)
         return PyBytes_FromStringAndSize(out, size)
 
-    cdef dict _values(self, bytes key):
+    cdef dict _build_values(self, bytes key):
         cdef size_t count = self._generated.values.size()
         cdef dict values = PyDict_Copy(self._row) if count > 1 else {}
         cdef bytes value
@@ -294,20 +294,20 @@ cdef class OperationSource:
 
     @property
     def finished_load_inserts(self):
-        return self.require_native().loaded().settled()
+        return self.require_native().loaded().finished_prefix()
 
-    def failed_loads(self, uint64_t start, uint64_t stop):
-        return _ranges(self.require_native().loaded().failed(start, stop))
+    def failed_load_inserts(self, uint64_t start, uint64_t stop):
+        return _to_ranges(self.require_native().loaded().failed(start, stop))
 
     @property
     def finished_inserts(self):
-        return self.require_native().keys().settled()
+        return self.require_native().keys().finished_prefix()
 
     def failed_inserts(self, uint64_t start, uint64_t stop):
-        return _ranges(self.require_native().keys().failed(start, stop))
+        return _to_ranges(self.require_native().keys().failed(start, stop))
 
     def records_of_inserts(self, uint64_t start, uint64_t stop):
-        return _ranges(self.require_native().keys().records_of(start, stop))
+        return _to_ranges(self.require_native().keys().records_of(start, stop))
 
     @property
     def failed_insert_hits(self):
@@ -338,11 +338,11 @@ cdef class OperationSource:
         return values
 
     def is_expected(self, bytes key not None, str field not None, bytes value not None):
-        cdef string room
-        room.resize(self.require_native().spec().fieldlength)
+        cdef string buffer_space
+        buffer_space.resize(self.require_native().spec().fieldlength)
         cdef cbool as_go_ycsb = self.require_native().spec().go_ycsb_values
         cdef bytes name = field.encode()
-        return is_deterministic(view_of(value), view_of(key), view_of(name), room, as_go_ycsb)
+        return is_deterministic(view_of(value), view_of(key), view_of(name), buffer_space, as_go_ycsb)
 
     def digest(self, int domain, uint64_t first, uint64_t count, cbool row=False):
         cdef Domain which = domain_of(domain)
@@ -353,7 +353,7 @@ cdef class OperationSource:
         return digest
 
 
-cdef list _ranges(list runs):
+cdef list _to_ranges(list runs):
     return [range(start, stop) for start, stop in runs]
 
 
@@ -372,9 +372,9 @@ def fnv64(uint64_t number):
 def key_name(uint64_t number, *, str prefix not None, uint64_t zeropadding, str order not None):
     cdef KeyOrder names_order = key_order(view_of(order.encode()))
     cdef unique_ptr[KeyNames] names = make_unique[KeyNames](<string> prefix.encode(), <size_t> zeropadding, names_order)
-    cdef vector[char] room
-    room.resize(dereference(names).room())
-    return PyBytes_FromStringAndSize(room.data(), dereference(names).write(number, room.data()))
+    cdef vector[char] buffer_space
+    buffer_space.resize(dereference(names).buffer_space())
+    return PyBytes_FromStringAndSize(buffer_space.data(), dereference(names).write(number, buffer_space.data()))
 
 
 cdef enum:
@@ -575,11 +575,11 @@ cdef class StrictData:
             data.expect(name)
 
     @property
-    def expected_end(self):
-        return self.require_native().expected_end()
+    def logged_records_end(self):
+        return self.require_native().logged_records_end()
 
-    def set_loaded_end(self, uint64_t record):
-        self.require_native().set_loaded_end(record)
+    def allow_missing_from(self, uint64_t record):
+        self.require_native().allow_missing_from(record)
 
     def findings(self):
         cdef vector[Finding] findings = self.require_native().findings()

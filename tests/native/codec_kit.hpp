@@ -132,7 +132,7 @@ class Rig {
         }
         for (const auto ended : std::exchange(_session->ended, {})) {
             CHECK(std::exchange(_is_waiting, false) && ended.call == &_client.call);
-            CHECK(ended.retry_pool != servers::kNoPool || _client.call.settled() == _client.call.rows.size());
+            CHECK(ended.retry_pool != servers::kNoPool || _client.call.finished_rows() == _client.call.rows.size());
         }
         if (error != nullptr) {
             lose(error);

@@ -113,7 +113,7 @@ Ran run_with(World& world, Plan plan, Directory directory, const WorkloadSpec& s
     }
     put_in_order(ran.samples);
     for (std::size_t kind = 0; kind < worker.recorder().kinds(); ++kind) {
-        for (std::size_t outcome = 0; outcome < kOutcomes; ++outcome) {
+        for (std::size_t outcome = 0; outcome < kOutcomeCount; ++outcome) {
             for (const bool response : {false, true}) {
                 if (const auto counts = worker.recorder().take(kind, outcome, response)) {
                     (response ? ran.response : ran.service).add(*counts);
@@ -625,8 +625,8 @@ void a_store_without_regions_can_be_found_again(bool is_removed) {
 void a_store_is_tried_again_while_it_is_reported_as_lost() {
     StoreHealthTracker stores;
     stores.lost(3, "127.0.0.1:1", kStart, 1);
-    CHECK(stores.lost(kStart + kSecond - 1).empty() && stores.to_retry(kStart + kSecond - 1).empty());
-    CHECK(stores.lost(kStart + kSecond).size() == 1 && stores.to_retry(kStart + kSecond).size() == 1);
+    CHECK(stores.lost(kStart + kSecond - 1).empty() && stores.stores_to_reconnect(kStart + kSecond - 1).empty());
+    CHECK(stores.lost(kStart + kSecond).size() == 1 && stores.stores_to_reconnect(kStart + kSecond).size() == 1);
 }
 
 std::string by_name(const World& world) {

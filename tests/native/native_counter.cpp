@@ -27,12 +27,12 @@ void follows_the_model(std::uint64_t seed, std::size_t inserts, std::size_t in_f
     std::vector<char> ended;  // 0 outstanding, 1 acknowledged, 2 failed
     std::vector<std::uint64_t> outstanding;
     std::uint64_t prefix = 0;
-    const auto settle = [&](std::size_t place) {
+    const auto mark_completed = [&](std::size_t place) {
         const std::uint64_t offset = outstanding[place];
         outstanding[place] = outstanding.back();
         outstanding.pop_back();
         const bool ok = random() % 8 != 0;
-        counter.settle(offset, ok);
+        counter.mark_completed(offset, ok);
         ended[offset] = ok ? 1 : 2;
         while (prefix < ended.size() && ended[prefix] != 0) {
             ++prefix;
@@ -46,12 +46,12 @@ void follows_the_model(std::uint64_t seed, std::size_t inserts, std::size_t in_f
         ended.push_back(0);
         while (outstanding.size() > in_flight) {
             const bool straggling = with_stragglers && random() % 1000 != 0;  // the first ones take long
-            settle(straggling ? outstanding.size() / 2 + random() % (outstanding.size() / 2)
-                              : random() % outstanding.size());
+            mark_completed(straggling ? outstanding.size() / 2 + random() % (outstanding.size() / 2)
+                                      : random() % outstanding.size());
         }
     }
     while (!outstanding.empty()) {
-        settle(random() % outstanding.size());
+        mark_completed(random() % outstanding.size());
     }
     CHECK(counter.prefix() == inserts && counter.issued() == inserts);
     bool any = false;
@@ -64,13 +64,13 @@ void follows_the_model(std::uint64_t seed, std::size_t inserts, std::size_t in_f
 
 void nonsense_changes_nothing() {
     BasicAcknowledgedCounter<1> counter;
-    counter.settle(0, true);  // never issued
-    counter.settle(~std::uint64_t{0}, false);
+    counter.mark_completed(0, true);  // never issued
+    counter.mark_completed(~std::uint64_t{0}, false);
     CHECK(counter.prefix() == 0 && !counter.any_failed());
     for (int i = 0; i < 200; ++i) {
-        counter.settle(counter.issue(), true);
+        counter.mark_completed(counter.issue(), true);
     }
-    counter.settle(5, false);  // ended long ago
+    counter.mark_completed(5, false);  // ended long ago
     CHECK(counter.prefix() == 200 && !counter.any_failed());
 }
 
@@ -90,12 +90,12 @@ void threads_lose_nothing(std::size_t writers, std::uint64_t inserts, std::size_
             held.erase(held.begin() + static_cast<std::ptrdiff_t>(place));
             const bool ok = random() % 16 != 0;
             ended[offset].store(ok ? 1 : 2);
-            counter.settle(offset, ok);
+            counter.mark_completed(offset, ok);
         };
         for (;;) {
             const std::uint64_t offset = counter.issue();
             if (offset >= inserts) {
-                counter.settle(offset, true);
+                counter.mark_completed(offset, true);
                 break;
             }
             held.push_back(offset);
@@ -150,11 +150,11 @@ void neighbours_lose_nothing(std::uint64_t rounds, std::uint64_t distance) {
                     CHECK(counter.issue() == start + i);
                 }
                 for (std::uint64_t i = 1; i < distance; ++i) {
-                    counter.settle(start + i, true);
+                    counter.mark_completed(start + i, true);
                 }
             }
             meet(3 * round + 1);
-            counter.settle(first ? start : start + distance, true);
+            counter.mark_completed(first ? start : start + distance, true);
             meet(3 * round + 2);
             CHECK(counter.prefix() == start + in_round);
             meet(3 * round + 3);
@@ -175,7 +175,7 @@ void threads_delete_each_key_once() {
     for (int i = 0; i < 4; ++i) {
         threads.emplace_back([&] {
             for (int k = 0; k < 2500; ++k) {
-                deleted[keys.take_delete()].fetch_add(1);
+                deleted[keys.next_delete_record()].fetch_add(1);
                 const LiveKeys::Range live = keys.range();
                 CHECK(live.front <= live.limit);
             }
@@ -187,7 +187,7 @@ void threads_delete_each_key_once() {
     for (int i = 0; i < 10'000; ++i) {
         CHECK(deleted[i].load() == 1);
     }
-    CHECK(keys.range().size() == 0 && keys.take_delete() == 10'000 && keys.take_delete() == 10'000);
+    CHECK(keys.range().size() == 0 && keys.next_delete_record() == 10'000 && keys.next_delete_record() == 10'000);
 }
 
 /// The numbers of a shard's inserts are the same for all threads, whichever of them counts a block first.

@@ -80,7 +80,7 @@ Outcomes run(const Plan& plan, const std::string& address, Disturb&& disturb, co
     const OperationSource source = plan.queue == nullptr ? OperationSource(spec) : plan.queue->source();
     Engine engine(plan, source);
     Outcomes outcomes;
-    Recorder all(kOpKinds, kOutcomes, plan.paced);
+    Recorder all(kOpKinds, kOutcomeCount, plan.paced);
     engine.start(loop::now_ns(), -1);
     std::thread guide([&] {
         while (engine.is_running()) {

@@ -183,7 +183,7 @@ bool begins_again(const string& reply, std::uint32_t restarts = 0) {
     CHECK(!rig.sent().empty());
     rig.feed(reply);
     CHECK(rig.is_closed() && rig.call().rows[0].outcome == kit::Outcome::failed);
-    return rig.call().settled() == 0;
+    return rig.call().finished_rows() == 0;
 }
 
 void a_session_ends_after_its_calls() {

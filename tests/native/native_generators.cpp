@@ -152,18 +152,19 @@ void digits_are_those_of_printf() {
         numbers.push_back(random() >> (random() % 64));
     }
     for (const std::uint64_t number : numbers) {
-        char room[decimal::kBufferBytes];
+        char buffer_space[decimal::kBufferBytes];
         const decimal::Digits digits(number);
-        char* const end = digits.write(room);
-        CHECK(std::string(room, end) == std::to_string(number) && digits.count() == std::to_string(number).size());
+        char* const end = digits.write(buffer_space);
+        CHECK(std::string(buffer_space, end) == std::to_string(number) &&
+              digits.count() == std::to_string(number).size());
     }
 }
 
 void keys_are_those_of_java_ycsb() {
     const auto key = [](std::uint64_t record, std::size_t padding, bool hashed, const std::string& prefix) {
         const KeyNames names(prefix, padding, hashed ? KeyOrder::hashed : KeyOrder::ordered);
-        std::vector<char> room(names.room());
-        return std::string(room.data(), names.write(record, room.data()));
+        std::vector<char> buffer_space(names.buffer_space());
+        return std::string(buffer_space.data(), names.write(record, buffer_space.data()));
     };
     CHECK(key(0, 1, true, "user") == "user6284781860667377211");
     CHECK(key(1, 1, true, "user") == "user8517097267634966620");

@@ -316,10 +316,10 @@ void payloads_are_not_copied() {
 
 void every_state_has_an_answer_to_every_input() {
     int allowed = 0;
-    for (std::size_t s = 0; s < kStreamStates; ++s) {
+    for (std::size_t s = 0; s < kStreamStateCount; ++s) {
         const auto state = static_cast<StreamState>(s);
         CHECK(violation(state).failure.reason != nullptr);
-        for (std::size_t i = 0; i < kStreamInputs; ++i) {
+        for (std::size_t i = 0; i < kStreamInputCount; ++i) {
             const auto input = static_cast<StreamInput>(i);
             const auto to = next(state, input);
             allowed += to.has_value() ? 1 : 0;
@@ -329,7 +329,7 @@ void every_state_has_an_answer_to_every_input() {
         }
     }
     CHECK(allowed == static_cast<int>(detail::kStreamTransitions.size()));
-    for (std::size_t t = 0; t < kFrameTypes; ++t) {
+    for (std::size_t t = 0; t < kFrameTypeCount; ++t) {
         CHECK(check_phase(Phase::closed, static_cast<FrameType>(t)).reason != nullptr);
         CHECK(check_phase(Phase::preface, static_cast<FrameType>(t)).reason != nullptr);
     }
@@ -350,7 +350,8 @@ void streams_are_found_as_in_a_map() {
             auto victim = model.lower_bound(random() % (table.next_local_id()));
             victim = victim == model.end() ? model.begin() : victim;
             table.erase(victim->second);
-            CHECK(table.find(victim->first) == kNone && table.absent_state(victim->first) == StreamState::closed);
+            CHECK(table.find(victim->first) == kNone &&
+                  table.state_of_inactive_stream(victim->first) == StreamState::closed);
             model.erase(victim);
         }
         CHECK(table.size() == model.size() && table.find(0) == kNone && table.find(table.next_local_id()) == kNone);
@@ -360,7 +361,8 @@ void streams_are_found_as_in_a_map() {
             }
         }
     }
-    CHECK(table.absent_state(table.next_local_id()) == StreamState::idle && table.absent_state(2) == StreamState::idle);
+    CHECK(table.state_of_inactive_stream(table.next_local_id()) == StreamState::idle &&
+          table.state_of_inactive_stream(2) == StreamState::idle);
     static_cast<void>(table.add(kMaxStreamId));
     CHECK(table.next_local_id() > kMaxStreamId);
 }
@@ -405,10 +407,11 @@ void resets_are_remembered_or_forgiven() {
             table.remember_reset_by_us(id);
         }
     }
-    CHECK(table.absent_state(1997) == StreamState::reset_by_us && table.absent_state(1999) == StreamState::closed);
-    CHECK(table.absent_state(3) == StreamState::reset_by_us);  // too long ago to know
+    CHECK(table.state_of_inactive_stream(1997) == StreamState::reset_by_us &&
+          table.state_of_inactive_stream(1999) == StreamState::closed);
+    CHECK(table.state_of_inactive_stream(3) == StreamState::reset_by_us);  // too long ago to know
     table.remember_reset_by_peer(1999);
-    CHECK(table.absent_state(1999) == StreamState::reset_by_peer);
+    CHECK(table.state_of_inactive_stream(1999) == StreamState::reset_by_peer);
 }
 
 void coins_come_back_with_time() {

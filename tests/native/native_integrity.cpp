@@ -100,7 +100,7 @@ void threads_lose_nothing() {
         CHECK(saved.last(record).number() == record / kThreads + 1);
     }
     for (std::uint64_t record = 0; record != 7; ++record) {
-        CHECK(saved.others(record).size() == kThreads - 1);  // each thread has written it last at the same time
+        CHECK(saved.candidates(record).size() == kThreads - 1);  // each thread has written it last at the same time
     }
 }
 

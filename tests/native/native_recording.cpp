@@ -132,7 +132,7 @@ void samples_come_out_once() {
             for (std::int64_t i = 0; i < kEach; ++i) {
                 recorder.record(kind, 0, 0, i, i + 1);
                 while (queue.is_full()) {
-                    queue.wait_for_room();
+                    queue.wait_for_space();
                 }
             }
             recorder.flush_samples();

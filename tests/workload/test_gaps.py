@@ -106,5 +106,5 @@ def test_the_failed_inserts_of_a_load():
     for number in range(150):
         source.acknowledge_loaded(number, not 60 <= number < 130 and number != 3)
     assert (source.loaded, source.finished_load_inserts) == (3, 150)
-    assert source.failed_loads(0, 150) == [range(3, 4), range(60, 130)]
-    assert source.failed_loads(61, 128) == [range(61, 128)]
+    assert source.failed_load_inserts(0, 150) == [range(3, 4), range(60, 130)]
+    assert source.failed_load_inserts(61, 128) == [range(61, 128)]

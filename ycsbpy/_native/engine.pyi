@@ -138,8 +138,8 @@ class PhaseEngine:
     def lost_stores(self) -> list[tuple[int, str, int, int]]: ...
     def addresses(self) -> dict[int, str]: ...
     def take_store_counts(self) -> list[tuple[int, bytes, int]]: ...
-    def take_times(self) -> list[tuple[int, str, int]]: ...
-    def take_keys(self) -> list[tuple[bytes, int, int]]: ...
+    def take_latency_breakdown(self) -> list[tuple[int, str, int]]: ...
+    def take_key_sample(self) -> list[tuple[bytes, int, int]]: ...
     def merge_into(self, recorder: Recorder) -> None:
         """Move everything recorded since the last call into a recorder. Raises ``ValueError`` if the recorder does not
         have all kinds of operations."""
@@ -273,13 +273,13 @@ class Engine(PhaseEngine):
         Each entry is (store id, service times as packed ``CoarseCounts``, number of failed requests).
         """
 
-    def take_times(self) -> list[tuple[int, str, int]]:
+    def take_latency_breakdown(self) -> list[tuple[int, str, int]]:
         """Return and reset the latency breakdown, as (operation kind, component name, sum).
 
         Rows with the same kind and name must be added. See ``ext/tikv/worker/time_breakdown.hpp``.
         """
 
-    def take_keys(self) -> list[tuple[bytes, int, int]]:
+    def take_key_sample(self) -> list[tuple[bytes, int, int]]:
         """Return a uniform sample of at most 256 requests since the last call, as (first key, Region id, store id)."""
 
 @final

@@ -135,7 +135,7 @@ class OperationSource:
     def finished_load_inserts(self) -> int:
         """The number of load inserts that have finished, successfully or not, up to the first pending one."""
 
-    def failed_loads(self, start: int, stop: int) -> list[range]:
+    def failed_load_inserts(self, start: int, stop: int) -> list[range]:
         """Return the ranges of failed load inserts within [`start`, `stop`).
 
         This shard's inserts are numbered from 0. Below `finished_load_inserts`, the result is final.
@@ -335,10 +335,10 @@ class StrictData:
         """
 
     @property
-    def expected_end(self) -> int:
+    def logged_records_end(self) -> int:
         """One more than the highest record number in the loaded write logs."""
 
-    def set_loaded_end(self, record: int) -> None:
+    def allow_missing_from(self, record: int) -> None:
         """Allow records from this number on to be missing, unless a write log contains them."""
 
     def findings(self) -> list[tuple[bytes, int, int, str, str]]:
@@ -440,8 +440,8 @@ class ClientLoop:
         check: Callable[..., object],
         not_started: object,
     ) -> None: ...
-    async def run(self, place: object) -> None:
-        """Run one client until the phase ends. ``place`` is the client's slot in a ``KeyOrder``, if there is one.
+    async def run(self, key_order_slot: object) -> None:
+        """Run one client until the phase ends. ``key_order_slot`` is the client's slot in a ``KeyOrder``, if there is one.
 
         A client yields to the event loop when no other client has run for a millisecond. Otherwise, a driver that never
         waits (``memory``) would block the progress display and Ctrl-C.

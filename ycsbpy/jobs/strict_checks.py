@@ -67,10 +67,10 @@ def workload_from_write_logs(
             if os.path.isfile(log):  # noqa: PTH113  it raises nothing
                 _check_version(log)
             raise UsageError(f"{log}: {error}") from None
-    data.set_loaded_end(min((gap.start for gap in gaps), default=loaded_end))
-    if data.expected_end > loaded_end:  # runs have inserted records
-        config = config.with_value("recordcount", str(max(loaded.recordcount, data.expected_end)), "--log")
-        config = config.with_value("insertcount", str(data.expected_end - loaded.insertstart), "--log")
+    data.allow_missing_from(min((gap.start for gap in gaps), default=loaded_end))
+    if data.logged_records_end > loaded_end:  # runs have inserted records
+        config = config.with_value("recordcount", str(max(loaded.recordcount, data.logged_records_end)), "--log")
+        config = config.with_value("insertcount", str(data.logged_records_end - loaded.insertstart), "--log")
     return CoreWorkload(WorkloadSettings.from_config(config), seed=0, strict_data=data), config
 
 

@@ -149,7 +149,9 @@ class EngineCountsReader:
         lost = [LostStore(*store) for store in engine.lost_stores()]
         errors = [(kind, outcome, name, count, safe_text(text)) for kind, outcome, name, count, text in engine.errors()]
         begun, violations, example = int(totals["begun"]), int(totals["violations"]), str(totals["violation"])
-        return EngineCounts(begun, violations, example, errors, lost, stores, engine.take_times(), engine.take_keys())
+        return EngineCounts(
+            begun, violations, example, errors, lost, stores, engine.take_latency_breakdown(), engine.take_key_sample()
+        )
 
     def addresses(self) -> dict[int, str]:
         """Return the addresses of the leader stores, by their id."""

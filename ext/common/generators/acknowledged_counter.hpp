@@ -52,7 +52,7 @@ class BasicAcknowledgedCounter {
 
     /// Report that the insert with this offset has completed, and whether it succeeded. Ignores offsets that were never
     /// issued or have already completed.
-    void settle(std::uint64_t offset, bool ok) {
+    void mark_completed(std::uint64_t offset, bool ok) {
         if (offset >= issued() || offset < prefix()) {
             return;
         }
@@ -63,9 +63,9 @@ class BasicAcknowledgedCounter {
         if (fits_in_ring(word)) {
             set_completed(word, bit_of(offset));
         } else {
-            spill(offset);
+            spill_completion(offset);
         }
-        advance();
+        advance_prefix();
     }
 
     [[nodiscard]] bool any_failed() const noexcept { return _failures.load(std::memory_order_acquire) != 0; }
@@ -118,10 +118,10 @@ class BasicAcknowledgedCounter {
         return static_cast<std::uint64_t>(std::countr_one(ended >> (prefix % 64)));  // the shift fills with zeros
     }
 
-    void advance() {
+    void advance_prefix() {
         for (;;) {
             if (_spilled_words.load() != 0) {
-                drain();
+                move_spilled_to_ring();
             }
             std::uint64_t prefix = _prefix.load();
             const std::uint64_t ended = count_completed_from(prefix);
@@ -132,7 +132,7 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    void spill(std::uint64_t offset) {
+    void spill_completion(std::uint64_t offset) {
         const std::lock_guard lock(_spill_mutex);
         const std::uint64_t word = offset / 64;
         if (fits_in_ring(word)) {
@@ -146,7 +146,7 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    void drain() {
+    void move_spilled_to_ring() {
         const std::lock_guard lock(_spill_mutex);
         while (!_spill.empty() && fits_in_ring(_spill.begin()->first)) {
             set_completed(_spill.begin()->first, _spill.begin()->second);

@@ -34,7 +34,7 @@ class OperationDigester {
     [[nodiscard]] std::uint64_t run(Domain domain, std::uint64_t first, std::uint64_t count, bool row) {
         std::uint64_t digest = 0;
         for (std::uint64_t done = 0; done < count;) {
-            const auto batch = static_cast<std::size_t>(std::min<std::uint64_t>(kBatch, count - done));
+            const auto batch = static_cast<std::size_t>(std::min<std::uint64_t>(kOperationsPerBatch, count - done));
             for (std::size_t i = 0; i < batch; ++i) {
                 _source.draw(domain, first + done + i, _ops[i]);
                 if (_ops[i].kind == OpKind::insert) {
@@ -50,16 +50,17 @@ class OperationDigester {
     }
 
   private:
-    static constexpr std::size_t kBlock = 32;
-    static constexpr std::size_t kHeader = 48;
+    static constexpr std::size_t kBlockBytes = 32;
+    static constexpr std::size_t kHeaderBytes = 48;
     /// Operations generated per batch. Generating an operation or its key is a long chain of dependent instructions,
     /// and batching lets the CPU execute several chains in parallel.
-    static constexpr std::size_t kBatch = 32;
+    static constexpr std::size_t kOperationsPerBatch = 32;
 
     /// Serialise the operation to `_buffer`, followed by a block of zeros. Returns the size without the zeros.
     template <bool kRow>
     [[nodiscard]] std::size_t write(const Operation& op) {
-        reserve(kHeader + _source.key_buffer_size() + OperationSource::row_size(op) + 8 * op.values.size() + kBlock);
+        reserve(kHeaderBytes + _source.key_buffer_size() + OperationSource::row_size(op) + 8 * op.values.size() +
+                kBlockBytes);
         char* out = _buffer.data();
         const auto field = op.reads ? static_cast<std::uint64_t>(op.read_field + 1) : ~std::uint64_t{0};
         for (const std::uint64_t word : {op.number, static_cast<std::uint64_t>(op.kind), op.record, field,
@@ -77,14 +78,14 @@ class OperationDigester {
                 out = _source.write_value(op, plan, key, out + 8);
             }
         }
-        std::memset(out, 0, kBlock);
+        std::memset(out, 0, kBlockBytes);
         return static_cast<std::size_t>(out - _buffer.data());
     }
 
     [[nodiscard]] std::uint64_t checksum(std::size_t size) const noexcept {
         std::uint64_t sums[4] = {};
         std::uint64_t sums_of_sums[4] = {};
-        for (std::size_t at = 0; at < size; at += kBlock) {
+        for (std::size_t at = 0; at < size; at += kBlockBytes) {
 #pragma GCC unroll 4
             for (std::size_t lane = 0; lane < 4; ++lane) {
                 sums[lane] += bytes::load64(_buffer.data() + at + 8 * lane);
@@ -105,7 +106,7 @@ class OperationDigester {
     }
 
     OperationSource _source;  // a copy, because each thread needs its own
-    std::array<Operation, kBatch> _ops;
+    std::array<Operation, kOperationsPerBatch> _ops;
     std::vector<char> _buffer;
 };
 

@@ -24,11 +24,11 @@ class KeyChooser {
         : _distribution(spec.requestdistribution),
           _slots(spec),
           _slot_modulo(_slots.count()),
-          _loaded(spec.insertcount),
-          _hot_count(hot_records(spec)),
+          _loaded_count(spec.insertcount),
+          _hot_count(hot_record_count(spec)),
           _hot_op_fraction(spec.hotspotopnfraction),
           _exact_zipf(spec.zipfian_exponent),
-          _permutation(permuted_ranks()),
+          _permutation(permuted_rank_count()),
           _exponential(make_exponential(spec)) {}
 
     /// Choose the record position for operation `number`. If it hits a failed insert (a hole), sample again up to
@@ -44,7 +44,7 @@ class KeyChooser {
                 position = sample_once(rng, ++number, live);  // only `sequential` uses the number
             }
             if (keys.is_failed_insert(position)) {
-                if (live.front < _loaded) {
+                if (live.front < _loaded_count) {
                     return uniform(rng, loaded(live));
                 }
                 keys.count_failed_insert_hit();
@@ -60,7 +60,7 @@ class KeyChooser {
         return static_cast<std::uint64_t>(portable::floor_to_integer(x));
     }
 
-    [[nodiscard]] static std::uint64_t hot_records(const WorkloadSpec& spec) noexcept {
+    [[nodiscard]] static std::uint64_t hot_record_count(const WorkloadSpec& spec) noexcept {
         return spec.requestdistribution == RequestDistribution::hotspot
                    ? floor(static_cast<double>(spec.insertcount) * spec.hotspotdatafraction)
                    : 0;
@@ -97,7 +97,7 @@ class KeyChooser {
     /// The loaded records that still exist, or all live records if there are none. Distributions without a preference
     /// for new records use only these, like YCSB.
     [[nodiscard]] LiveKeys::Range loaded(LiveKeys::Range live) const noexcept {
-        return live.front < _loaded ? LiveKeys::Range{live.front, _loaded} : live;
+        return live.front < _loaded_count ? LiveKeys::Range{live.front, _loaded_count} : live;
     }
 
     [[nodiscard]] static std::uint64_t uniform(SplitMix64& rng, LiveKeys::Range range) noexcept {
@@ -115,21 +115,21 @@ class KeyChooser {
         resize_slots(live);
         return sample_until_live(live, [&] {
             const std::uint64_t rank = _exact_zipf.rank(rng, _slots.count()) - 1;
-            return rank < permuted_ranks() ? _permutation.of(rank) : rank;
+            return rank < permuted_rank_count() ? _permutation.of(rank) : rank;
         });
     }
 
     /// The number of Zipf ranks that are shuffled to scatter the hot keys. With a custom exponent, only the loaded
     /// records are shuffled: a steep distribution would lose its shape if its top ranks went to records that are not
     /// inserted yet.
-    [[nodiscard]] std::uint64_t permuted_ranks() const noexcept {
-        return _exact_zipf.exponent() == kTheta ? _slots.count() : std::max<std::uint64_t>(1, _loaded);
+    [[nodiscard]] std::uint64_t permuted_rank_count() const noexcept {
+        return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.count() : std::max<std::uint64_t>(1, _loaded_count);
     }
 
     void resize_slots(LiveKeys::Range live) noexcept {
-        if (_slots.fit(live.size())) [[unlikely]] {
+        if (_slots.resize_for_records(live.size())) [[unlikely]] {
             _slot_modulo = Modulo(_slots.count());
-            _permutation = Permutation(permuted_ranks());
+            _permutation = Permutation(permuted_rank_count());
         }
     }
 
@@ -140,7 +140,7 @@ class KeyChooser {
         std::uint64_t slot = 0;
         for (int tries = 0; tries < kMaxAttempts; ++tries) {
             slot = sample_slot();
-            const std::uint64_t position = _slots.position_from(live.front, slot);
+            const std::uint64_t position = _slots.record_position_for_slot(live.front, slot);
             if (position < live.limit) [[likely]] {
                 return position;
             }
@@ -161,7 +161,7 @@ class KeyChooser {
     RequestDistribution _distribution;
     PopularitySlots _slots;
     Modulo _slot_modulo;
-    std::uint64_t _loaded;
+    std::uint64_t _loaded_count;
     std::uint64_t _hot_count;
     double _hot_op_fraction;
     YcsbZipfian _ycsb_zipfian;

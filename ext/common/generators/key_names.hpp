@@ -84,14 +84,14 @@ class Digits {
     char* write(char* out) const noexcept {
         const unsigned lead = static_cast<unsigned>(8 * (0 - _count) % 64);  // bits of leading zeros in the first word
         if (_count > 16) {
-            put(out, shift_across(_high, _middle, lead));
-            put(out + 8, shift_across(_middle, _low, lead));
-            put(out + 16, _low >> lead);
+            store_ascii_digits(out, shift_across(_high, _middle, lead));
+            store_ascii_digits(out + 8, shift_across(_middle, _low, lead));
+            store_ascii_digits(out + 16, _low >> lead);
         } else if (_count > 8) {
-            put(out, shift_across(_middle, _low, lead));
-            put(out + 8, _low >> lead);
+            store_ascii_digits(out, shift_across(_middle, _low, lead));
+            store_ascii_digits(out + 8, _low >> lead);
         } else {
-            put(out, _low >> lead);
+            store_ascii_digits(out, _low >> lead);
         }
         return out + _count;
     }
@@ -103,7 +103,9 @@ class Digits {
                                                               unsigned lead) noexcept {
         return (first >> lead) | ((next << 1) << (63 - lead));
     }
-    static void put(char* out, std::uint64_t digits) noexcept { bytes::store64(out, digits | 0x3030'3030'3030'3030); }
+    static void store_ascii_digits(char* out, std::uint64_t digits) noexcept {
+        bytes::store64(out, digits | 0x3030'3030'3030'3030);
+    }
 
     std::uint64_t _high;
     std::uint64_t _middle;
@@ -122,7 +124,7 @@ class KeyNames {
     }
 
     /// The buffer size that `write` needs. The key may be shorter.
-    [[nodiscard]] std::size_t room() const noexcept {
+    [[nodiscard]] std::size_t buffer_space() const noexcept {
         return std::max(_prefix.size(), kShortPrefixBytes) + _padding + decimal::kBufferBytes;
     }
 

@@ -21,7 +21,7 @@ class KeySuffixes {
     }
 
     /// The buffer space that `append` needs after the key.
-    [[nodiscard]] std::size_t room() const noexcept { return _max + sizeof(std::uint64_t); }
+    [[nodiscard]] std::size_t buffer_space() const noexcept { return _max + sizeof(std::uint64_t); }
 
     [[nodiscard]] bool needs_suffix(std::uint64_t record) const noexcept { return _max != 0 || is_absent(record); }
 

@@ -30,7 +30,7 @@ class LiveKeys {
         : _insertstart(spec.insertstart),
           _loaded(spec.insertcount),
           _firstinsert(std::max(spec.recordcount, spec.firstinsert)),
-          _numbers(spec) {
+          _insert_numbers(spec) {
         std::uint64_t skipped = 0;
         for (const auto& [start, stop] : spec.gaps) {
             _after_gaps.push_back({start - _insertstart - skipped, stop});
@@ -50,7 +50,7 @@ class LiveKeys {
 
     [[nodiscard]] std::uint64_t record_at(std::uint64_t position) {
         return position < _loaded ? loaded_record_at(position)
-                                  : _firstinsert + _numbers.global_number(position - _loaded);
+                                  : _firstinsert + _insert_numbers.global_number(position - _loaded);
     }
 
     /// The oldest live record, which the next delete removes.
@@ -68,11 +68,13 @@ class LiveKeys {
     }
 
     /// Allocate the record number for the next insert.
-    [[nodiscard]] std::uint64_t take_insert() { return _firstinsert + _numbers.global_number(_inserts.issue()); }
+    [[nodiscard]] std::uint64_t next_insert_record() {
+        return _firstinsert + _insert_numbers.global_number(_inserts.issue());
+    }
 
     /// The record for the next delete: the oldest live record, which is removed from the range. If there is none,
     /// returns the next record to be inserted and leaves the range unchanged.
-    [[nodiscard]] std::uint64_t take_delete() {
+    [[nodiscard]] std::uint64_t next_delete_record() {
         std::uint64_t front = _front.load(std::memory_order_acquire);
         while (front < limit()) {
             if (_front.compare_exchange_weak(front, front + 1, std::memory_order_acq_rel)) {
@@ -85,7 +87,7 @@ class LiveKeys {
     /// Report the result of the insert of `record`. Ignores records that this run did not insert.
     void acknowledge(std::uint64_t record, bool ok) {
         if (record >= _firstinsert) {
-            _inserts.settle(_numbers.local(record - _firstinsert), ok);
+            _inserts.mark_completed(_insert_numbers.local(record - _firstinsert), ok);
         }
     }
 
@@ -94,7 +96,7 @@ class LiveKeys {
     // The inserts of this load generator are counted from 0, in the order in which they are issued.
 
     /// The number of finished inserts, up to the first pending one.
-    [[nodiscard]] std::uint64_t settled() const noexcept { return _inserts.prefix(); }
+    [[nodiscard]] std::uint64_t finished_prefix() const noexcept { return _inserts.prefix(); }
 
     /// The ranges of failed inserts within [start, stop).
     [[nodiscard]] IntegerRanges failed(std::uint64_t start, std::uint64_t stop) const {
@@ -105,8 +107,8 @@ class LiveKeys {
     [[nodiscard]] IntegerRanges records_of(std::uint64_t start, std::uint64_t stop) {
         IntegerRanges records;
         while (start < stop) {
-            const std::uint64_t record = _firstinsert + _numbers.global_number(start);
-            const std::uint64_t count = std::min(stop - start, _numbers.consecutive_from(start));
+            const std::uint64_t record = _firstinsert + _insert_numbers.global_number(start);
+            const std::uint64_t count = std::min(stop - start, _insert_numbers.count_consecutive_inserts(start));
             append_range(records, record, record + count);
             start += count;
         }
@@ -135,7 +137,7 @@ class LiveKeys {
     alignas(64) std::atomic<std::uint64_t> _front{0};
     std::atomic<std::uint64_t> _failed_insert_hits{0};
     AcknowledgedCounter _inserts;
-    ShardInserts _numbers;
+    ShardInserts _insert_numbers;
 };
 
 }  // namespace ycsbpy

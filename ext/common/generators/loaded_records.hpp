@@ -24,7 +24,7 @@ class LoadedRecords {
             while (local < first && !_first_failed.compare_exchange_weak(first, local)) {
             }
         }
-        _written.settle(local, ok);
+        _written.mark_completed(local, ok);
     }
 
     /// The number of records written, up to the first failed or pending insert.
@@ -35,7 +35,7 @@ class LoadedRecords {
     }
 
     /// The number of finished inserts, successful or not, up to the first pending one.
-    [[nodiscard]] std::uint64_t settled() const noexcept { return _written.prefix(); }
+    [[nodiscard]] std::uint64_t finished_prefix() const noexcept { return _written.prefix(); }
 
     /// The ranges of failed inserts within [start, stop). This shard's inserts are numbered from 0.
     [[nodiscard]] IntegerRanges failed(std::uint64_t start, std::uint64_t stop) const {

@@ -62,7 +62,7 @@ struct Operation {
     }
 
     /// Whether the operation writes exactly the first `count` fields, in order.
-    [[nodiscard]] bool writes_exactly_first(std::size_t count) const noexcept {
+    [[nodiscard]] bool writes_only_first_fields(std::size_t count) const noexcept {
         for (std::size_t index = 0; is_external && index < values.size(); ++index) {
             if (values[index].field != index) {
                 return false;

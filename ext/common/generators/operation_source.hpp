@@ -57,23 +57,23 @@ class OperationSource {
 
     /// Create a source that only serialises the keys and values of operations generated in Python.
     [[nodiscard]] static OperationSource for_external(std::vector<std::string> fields, bool blind_updates,
-                                                      std::shared_ptr<const ExternalWorkloadInfo> outline) {
+                                                      std::shared_ptr<const ExternalWorkloadInfo> external_info) {
         WorkloadSpec spec;
         spec.recordcount = spec.insertcount = spec.firstinsert = 1;
         spec.proportions[0] = 1;
         spec.fieldnames = std::move(fields);
         spec.blindupdates = blind_updates;
         OperationSource source(spec);
-        source._outline = std::move(outline);
+        source._external_info = std::move(external_info);
         return source;
     }
 
     /// The fields and examples of the operations from Python; null if this source generates its own.
-    [[nodiscard]] const ExternalWorkloadInfo* outline() const noexcept { return _outline.get(); }
+    [[nodiscard]] const ExternalWorkloadInfo* external_info() const noexcept { return _external_info.get(); }
 
     /// The name of each field by its number. Operations from Python may use more fields than are configured.
     [[nodiscard]] const std::vector<std::string>& field_names() const noexcept {
-        return _outline == nullptr ? _spec->fieldnames : _outline->field_names;
+        return _external_info == nullptr ? _spec->fieldnames : _external_info->field_names;
     }
 
     /// Generate operation `number` of a phase. Inserts and deletes of the run and the warm-up advance the shared
@@ -105,7 +105,9 @@ class OperationSource {
         generate_of_kind(kind, rng, number, op);
     }
 
-    [[nodiscard]] std::size_t key_buffer_size() const noexcept { return _names.room() + _suffixes.room(); }
+    [[nodiscard]] std::size_t key_buffer_size() const noexcept {
+        return _names.buffer_space() + _suffixes.buffer_space();
+    }
 
     /// Write a record's key and return its length. `out` must have `key_buffer_size()` bytes; all of them may be
     /// overwritten.
@@ -114,9 +116,9 @@ class OperationSource {
         return _suffixes.needs_suffix(record) ? _suffixes.append(record, out, size) : size;
     }
 
-    /// Return the key of an operation. It may be written to `room`, which must have `key_buffer_size()` bytes.
-    [[nodiscard]] std::string_view key_of(const Operation& op, char* room) const noexcept {
-        return op.is_external ? op.external_key() : std::string_view(room, write_key(op.record, room));
+    /// Return the key of an operation. It may be written to `buffer_space`, which must have `key_buffer_size()` bytes.
+    [[nodiscard]] std::string_view key_of(const Operation& op, char* buffer_space) const noexcept {
+        return op.is_external ? op.external_key() : std::string_view(buffer_space, write_key(op.record, buffer_space));
     }
 
     /// Write a field's value (exactly `plan.length` bytes) and return its end. The key is used only with
@@ -180,7 +182,7 @@ class OperationSource {
 
     void generate_of_kind(OpKind kind, SplitMix64& rng, std::uint64_t number, Operation& op) {
         if (kind == OpKind::insert) {
-            generate_insert(rng, _keys->take_insert(), op);
+            generate_insert(rng, _keys->next_insert_record(), op);
             return;
         }
         op.kind = kind;
@@ -188,7 +190,7 @@ class OperationSource {
         op.scan_length = 0;
         op.reads = false;
         if (kind == OpKind::remove) {
-            op.record = _keys->take_delete();
+            op.record = _keys->next_delete_record();
             return;
         }
         op.record = _keys->record_at(_chooser.position(rng, number, *_keys));
@@ -257,7 +259,7 @@ class OperationSource {
     KeyNames _names;
     KeySuffixes _suffixes;
     std::uint64_t _value_offset = 0;
-    std::shared_ptr<const ExternalWorkloadInfo> _outline;
+    std::shared_ptr<const ExternalWorkloadInfo> _external_info;
 };
 
 }  // namespace ycsbpy

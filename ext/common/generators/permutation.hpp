@@ -25,7 +25,7 @@ class Permutation {
     /// Return the permuted value of x; x < n.
     [[nodiscard]] constexpr std::uint64_t of(std::uint64_t x) const noexcept {
         do {
-            x = step(x);
+            x = apply_feistel(x);
         } while (x >= _n);
         return x;
     }
@@ -33,7 +33,7 @@ class Permutation {
   private:
     static constexpr std::uint64_t kRounds = 4;
 
-    [[nodiscard]] constexpr std::uint64_t step(std::uint64_t x) const noexcept {
+    [[nodiscard]] constexpr std::uint64_t apply_feistel(std::uint64_t x) const noexcept {
         std::uint64_t left = x >> _half_bits;
         std::uint64_t right = x & _mask;
         for (std::uint64_t round = 1; round <= kRounds; ++round) {

@@ -23,7 +23,7 @@ class PopularitySlots {
     [[nodiscard]] std::uint64_t count() const noexcept { return _count; }
 
     /// Adjust the number of slots to `live` records. Returns whether the number has changed.
-    bool fit(std::uint64_t live) noexcept {
+    bool resize_for_records(std::uint64_t live) noexcept {
         if (live <= _count && live >= _min_live_records) [[likely]] {
             return false;
         }
@@ -36,7 +36,7 @@ class PopularitySlots {
     }
 
     /// The first record position from `front` on that maps to this slot. Position p maps to slot p modulo `count()`.
-    [[nodiscard]] std::uint64_t position_from(std::uint64_t front, std::uint64_t slot) const noexcept {
+    [[nodiscard]] std::uint64_t record_position_for_slot(std::uint64_t front, std::uint64_t slot) const noexcept {
         if (slot >= front) [[likely]] {
             return slot;
         }

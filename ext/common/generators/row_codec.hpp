@@ -17,7 +17,7 @@ namespace ycsbpy::row {
 inline constexpr unsigned char kVarintFlag = 8;
 inline constexpr unsigned char kBytesFlag = 2;
 inline constexpr char kEmptyRow = 0;
-inline constexpr std::size_t kMaxVarint = 10;
+inline constexpr std::size_t kMaxVarintBytes = 10;
 /// The first column number for fields that are not configured. Their values begin with the field's name and
 /// `kEndOfName`, a byte that never occurs in UTF-8.
 inline constexpr std::uint32_t kFirstNamedColumn = 1 << 25;
@@ -94,7 +94,8 @@ class Reader {
                 header = kFastPathHeaderBytes;
             }
             const std::size_t end = _at + header + length;
-            if ((head & kHeadMask) == kHead && length < kFastPathLengthLimit && end <= _row.size()) [[likely]] {
+            if ((head & kFastPathMask) == kFastPathPattern && length < kFastPathLengthLimit && end <= _row.size())
+                [[likely]] {
                 _at = end;
                 return {at[1] >> 1, {at + header, length}};
             }
@@ -110,15 +111,15 @@ class Reader {
     static constexpr std::size_t kFastPathLengthLimit = 8192;
     /// Mask and pattern for the fast path. They match a field's first four bytes (little-endian) if it has both flags,
     /// a one-byte column and no negative number.
-    static constexpr std::uint32_t kHeadMask = 0x01FF81FF;
-    static constexpr std::uint32_t kHead = kVarintFlag | std::uint32_t{kBytesFlag} << 16;
+    static constexpr std::uint32_t kFastPathMask = 0x01FF81FF;
+    static constexpr std::uint32_t kFastPathPattern = kVarintFlag | std::uint32_t{kBytesFlag} << 16;
 
     [[nodiscard, gnu::noinline]] Field next_slowly() {
-        expect(kVarintFlag, "a column's number (0x08)");
-        const std::int64_t column = varint();
-        expect(kBytesFlag, "a value (0x02)");
+        expect_flag(kVarintFlag, "a column's number (0x08)");
+        const std::int64_t column = read_varint();
+        expect_flag(kBytesFlag, "a value (0x02)");
         const std::size_t length_at = _at;
-        const std::int64_t length = varint();
+        const std::int64_t length = read_varint();
         if (length < 0 || static_cast<std::uint64_t>(length) > _row.size() - _at) {
             fail("a length of " + std::to_string(length) + " where " + std::to_string(_row.size() - _at) +
                      " bytes are left",
@@ -133,7 +134,7 @@ class Reader {
         throw std::invalid_argument("row: " + what + ", at byte " + std::to_string(at));
     }
 
-    void expect(unsigned char flag, const char* what) {
+    void expect_flag(unsigned char flag, const char* what) {
         if (_at == _row.size()) {
             fail(std::string("it ends where ") + what + " should be", _at);
         }
@@ -143,14 +144,14 @@ class Reader {
         ++_at;
     }
 
-    [[nodiscard]] std::int64_t varint() {
+    [[nodiscard]] std::int64_t read_varint() {
         std::uint64_t value = 0;
-        for (std::size_t i = 0; i < kMaxVarint; ++i) {
+        for (std::size_t i = 0; i < kMaxVarintBytes; ++i) {
             if (_at + i == _row.size()) {
                 fail("it ends within a number", _row.size());
             }
             const unsigned char byte = _row[_at + i];
-            if (i == kMaxVarint - 1 && byte > 1) {
+            if (i == kMaxVarintBytes - 1 && byte > 1) {
                 break;  // more than 64 bits
             }
             value |= static_cast<std::uint64_t>(byte & 0x7F) << (7 * i);

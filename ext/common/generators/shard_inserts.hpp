@@ -40,7 +40,7 @@ class ShardInserts {
             return local;
         }
         if (local >= _counted.load(std::memory_order_acquire)) {
-            count_until(local);
+            count_inserts_until(local);
         }
         const Block& block = at(last_block([local](const Block& each) { return each.local <= local; }));
         return block.global_number + (local - block.local);
@@ -48,7 +48,7 @@ class ShardInserts {
 
     /// Count this shard's inserts from `local` on that are known to have consecutive global numbers. Call
     /// `global_number(local)` first.
-    [[nodiscard]] std::uint64_t consecutive_from(std::uint64_t local) {
+    [[nodiscard]] std::uint64_t count_consecutive_inserts(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};
         }
@@ -84,17 +84,17 @@ class ShardInserts {
 
     static constexpr std::uint64_t kBlockOperationsPerShard = 512;  ///< operations per shard in a block
     /// blocks in the first chunk; each further chunk has twice as many
-    static constexpr std::size_t kFirstChunk = 64;
+    static constexpr std::size_t kFirstChunkBlocks = 64;
 
     /// Extend the mapping of insert numbers until it covers the shard-local insert `local`.
-    void count_until(std::uint64_t local) {
+    void count_inserts_until(std::uint64_t local) {
         const std::lock_guard lock(_mutex);
         while (_counted.load(std::memory_order_relaxed) <= local) {
-            count_block();
+            count_inserts_in_next_block();
         }
     }
 
-    void count_block() {
+    void count_inserts_in_next_block() {
         std::uint64_t end = _next + kBlockOperationsPerShard * _shards;
         const std::uint64_t operations = _rows / _batch + (_rows % _batch != 0 ? 1 : 0);
         if (_next < operations) {
@@ -137,9 +137,9 @@ class ShardInserts {
         const std::size_t index = _blocks.load(std::memory_order_relaxed);
         const std::size_t chunk = chunk_of(index);
         if (_chunks[chunk] == nullptr) {
-            _chunks[chunk] = std::make_unique<Block[]>(kFirstChunk << chunk);
+            _chunks[chunk] = std::make_unique<Block[]>(kFirstChunkBlocks << chunk);
         }
-        _chunks[chunk][index - first_of(chunk)] = block;
+        _chunks[chunk][index - first_block_in_chunk(chunk)] = block;
         _blocks.store(index + 1, std::memory_order_release);
     }
 
@@ -162,13 +162,13 @@ class ShardInserts {
 
     [[nodiscard]] const Block& at(std::size_t index) const noexcept {
         const std::size_t chunk = chunk_of(index);
-        return _chunks[chunk][index - first_of(chunk)];
+        return _chunks[chunk][index - first_block_in_chunk(chunk)];
     }
     [[nodiscard]] static constexpr std::size_t chunk_of(std::size_t index) noexcept {
-        return static_cast<std::size_t>(std::bit_width(index / kFirstChunk + 1)) - 1;
+        return static_cast<std::size_t>(std::bit_width(index / kFirstChunkBlocks + 1)) - 1;
     }
-    [[nodiscard]] static constexpr std::size_t first_of(std::size_t chunk) noexcept {
-        return kFirstChunk * ((std::size_t{1} << chunk) - 1);
+    [[nodiscard]] static constexpr std::size_t first_block_in_chunk(std::size_t chunk) noexcept {
+        return kFirstChunkBlocks * ((std::size_t{1} << chunk) - 1);
     }
 
     const std::uint64_t _shards;

@@ -24,7 +24,7 @@ namespace ycsbpy::values {
 
 /// Write exactly `length` random bytes, starting with the next draw of `rng`. Returns their end.
 [[gnu::always_inline]] inline char* fill_random(SplitMix64 rng, char* out, std::size_t length) noexcept {
-    static const auto best = best_fill();
+    static const auto best = select_fill_function();
     return best(rng.state(), rng.gamma(), out, length);
 }
 

@@ -71,7 +71,7 @@ struct WorkloadSpec : WorkloadNumbers {
     std::string keyprefix = "user";
     KeyOrder key_order = KeyOrder::hashed;
     bool go_ycsb_values = false;  ///< whether `dataintegrity` uses go-ycsb's values instead of those of Java YCSB
-    double zipfian_exponent = kTheta;
+    double zipfian_exponent = kYcsbZipfExponent;
     double absentreadfraction = 0;
     bool blindupdates = false;
     std::uint64_t minkeylength = 0;
@@ -130,7 +130,7 @@ inline void check_request_distribution(const WorkloadSpec& s) {
     const auto fraction = [](double x) { return x >= 0 && x <= 1; };
     require(fraction(s.absentreadfraction), "absentreadfraction: must be from 0 to 1");
     require(s.zipfian_exponent >= 0 && s.zipfian_exponent <= kMaxExponent, "zipfian.exponent: must be from 0 to 100");
-    require(s.zipfian_exponent == kTheta || s.requestdistribution != RequestDistribution::zipfian,
+    require(s.zipfian_exponent == kYcsbZipfExponent || s.requestdistribution != RequestDistribution::zipfian,
             "zipfian.exponent: needs zipfian-exact instead of zipfian");
     if (s.requestdistribution == RequestDistribution::hotspot) {
         require(fraction(s.hotspotdatafraction), "hotspotdatafraction: must be from 0 to 1");

@@ -18,15 +18,15 @@
 
 namespace ycsbpy {
 
-inline constexpr double kTheta = 0.99;
+inline constexpr double kYcsbZipfExponent = 0.99;
 inline constexpr double kMaxExponent = 100;
 
 /// Samples YCSB's Zipfian rank (from 0), before hashing. Each sample uses one random word.
 class YcsbZipfian {
   public:
     YcsbZipfian() noexcept
-        : _zeta2(1 + portable::exp(kTheta * portable::log(0.5))),
-          _eta((1 - portable::exp((1 - kTheta) * portable::log(2 / kItems))) / (1 - _zeta2 / kZetaN)) {}
+        : _zeta2(1 + portable::exp(kYcsbZipfExponent * portable::log(0.5))),
+          _eta((1 - portable::exp((1 - kYcsbZipfExponent) * portable::log(2 / kItemCount))) / (1 - _zeta2 / kZetaN)) {}
 
     [[nodiscard]] std::uint64_t rank(std::uint64_t draw) const noexcept {
         const double u = unit(draw);
@@ -37,12 +37,12 @@ class YcsbZipfian {
         if (uz < _zeta2) {
             return 1;
         }
-        const double rank = kItems * portable::pow100(_eta * u - _eta + 1);
+        const double rank = kItemCount * portable::pow100(_eta * u - _eta + 1);
         return static_cast<std::uint64_t>(static_cast<std::int64_t>(rank));  // positive, so truncation equals floor
     }
 
   private:
-    static constexpr double kItems = 10'000'000'001.0;
+    static constexpr double kItemCount = 10'000'000'001.0;
     static constexpr double kZetaN = 26.46902820178302;
 
     double _zeta2;
@@ -53,13 +53,13 @@ class YcsbZipfian {
 /// depends on n.
 class ExactZipf {
   public:
-    ExactZipf() noexcept : ExactZipf(kTheta) {}
+    ExactZipf() noexcept : ExactZipf(kYcsbZipfExponent) {}
     /// Create the distribution, for 0 <= exponent <= kMaxExponent.
     explicit ExactZipf(double exponent) noexcept
         : _exponent(exponent),
           _q(std::abs(1 - exponent) < kAlmostZero ? 0 : 1 - exponent),
           _left(integral(1.5) - 1),
-          _shortcut(2 - inverse(integral(2.5) - density(2))) {}
+          _squeeze_threshold(2 - inverse_integral(integral(2.5) - density(2))) {}
 
     [[nodiscard]] double exponent() const noexcept { return _exponent; }
     [[nodiscard]] std::uint64_t ranks() const noexcept { return _n; }
@@ -80,10 +80,10 @@ class ExactZipf {
     [[nodiscard]] std::uint64_t rank(SplitMix64& rng) const noexcept {
         for (;;) {
             const double y = _right + unit(rng.next()) * (_left - _right);
-            const double t = inverse(y);
-            const std::uint64_t k = clamp(t + 0.5, _n);
+            const double t = inverse_integral(y);
+            const std::uint64_t k = clamp_rank(t + 0.5, _n);
             const auto kd = static_cast<double>(k);
-            if (kd - t <= _shortcut || y >= integral(kd + 0.5) - density(kd)) {
+            if (kd - t <= _squeeze_threshold || y >= integral(kd + 0.5) - density(kd)) {
                 return k;
             }
         }
@@ -97,10 +97,10 @@ class ExactZipf {
             return portable::log(x);
         }
         const double rise = portable::exp(_q * portable::log(x)) - 1;
-        return _exponent == kTheta ? rise * 100 : rise / _q;
+        return _exponent == kYcsbZipfExponent ? rise * 100 : rise / _q;
     }
-    [[nodiscard]] double inverse(double y) const noexcept {
-        if (_exponent == kTheta) {
+    [[nodiscard]] double inverse_integral(double y) const noexcept {
+        if (_exponent == kYcsbZipfExponent) {
             return portable::pow100(1 + y * 0.01);
         }
         return portable::exp(_q == 0 ? y : portable::log(std::max(1 + y * _q, 0x1p-60)) / _q);
@@ -110,7 +110,7 @@ class ExactZipf {
     }
 
     /// floor(x), limited to the range [1, n].
-    [[nodiscard]] static std::uint64_t clamp(double x, std::uint64_t n) noexcept {
+    [[nodiscard]] static std::uint64_t clamp_rank(double x, std::uint64_t n) noexcept {
         if (!(x >= 1)) {
             return 1;
         }
@@ -120,7 +120,7 @@ class ExactZipf {
     double _exponent;
     double _q;  ///< 1 - exponent
     double _left;
-    double _shortcut;
+    double _squeeze_threshold;
     double _right = 0;
     std::uint64_t _n = 0;
 };

@@ -41,14 +41,14 @@ class SavedLog {
         }
         const std::uint64_t rest = size - sizeof _header;
         const std::uint64_t entries = _header.records * sizeof(LastWrite);
-        if (_header.records > rest / sizeof(LastWrite) || _header.others > rest / sizeof(CandidateWrite) ||
-            entries + _header.others * sizeof(CandidateWrite) != rest) {
+        if (_header.records > rest / sizeof(LastWrite) || _header.candidates > rest / sizeof(CandidateWrite) ||
+            entries + _header.candidates * sizeof(CandidateWrite) != rest) {
             throw std::runtime_error("it is not complete");
         }
         _records.resize(_header.records);
-        _others.resize(_header.others);
+        _candidates.resize(_header.candidates);
         if (!read(file, _records.data(), entries) ||
-            !read(file, _others.data(), _others.size() * sizeof(CandidateWrite))) {
+            !read(file, _candidates.data(), _candidates.size() * sizeof(CandidateWrite))) {
             throw std::runtime_error("it cannot be read");
         }
     }
@@ -61,8 +61,8 @@ class SavedLog {
         const std::uint64_t index = record - _header.first;  // too large if the record is before the first one
         return index < _records.size() ? _records[index] : LastWrite();
     }
-    [[nodiscard]] std::span<const CandidateWrite> others(std::uint64_t record) const {
-        const auto range = std::ranges::equal_range(_others, record, {}, &CandidateWrite::record);
+    [[nodiscard]] std::span<const CandidateWrite> candidates(std::uint64_t record) const {
+        const auto range = std::ranges::equal_range(_candidates, record, {}, &CandidateWrite::record);
         return {range.begin(), range.end()};
     }
 
@@ -73,7 +73,7 @@ class SavedLog {
 
     LogHeader _header;
     std::vector<LastWrite> _records;
-    std::vector<CandidateWrite> _others;
+    std::vector<CandidateWrite> _candidates;
 };
 
 class ExpectedWrites {
@@ -114,7 +114,7 @@ class ExpectedWrites {
             if (last.number() != 0 && !is_replaced) {
                 all.writes.push_back({run.writer, record, last.number()});
             }
-            for (const CandidateWrite& other : log.others(record)) {
+            for (const CandidateWrite& other : log.candidates(record)) {
                 const bool is_last = other.number == last.number() && !is_replaced;  // sent again, then acknowledged
                 if (!is_last && (other.end == kNeverEnds || !is_replaced)) {
                     all.writes.push_back({run.writer, record, other.number});

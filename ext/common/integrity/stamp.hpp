@@ -49,7 +49,7 @@ class Checksum {
         std::array<char, sizeof(Lanes)> rest{};
         std::memcpy(rest.data(), at, left);
         lanes.add(rest.data());
-        lanes.a = mixed(lanes.a, text.size());
+        lanes.a = mix_word(lanes.a, text.size());
         _lanes = lanes;
     }
 
@@ -58,7 +58,7 @@ class Checksum {
     }
 
   private:
-    [[nodiscard]] static std::uint64_t mixed(std::uint64_t lane, std::uint64_t word) noexcept {
+    [[nodiscard]] static std::uint64_t mix_word(std::uint64_t lane, std::uint64_t word) noexcept {
         return std::rotl((lane ^ word) * 0xBF58476D1CE4E5B9, 29);
     }
 
@@ -70,10 +70,10 @@ class Checksum {
         std::uint64_t d = 4;
 
         void add(const char* block) noexcept {
-            a = mixed(a, bytes::load64(block));
-            b = mixed(b, bytes::load64(block + 8));
-            c = mixed(c, bytes::load64(block + 16));
-            d = mixed(d, bytes::load64(block + 24));
+            a = mix_word(a, bytes::load64(block));
+            b = mix_word(b, bytes::load64(block + 8));
+            c = mix_word(c, bytes::load64(block + 16));
+            d = mix_word(d, bytes::load64(block + 24));
         }
     };
 

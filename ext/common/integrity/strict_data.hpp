@@ -46,9 +46,9 @@ class StrictData {
 
     /// Load an earlier run's write log, and verify later reads against it.
     void expect(const std::string& path) { _expected.add(SavedLog(path)); }
-    [[nodiscard]] std::uint64_t expected_end() const noexcept { return _expected.end(); }
+    [[nodiscard]] std::uint64_t logged_records_end() const noexcept { return _expected.end(); }
     /// Allow records from this number on to be missing, unless a write log contains them.
-    void set_loaded_end(std::uint64_t record) noexcept { _loaded_end = record; }
+    void allow_missing_from(std::uint64_t record) noexcept { _loaded_end = record; }
 
     /// Embed the write's id and a checksum in a fully encoded row.
     void stamp(std::uint64_t record, std::uint64_t number, char* row, std::size_t size) const {
@@ -64,7 +64,7 @@ class StrictData {
                 return {expected_text(record), "a damaged value", {}, false};
             }
             if (read->record != record) {
-                return {expected_text(record), name(*read), read->record, false};
+                return {expected_text(record), describe_write(*read), read->record, false};
             }
         }
         if (_expected.empty()) {
@@ -92,7 +92,7 @@ class StrictData {
     [[nodiscard]] bool is_verifying() const noexcept { return !_expected.empty(); }
 
   private:
-    [[nodiscard]] static std::string name(const Stamp& stamp) {
+    [[nodiscard]] static std::string describe_write(const Stamp& stamp) {
         static constexpr std::array<std::string_view, 4> kPhases{"?", "load", "run", "warm-up"};
         static constexpr std::string_view kDigits = "0123456789abcdef";
         std::string writer;
@@ -104,14 +104,14 @@ class StrictData {
     }
 
     [[nodiscard]] std::string found_text(const Stamp& stamp) const {
-        return name(stamp) + (_expected.has_writer(stamp.writer) ? "" : ", whose log is missing here");
+        return describe_write(stamp) + (_expected.has_writer(stamp.writer) ? "" : ", whose log is missing here");
     }
 
     [[nodiscard]] std::string expected_text(std::uint64_t record) const {
         const ExpectedWrites::AllowedWrites allowed = _expected.allowed(record);
         std::string text;
         for (const Stamp& one : allowed.writes) {
-            text += (text.empty() ? "" : " or ") + name(one);
+            text += (text.empty() ? "" : " or ") + describe_write(one);
         }
         if (!allowed.is_written) {
             text += text.empty() ? "an intact value" : " or an earlier value";

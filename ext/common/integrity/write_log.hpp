@@ -23,7 +23,7 @@ namespace ycsbpy::integrity {
 /// Log times are nanoseconds since the log's start, shifted right by this many bits. Start times are rounded down and
 /// end times up, so that overlapping writes never appear sequential.
 inline constexpr int kTimeShift = 13;  // 8.192 µs
-inline constexpr std::uint64_t kTimeLimit = (std::uint64_t{1} << 40) - 1;
+inline constexpr std::uint64_t kMaxLogTime = (std::uint64_t{1} << 40) - 1;
 inline constexpr std::uint64_t kNeverEnds = std::numeric_limits<std::uint64_t>::max();
 
 /// The most recently started of a record's acknowledged writes, packed into 16 bytes. `number` is 0 if there is none.
@@ -35,7 +35,7 @@ class LastWrite {
 
     [[nodiscard]] std::uint64_t number() const noexcept { return _first >> 16; }
     [[nodiscard]] std::uint64_t begin() const noexcept { return (_first & 0xFFFF) << 24 | _second >> 40; }
-    [[nodiscard]] std::uint64_t end() const noexcept { return _second & kTimeLimit; }
+    [[nodiscard]] std::uint64_t end() const noexcept { return _second & kMaxLogTime; }
 
   private:
     std::uint64_t _first = 0;
@@ -60,7 +60,7 @@ struct LogHeader {
     std::int64_t ended_ns = 0;
     std::uint64_t first = 0;
     std::uint64_t records = 0;
-    std::uint64_t others = 0;
+    std::uint64_t candidates = 0;
 };
 static_assert(sizeof(LogHeader) == 64);
 
@@ -75,7 +75,7 @@ class WriteLog {
              bool is_acknowledged) {
         const std::uint64_t index = record - _first;
         const std::uint64_t begin = since_origin(began_ns);
-        const std::uint64_t end = std::min(since_origin(ended_ns) + 1, kTimeLimit);
+        const std::uint64_t end = std::min(since_origin(ended_ns) + 1, kMaxLogTime);
         Stripe& stripe = _stripes[index % kStripes];
         const std::lock_guard lock(stripe.mutex);
         if (stripe.records.size() <= index / kStripes) {
@@ -98,28 +98,28 @@ class WriteLog {
 
     /// Write the log into a file. No write may be added at the same time. Throws std::runtime_error with the reason.
     void save(const std::string& path, std::uint64_t writer, std::int64_t began_ns, std::int64_t ended_ns) {
-        std::vector<CandidateWrite> others;
+        std::vector<CandidateWrite> candidates;
         std::uint64_t records = 0;
         for (std::size_t i = 0; i != kStripes; ++i) {
             Stripe& stripe = _stripes[i];
             prune_superseded(stripe);
-            others.insert(others.end(), stripe.others.begin(), stripe.others.end());
+            candidates.insert(candidates.end(), stripe.candidates.begin(), stripe.candidates.end());
             if (!stripe.records.empty()) {
                 records = std::max<std::uint64_t>(records, (stripe.records.size() - 1) * kStripes + i + 1);
             }
         }
-        std::ranges::stable_sort(others, {}, &CandidateWrite::record);
+        std::ranges::stable_sort(candidates, {}, &CandidateWrite::record);
         errno = 0;
         std::ofstream file(path, std::ios::binary | std::ios::trunc);
-        const LogHeader header{LogHeader::kMagic, writer, began_ns, ended_ns, _first, records, others.size()};
+        const LogHeader header{LogHeader::kMagic, writer, began_ns, ended_ns, _first, records, candidates.size()};
         file.write(reinterpret_cast<const char*>(&header), sizeof header);
         for (std::uint64_t index = 0; index != records; ++index) {
             const std::vector<LastWrite>& stripe = _stripes[index % kStripes].records;
             const LastWrite write = index / kStripes < stripe.size() ? stripe[index / kStripes] : LastWrite();
             file.write(reinterpret_cast<const char*>(&write), sizeof write);
         }
-        file.write(reinterpret_cast<const char*>(others.data()),
-                   static_cast<std::streamsize>(others.size() * sizeof(CandidateWrite)));
+        file.write(reinterpret_cast<const char*>(candidates.data()),
+                   static_cast<std::streamsize>(candidates.size() * sizeof(CandidateWrite)));
         file.close();
         if (!file) {
             throw std::runtime_error(errno != 0 ? std::strerror(errno) : "it cannot be written");
@@ -133,26 +133,26 @@ class WriteLog {
     struct alignas(64) Stripe {
         std::mutex mutex;
         std::vector<LastWrite> records;
-        std::vector<CandidateWrite> others;
+        std::vector<CandidateWrite> candidates;
         std::size_t prune_threshold = kMinPruneThreshold;
     };
 
     [[nodiscard]] std::uint64_t since_origin(std::int64_t time_ns) const noexcept {
         return std::min(static_cast<std::uint64_t>(std::max<std::int64_t>(0, time_ns - _origin_ns)) >> kTimeShift,
-                        kTimeLimit);
+                        kMaxLogTime);
     }
 
     void add_candidate(Stripe& stripe, const CandidateWrite& write) {
-        if (stripe.others.size() >= stripe.prune_threshold) {
+        if (stripe.candidates.size() >= stripe.prune_threshold) {
             prune_superseded(stripe);
-            stripe.prune_threshold = std::max(kMinPruneThreshold, 2 * stripe.others.size());
+            stripe.prune_threshold = std::max(kMinPruneThreshold, 2 * stripe.candidates.size());
         }
-        stripe.others.push_back(write);
+        stripe.candidates.push_back(write);
     }
 
     /// Remove the writes that a later acknowledged write has superseded.
     void prune_superseded(Stripe& stripe) {
-        std::erase_if(stripe.others, [&](const CandidateWrite& other) {
+        std::erase_if(stripe.candidates, [&](const CandidateWrite& other) {
             return other.end < stripe.records[(other.record - _first) / kStripes].begin();
         });
     }

@@ -60,7 +60,7 @@ class Schedule {
     }
 
     /// Throws std::invalid_argument if a stage is invalid or if no operations are planned.
-    explicit Schedule(const std::vector<Stage>& stages) : _exact(false) {
+    explicit Schedule(const std::vector<Stage>& stages) : _has_fixed_period(false) {
         double at = 0;
         for (const Stage& stage : stages) {
             if (!(stage.seconds >= 0 && stage.from >= 0 && stage.to >= 0 && at + stage.seconds < 1e9)) {
@@ -77,23 +77,23 @@ class Schedule {
         if (!(_planned > 0)) {
             throw std::invalid_argument("the stages plan no operations");
         }
-        _end_ns = nanoseconds(at);
+        _end_ns = seconds_to_ns(at);
         _seconds = static_cast<std::int64_t>(std::ceil(at));
     }
 
     /// Draw Poisson arrivals instead of uniform ones.
     void use_poisson_arrivals(std::uint64_t seed) {
-        _exact = false;
-        _random = true;
+        _has_fixed_period = false;
+        _is_poisson = true;
         _seed = mix64(seed ^ mix64(kArrivalsDomain * kGoldenGamma));
     }
 
     [[nodiscard]] std::int64_t due_ns(std::uint64_t number) {
-        if (_exact) [[likely]] {
+        if (_has_fixed_period) [[likely]] {
             const Uint128 offset = static_cast<Uint128>(number) * _numerator / _denominator;
             return static_cast<std::int64_t>(std::min<Uint128>(offset, kNever));
         }
-        return _random ? random_due_ns(number) : planned_due_ns(number);
+        return _is_poisson ? poisson_due_ns(number) : uniform_due_ns(number);
     }
 
     /// The number of operations that are due before a moment.
@@ -101,18 +101,18 @@ class Schedule {
         if (offset_ns <= 0) {
             return 0;
         }
-        if (_random) {
-            return random_due_before(offset_ns);
+        if (_is_poisson) {
+            return poisson_due_before(offset_ns);
         }
-        if (_exact) {
+        if (_has_fixed_period) {
             const Uint128 last = static_cast<Uint128>(offset_ns) * _denominator - 1;
             return static_cast<std::uint64_t>(last / _numerator) + 1;
         }
-        auto count = static_cast<std::uint64_t>(std::ceil(planned_at(static_cast<double>(offset_ns) / 1e9)));
-        while (count > 0 && planned_due_ns(count - 1) >= offset_ns) {
+        auto count = static_cast<std::uint64_t>(std::ceil(planned_operations_at(static_cast<double>(offset_ns) / 1e9)));
+        while (count > 0 && uniform_due_ns(count - 1) >= offset_ns) {
             --count;
         }
-        while (planned_due_ns(count) < offset_ns) {
+        while (uniform_due_ns(count) < offset_ns) {
             ++count;
         }
         return count;
@@ -123,11 +123,11 @@ class Schedule {
         if (number == 0) {
             return 0;
         }
-        if (!_random) {
+        if (!_is_poisson) {
             return due_ns(number) - due_ns(number - 1);
         }
         const std::size_t position = number - _first;
-        return position < _due.size() ? _due[position] - (position == 0 ? _part_begin_ns : _due[position - 1]) : 0;
+        return position < _due.size() ? _due[position] - (position == 0 ? _slice_begin_ns : _due[position - 1]) : 0;
     }
 
     /// The planned rate at a moment, in operations per second; 0 after the last stage.
@@ -155,7 +155,7 @@ class Schedule {
         double slope;
     };
 
-    [[nodiscard]] static std::int64_t nanoseconds(double seconds) noexcept {
+    [[nodiscard]] static std::int64_t seconds_to_ns(double seconds) noexcept {
         return static_cast<std::int64_t>(seconds * 1e9 + 0.5);
     }
 
@@ -168,7 +168,7 @@ class Schedule {
     }
 
     /// The number of operations that are planned until a moment.
-    [[nodiscard]] double planned_at(double at) const noexcept {
+    [[nodiscard]] double planned_operations_at(double at) const noexcept {
         const RateSegment& segment = _segments[segment_at(at)];
         const double elapsed = std::min(at, segment.end) - segment.begin;
         return segment.planned + elapsed * (segment.rate + segment.slope * elapsed / 2);
@@ -184,16 +184,16 @@ class Schedule {
         const RateSegment& segment = _segments[i];
         const double count = planned - segment.planned;
         if (count <= 0) {
-            return nanoseconds(segment.begin);
+            return seconds_to_ns(segment.begin);
         }
         const double rate = segment.rate;
         const double elapsed =
             segment.slope == 0 ? count / rate
                                : 2 * count / (rate + std::sqrt(std::max(0.0, rate * rate + 2 * segment.slope * count)));
-        return nanoseconds(std::min(segment.begin + elapsed, segment.end));
+        return seconds_to_ns(std::min(segment.begin + elapsed, segment.end));
     }
 
-    [[nodiscard]] std::int64_t planned_due_ns(std::uint64_t number) const noexcept {
+    [[nodiscard]] std::int64_t uniform_due_ns(std::uint64_t number) const noexcept {
         const auto planned = static_cast<double>(number);
         return planned < _planned ? time_of_planned_ns(planned) : kNever;
     }
@@ -202,7 +202,7 @@ class Schedule {
 
     /// A slice of one second of Poisson arrivals, made by repeated halving. `id` is 1 for the whole second, and the
     /// halves of a slice are 2 * id and 2 * id + 1.
-    struct SecondPart {
+    struct ArrivalSlice {
         std::uint64_t first;  ///< number of its first operation
         std::uint64_t count;
         std::uint64_t id = 1;
@@ -212,8 +212,8 @@ class Schedule {
         [[nodiscard]] double middle() const noexcept { return begin + size / 2; }
     };
 
-    [[nodiscard]] std::int64_t random_due_ns(std::uint64_t number) {
-        if (number - _first >= _due.size() && !find(number)) {
+    [[nodiscard]] std::int64_t poisson_due_ns(std::uint64_t number) {
+        if (number - _first >= _due.size() && !cache_arrivals_around(number)) {
             return kNever;
         }
         return _due[number - _first];
@@ -221,82 +221,83 @@ class Schedule {
 
     /// Cache the Poisson arrival times of an operation and its neighbours. Returns false if the operation is beyond the
     /// end of the schedule.
-    [[nodiscard]] bool find(std::uint64_t number) {
+    [[nodiscard]] bool cache_arrivals_around(std::uint64_t number) {
         if (number < _first || number >= _second_end) {
             while (_before_second.back() <= number) {
-                if (!count_next_second()) {
+                if (!sample_next_second_count()) {
                     return false;
                 }
             }
             const auto behind = std::upper_bound(_before_second.begin(), _before_second.end(), number);
-            open_second(behind - _before_second.begin() - 1);
-            _later_parts.assign(1, whole_second());
+            set_current_second(behind - _before_second.begin() - 1);
+            _later_slices.assign(1, whole_second());
         }
-        while (_later_parts.back().first + _later_parts.back().count <= number) {
-            _later_parts.pop_back();
+        while (_later_slices.back().first + _later_slices.back().count <= number) {
+            _later_slices.pop_back();
         }
-        SecondPart part = _later_parts.back();
-        _later_parts.pop_back();
+        ArrivalSlice part = _later_slices.back();
+        _later_slices.pop_back();
         while (part.count > kMaxUnsplitOperations) {
             const auto [left, right] = split_in_half(part);
             if (number < right.first) {
-                _later_parts.push_back(right);
+                _later_slices.push_back(right);
                 part = left;
             } else {
                 part = right;
             }
         }
-        _due = draw(part);
+        _due = sample_arrivals(part);
         _first = part.first;
-        _part_begin_ns = time_at_fraction_ns(part.begin);
+        _slice_begin_ns = time_at_fraction_ns(part.begin);
         return true;
     }
 
-    [[nodiscard]] std::uint64_t random_due_before(std::int64_t offset_ns) {
+    [[nodiscard]] std::uint64_t poisson_due_before(std::int64_t offset_ns) {
         const std::int64_t second = std::min(offset_ns / kSecond, _seconds);
-        while (static_cast<std::int64_t>(_before_second.size()) <= second + 1 && count_next_second()) {
+        while (static_cast<std::int64_t>(_before_second.size()) <= second + 1 && sample_next_second_count()) {
         }
         if (second == _seconds) {
             return _before_second.back();
         }
         Schedule other(*this);  // keeps the current part of this one
-        other.open_second(second);
-        SecondPart part = other.whole_second();
+        other.set_current_second(second);
+        ArrivalSlice part = other.whole_second();
         while (part.count > kMaxUnsplitOperations) {
             const auto [left, right] = other.split_in_half(part);
             part = offset_ns <= other.time_at_fraction_ns(part.middle()) ? left : right;
         }
-        const std::vector<std::int64_t> due = other.draw(part);
+        const std::vector<std::int64_t> due = other.sample_arrivals(part);
         return part.first +
                static_cast<std::uint64_t>(std::lower_bound(due.begin(), due.end(), offset_ns) - due.begin());
     }
 
     /// Draw the number of operations of the next second. Returns false after the last stage.
-    [[nodiscard]] bool count_next_second() {
+    [[nodiscard]] bool sample_next_second_count() {
         const auto second = static_cast<std::int64_t>(_before_second.size()) - 1;
         if (second >= _seconds) {
             return false;
         }
-        const double planned = planned_at(static_cast<double>(second) + 1) - planned_at(static_cast<double>(second));
-        SplitMix64 random = stream(second, 0);
+        const double planned =
+            planned_operations_at(static_cast<double>(second) + 1) - planned_operations_at(static_cast<double>(second));
+        SplitMix64 random = rng_for_slice(second, 0);
         _before_second.push_back(_before_second.back() + poisson(planned, random));
         return true;
     }
 
-    void open_second(std::int64_t second) {
+    void set_current_second(std::int64_t second) {
         _second = second;
-        _second_begin = planned_at(static_cast<double>(second));
-        _second_size = planned_at(static_cast<double>(second) + 1) - _second_begin;
+        _second_begin = planned_operations_at(static_cast<double>(second));
+        _second_size = planned_operations_at(static_cast<double>(second) + 1) - _second_begin;
         _second_end = _before_second[static_cast<std::size_t>(second) + 1];
     }
 
-    [[nodiscard]] SecondPart whole_second() const {
+    [[nodiscard]] ArrivalSlice whole_second() const {
         const std::uint64_t first = _before_second[static_cast<std::size_t>(_second)];
         return {first, _second_end - first};
     }
 
-    [[nodiscard]] std::pair<SecondPart, SecondPart> split_in_half(const SecondPart& part) const noexcept {
-        SplitMix64 random = stream(_second, part.id);
+    [[nodiscard]] std::pair<ArrivalSlice, ArrivalSlice> split_in_half(const ArrivalSlice& part) const noexcept {
+        SplitMix64 random = rng_for_slice(_second, part.id);
         std::uint64_t left = 0;
         std::uint64_t bits = part.count;
         for (; bits >= 64; bits -= 64) {
@@ -309,8 +310,8 @@ class Schedule {
     }
 
     /// Generate the sorted due times of the operations in a part of a second.
-    [[nodiscard]] std::vector<std::int64_t> draw(const SecondPart& part) const {
-        SplitMix64 random = stream(_second, part.id);
+    [[nodiscard]] std::vector<std::int64_t> sample_arrivals(const ArrivalSlice& part) const {
+        SplitMix64 random = rng_for_slice(_second, part.id);
         std::vector<std::int64_t> due(part.count);
         for (std::int64_t& each : due) {
             each = time_at_fraction_ns(part.begin + unit(random.next()) * part.size);
@@ -326,14 +327,14 @@ class Schedule {
                           earliest + kSecond - 1);
     }
 
-    [[nodiscard]] SplitMix64 stream(std::int64_t second, std::uint64_t id) const noexcept {
+    [[nodiscard]] SplitMix64 rng_for_slice(std::int64_t second, std::uint64_t id) const noexcept {
         return {mix64(_seed + ((static_cast<std::uint64_t>(second) << 32) + id) * kGoldenGamma), kGoldenGamma};
     }
 
     std::uint64_t _numerator = 1;
     std::uint64_t _denominator = 1;
-    bool _exact = true;  ///< a constant rate with uniform arrivals, computed with integers
-    bool _random = false;
+    bool _has_fixed_period = true;  ///< a constant rate with uniform arrivals, computed with integers
+    bool _is_poisson = false;
     std::vector<RateSegment> _segments;
     double _planned = 0;            ///< operations planned by all stages
     std::int64_t _end_ns = kNever;  ///< end of the last stage
@@ -345,9 +346,9 @@ class Schedule {
     double _second_begin = 0;                      ///< operations planned before the current second
     double _second_size = 0;                       ///< operations planned in the current second
     std::uint64_t _second_end = 0;                 ///< number of the first operation after the current second
-    std::vector<SecondPart> _later_parts;          ///< stack of the later parts of the current second
+    std::vector<ArrivalSlice> _later_slices;       ///< stack of the later parts of the current second
     std::uint64_t _first = 0;                      ///< number of the first operation of the current part
-    std::int64_t _part_begin_ns = 0;
+    std::int64_t _slice_begin_ns = 0;
     std::vector<std::int64_t> _due;  ///< due times of the operations in the current part
 };
 

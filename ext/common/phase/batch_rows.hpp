@@ -49,8 +49,9 @@ struct Batch {
                          [](const BatchRow& a, const BatchRow& b) { return a.key < b.key; });
     }
 
-    void settle(const std::vector<std::uint32_t>& some, Outcome outcome, std::string_view name, std::string_view why) {
-        for (const std::uint32_t row : some) {
+    void settle(const std::vector<std::uint32_t>& row_indexes, Outcome outcome, std::string_view name,
+                std::string_view why) {
+        for (const std::uint32_t row : row_indexes) {
             rows[row].outcome = outcome;
         }
         if (!name.empty() && outcome > error_outcome) {
@@ -61,7 +62,7 @@ struct Batch {
     }
 
     /// Set the outcome of all rows, except those that do not exist.
-    void settle_all(Outcome outcome) {
+    void set_all_outcomes(Outcome outcome) {
         for (std::size_t i = 0; i < count; ++i) {
             rows[i].outcome = rows[i].outcome == Outcome::not_found ? Outcome::not_found : outcome;
         }

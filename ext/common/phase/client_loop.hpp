@@ -42,8 +42,8 @@ class ClientLoop : public LoopThread {
     void run() final {
         const std::int64_t began = loop::now_ns();
         const loop::ThreadTimes before = loop::thread_times();
-        begin_all();
-        self().starting();
+        start_all_clients();
+        self().on_phase_start();
         while (self().has_work()) {
             pass();
         }
@@ -78,20 +78,20 @@ class ClientLoop : public LoopThread {
 
     // ---- hooks that a worker may override
 
-    void starting() {}
+    void on_phase_start() {}
     [[nodiscard]] std::span<const loop::Event> wait_for_events(std::int64_t until) { return _reactor.wait(until); }
     [[nodiscard]] bool has_work() const noexcept { return _running != 0; }
     /// Called after the rows of a batch are generated, before the batch is timed.
-    static void drawn(Batch&) {}
+    static void on_batch_generated(Batch&) {}
     /// Called once when the phase stops starting new operations.
-    void stopping() {}
+    void on_phase_stop() {}
     /// Called when a timer that the worker set with `set_timer` expires.
     void on_timer(Client&, std::uint32_t, std::int64_t) {}
 
     // ---- the loop
 
     void pass() {
-        wait_for_writer();
+        wait_for_sample_writer();
         const auto events = self().wait_for_events(next_wakeup_ns());
         const std::lock_guard lock(_counts_mutex);
         self().serve(events);
@@ -104,7 +104,7 @@ class ClientLoop : public LoopThread {
         if (is_stopped(now) && !_is_stopping) {
             _is_stopping = true;
             end_waiting_clients();
-            self().stopping();
+            self().on_phase_stop();
         }
         if (forced && !_is_force_stopping) {
             _is_force_stopping = true;
@@ -121,7 +121,7 @@ class ClientLoop : public LoopThread {
                 continue;
             }
             if (client.wait == Wait::due) {
-                --_waiting_due;
+                --_clients_waiting_to_start;
                 begin(timer.client, now);
             } else {
                 self().on_timer(client, timer.client, now);
@@ -190,7 +190,7 @@ class ClientLoop : public LoopThread {
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
     /// Let each client take its first operation, and send the resulting requests.
-    void begin_all() {
+    void start_all_clients() {
         const std::lock_guard lock(_counts_mutex);
         _running = _clients.size();
         for (std::uint32_t client = 0, all = static_cast<std::uint32_t>(_clients.size()); client < all; ++client) {
@@ -200,9 +200,9 @@ class ClientLoop : public LoopThread {
     }
 
     /// Block while the queue of latency samples is full, so that its writer can catch up. A stop ends the wait.
-    void wait_for_writer() const {
+    void wait_for_sample_writer() const {
         while (_plan.samples != nullptr && _plan.samples->is_full() && !is_stopped(loop::now_ns())) {
-            _plan.samples->wait_for_room();
+            _plan.samples->wait_for_space();
         }
     }
 
@@ -215,7 +215,7 @@ class ClientLoop : public LoopThread {
         if (_operations.oldest() != kNoClient) {
             earlier(_clients[_operations.oldest()].deadline_ns);
         }
-        if (_plan.deadline_ns >= 0 && _waiting_due != 0) {
+        if (_plan.deadline_ns >= 0 && _clients_waiting_to_start != 0) {
             earlier(_plan.deadline_ns);
         }
         return at;
@@ -225,7 +225,7 @@ class ClientLoop : public LoopThread {
     void end_waiting_clients() {
         for (std::uint32_t index = 0; index < _clients.size(); ++index) {
             if (_clients[index].wait == Wait::due) {
-                --_waiting_due;
+                --_clients_waiting_to_start;
                 end_unstarted_client(_clients[index]);
             }
         }
@@ -260,7 +260,7 @@ class ClientLoop : public LoopThread {
             }
             row.key.assign(_key_buffer.data(), _source.write_key(row.op.record, _key_buffer.data()));
         }
-        self().drawn(batch);
+        self().on_batch_generated(batch);
     }
 
     /// Claim and generate the next operation. If none is left, end the client and return false.
@@ -285,7 +285,7 @@ class ClientLoop : public LoopThread {
             wait_for_queue(client);
             _idle.push_back(index);
         } else if (client.batch != nullptr) {
-            self().drawn(*client.batch);
+            self().on_batch_generated(*client.batch);
         }
         return taken == TakeResult::one;
     }
@@ -299,7 +299,7 @@ class ClientLoop : public LoopThread {
     void wait_for_queue(Client& client) noexcept {
         client.wait = Wait::due;
         ++client.turn;
-        ++_waiting_due;
+        ++_clients_waiting_to_start;
     }
 
     [[nodiscard]] bool has_queue_wakeup() const noexcept { return _queue != nullptr && _queue->has_wakeup(); }
@@ -311,13 +311,13 @@ class ClientLoop : public LoopThread {
             return;
         }
         for (const std::uint32_t index : unblocked) {
-            --_waiting_due;
+            --_clients_waiting_to_start;
             begin(index, loop::now_ns());
         }
         for (std::size_t left = _idle.size(); left != 0 && _idle.size() == left; --left) {  // until the queue is empty
             const std::uint32_t index = _idle.back();
             _idle.pop_back();
-            --_waiting_due;
+            --_clients_waiting_to_start;
             take(index);
         }
     }
@@ -326,7 +326,7 @@ class ClientLoop : public LoopThread {
 
     [[nodiscard]] std::int64_t start_ns(const OperationHeader& head, std::int64_t due, std::int64_t now) {
         if (has_recorded_times()) {
-            return _pacer.start_after([&head] { return head.gap_ns; }, due, now);
+            return _pacer.apply_catch_up([&head] { return head.gap_ns; }, due, now);
         }
         return _pacer.start_ns(head.number, due, now);
     }
@@ -352,7 +352,7 @@ class ClientLoop : public LoopThread {
             if (start <= now) {
                 begin(index, now);
             } else {
-                ++_waiting_due;
+                ++_clients_waiting_to_start;
                 set_timer(client, index, start, Wait::due);
             }
             return;
@@ -360,7 +360,7 @@ class ClientLoop : public LoopThread {
     }
 
     void drop_late(const Client& client, std::int64_t now) {
-        acknowledge_all(client, Outcome::failed);
+        acknowledge_inserts(client, Outcome::failed);
         _recorder.record_dropped(_plan.recorded_kind(client.op), client.intended_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
             _inner.record_dropped(static_cast<std::size_t>(OpKind::read), client.intended_ns, now);
@@ -397,7 +397,7 @@ class ClientLoop : public LoopThread {
         if (const auto failed = client.failed_attempts) {
             record_outcome(client, failed->outcome, failed->error, failed->detail, loop::now_ns());
         } else {
-            acknowledge_all(client, Outcome::failed);
+            acknowledge_inserts(client, Outcome::failed);
         }
         client.wait = Wait::nothing;
         ++client.turn;
@@ -429,7 +429,7 @@ class ClientLoop : public LoopThread {
         _attempts.add(error);
         const std::int64_t pause_ns = _plan.backoff_ns[std::min(failed.count++, _plan.backoff_ns.size() - 1)];
         const auto percent = static_cast<std::int64_t>(80 + mix64(static_cast<std::uint64_t>(now) + index) % 41);
-        ++_waiting_due;
+        ++_clients_waiting_to_start;
         set_timer(client, index, now + 1 + pause_ns * percent / 100, Wait::due);  // never within this pass
     }
 
@@ -449,7 +449,7 @@ class ClientLoop : public LoopThread {
         if (outcome == Outcome::failed || outcome == Outcome::unknown) {
             _errors.add(kind, static_cast<int>(outcome), error, detail);
         }
-        acknowledge_all(client, outcome);
+        acknowledge_inserts(client, outcome);
     }
 
     void acknowledge(const Operation& op, bool was_inserted) {
@@ -459,7 +459,7 @@ class ClientLoop : public LoopThread {
     }
 
     /// Report the outcome of each inserted row to the key generator.
-    void acknowledge_all(const Client& client, Outcome outcome) {
+    void acknowledge_inserts(const Client& client, Outcome outcome) {
         if (client.batch == nullptr) {
             acknowledge(client.op, outcome == Outcome::ok);
             return;
@@ -483,7 +483,7 @@ class ClientLoop : public LoopThread {
     }
 
     std::priority_queue<Timer, std::vector<Timer>, std::greater<>> _timers;
-    std::uint64_t _waiting_due = 0;
+    std::uint64_t _clients_waiting_to_start = 0;
     bool _has_succeeded = false;
     OperationQueue::Reader* _queue = nullptr;  ///< null if the engine generates the operations
     std::vector<std::uint32_t> _idle;          ///< clients that wait for Python to fill the queue

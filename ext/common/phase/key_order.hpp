@@ -24,49 +24,49 @@ class KeyOrder {
     /// An operation's position in the queue of its key.
     struct QueuePosition {
         std::uint64_t key = 0;
-        OperationGroup* turn = nullptr;  ///< null: in no queue
+        OperationGroup* group = nullptr;  ///< null: in no queue
     };
 
     /// Add an operation to the queue of its key, and return its position.
     [[nodiscard]] QueuePosition join(std::uint64_t key, bool reads) {
-        std::list<OperationGroup>& turns = _turns[key];
-        if (turns.empty() || !reads || !turns.back().reads) {
-            turns.push_back({.reads = reads, .has_begun = turns.empty()});
+        std::list<OperationGroup>& groups = _groups_by_key[key];
+        if (groups.empty() || !reads || !groups.back().reads) {
+            groups.push_back({.reads = reads, .has_begun = groups.empty()});
         }
-        ++turns.back().operations;
-        return {key, &turns.back()};
+        ++groups.back().operations;
+        return {key, &groups.back()};
     }
 
-    [[nodiscard]] static bool may_begin(const QueuePosition& position) noexcept { return position.turn->has_begun; }
+    [[nodiscard]] static bool may_begin(const QueuePosition& position) noexcept { return position.group->has_begun; }
 
     /// Register a blocked client, which `leave` wakes when its operation may start.
-    static void wait(const QueuePosition& position, const Waiter& waiter) { position.turn->waiters.push_back(waiter); }
+    static void wait(const QueuePosition& position, const Waiter& waiter) { position.group->waiters.push_back(waiter); }
 
     /// Remove a finished or skipped operation. Calls `wake(waiter)` for each client that this unblocks.
     template <class Wake>
     void leave(QueuePosition& position, Wake&& wake) {
-        OperationGroup* const turn = position.turn;
-        position.turn = nullptr;
-        if (turn == nullptr || --turn->operations != 0 || !turn->has_begun) {
+        OperationGroup* const group = position.group;
+        position.group = nullptr;
+        if (group == nullptr || --group->operations != 0 || !group->has_begun) {
             return;
         }
-        const auto found = _turns.find(position.key);
-        std::list<OperationGroup>& turns = found->second;
-        while (!turns.empty() && turns.front().operations == 0) {
-            turns.pop_front();
+        const auto found = _groups_by_key.find(position.key);
+        std::list<OperationGroup>& groups = found->second;
+        while (!groups.empty() && groups.front().operations == 0) {
+            groups.pop_front();
         }
-        if (turns.empty()) {
-            _turns.erase(found);
+        if (groups.empty()) {
+            _groups_by_key.erase(found);
             return;
         }
-        turns.front().has_begun = true;
-        for (const Waiter& waiter : turns.front().waiters) {
+        groups.front().has_begun = true;
+        for (const Waiter& waiter : groups.front().waiters) {
             wake(waiter);
         }
     }
 
   private:
-    std::unordered_map<std::uint64_t, std::list<OperationGroup>> _turns;
+    std::unordered_map<std::uint64_t, std::list<OperationGroup>> _groups_by_key;
 };
 
 }  // namespace ycsbpy::engine

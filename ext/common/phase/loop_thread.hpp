@@ -49,8 +49,8 @@ class LoopThread {
   protected:
     LoopThread(SharedPhase& shared, const PhasePlan& plan)
         : _pacer(shared, plan),
-          _recorder(plan.kinds(), kOutcomes, plan.paced, plan.samples),
-          _inner(kInnerKinds, kOutcomes, plan.paced, plan.samples_inner ? plan.samples : nullptr) {}
+          _recorder(plan.kinds(), kOutcomeCount, plan.paced, plan.samples),
+          _inner(kReadModifyWriteStepCount, kOutcomeCount, plan.paced, plan.samples_inner ? plan.samples : nullptr) {}
 
     std::mutex _counts_mutex;
     Pacer _pacer;

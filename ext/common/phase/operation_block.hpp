@@ -63,10 +63,10 @@ class OperationBlock {
                _values.size() * sizeof(ValuePlan) + _fields.size() * sizeof(std::uint32_t) + _bytes.size();
     }
 
-    // ---- reading: `next_head`, and then `next_row` for each of its rows
+    // ---- reading: `next_header`, and then `next_row` for each of its rows
 
     [[nodiscard]] bool is_read() const noexcept { return _read.heads == _heads.size(); }
-    [[nodiscard]] const OperationHeader& next_head() noexcept { return _heads[_read.heads++]; }
+    [[nodiscard]] const OperationHeader& next_header() noexcept { return _heads[_read.heads++]; }
 
     void next_row(Operation& op) {
         const Row& row = _rows[_read.rows++];

@@ -43,10 +43,10 @@ class OperationQueue {
     explicit OperationQueue(QueueSettings settings)
         : _settings(std::move(settings)),
           _field_count(_settings.fields.size()),
-          _outline(std::make_shared<ExternalWorkloadInfo>()),
-          _source(OperationSource::for_external(_settings.fields, _settings.blind_updates, _outline)) {
-        _outline->field_names = _settings.fields;
-        _outline->field_names.resize(_field_count + kMaxExtraFields);
+          _workload_info(std::make_shared<ExternalWorkloadInfo>()),
+          _source(OperationSource::for_external(_settings.fields, _settings.blind_updates, _workload_info)) {
+        _workload_info->field_names = _settings.fields;
+        _workload_info->field_names.resize(_field_count + kMaxExtraFields);
     }
 
     /// The source that copies the keys and values of queued operations into requests.
@@ -58,10 +58,10 @@ class OperationQueue {
     /// Register an extra field name and return its index, or -1 if there are too many. No lock is needed: the list
     /// never reallocates, and threads read a name only after taking an operation that uses it.
     [[nodiscard]] std::int64_t add_field(std::string name) {
-        if (_field_count == _outline->field_names.size()) {
+        if (_field_count == _workload_info->field_names.size()) {
             return -1;
         }
-        _outline->field_names[_field_count] = std::move(name);
+        _workload_info->field_names[_field_count] = std::move(name);
         return static_cast<std::int64_t>(_field_count++);
     }
 
@@ -72,12 +72,12 @@ class OperationQueue {
             return 0;
         }
         const std::lock_guard lock(_mutex);
-        if (_readers.empty() && _bytes < kExampleBytes) {
-            find_examples(block);
+        if (_readers.empty() && _bytes < kMaxBytesScannedForExamples) {
+            collect_example_operations(block);
         }
         _bytes += block.size();
         _blocks.push_back(std::exchange(block, {}));
-        wake_idle();
+        wake_idle_readers();
         return std::exchange(_empty_since_ns, 0);
     }
 
@@ -85,7 +85,7 @@ class OperationQueue {
     void close() {
         const std::lock_guard lock(_mutex);
         _is_closed = true;
-        wake_idle();
+        wake_idle_readers();
     }
 
     /// Whether the queue is full. If so, `free_space_fd` becomes readable when a quarter of the queue is free again.
@@ -205,18 +205,18 @@ class OperationQueue {
     };
 
   private:
-    static constexpr std::size_t kExampleBytes = 1 << 18;
+    static constexpr std::size_t kMaxBytesScannedForExamples = 1 << 18;
     static constexpr std::size_t kMaxExamples = 32;
 
-    void find_examples(OperationBlock block) {
+    void collect_example_operations(OperationBlock block) {
         Operation op;
         const auto is_alike = [&op](const Operation& other) {
             return other.kind == op.kind && other.external_read_fields == op.external_read_fields &&
                    std::ranges::equal(other.values, op.values, {}, &ValuePlan::field, &ValuePlan::field);
         };
-        std::vector<Operation>& examples = _outline->examples;
+        std::vector<Operation>& examples = _workload_info->examples;
         while (!block.is_read()) {
-            for (std::size_t rows = block.next_head().rows; rows != 0; --rows) {
+            for (std::size_t rows = block.next_header().rows; rows != 0; --rows) {
                 block.next_row(op);
                 if (examples.size() < kMaxExamples && std::ranges::none_of(examples, is_alike)) {
                     op.external_bytes = {};
@@ -226,7 +226,7 @@ class OperationQueue {
         }
     }
 
-    void wake_idle() noexcept {
+    void wake_idle_readers() noexcept {
         for (const auto& reader : _readers) {
             if (std::exchange(reader->_is_idle, false)) {
                 reader->wake(true);
@@ -248,7 +248,7 @@ class OperationQueue {
 
     [[nodiscard]] OperationHeader read_next(PhaseClient& client) {
         OperationBlock& block = _blocks.front();
-        const OperationHeader head = block.next_head();
+        const OperationHeader head = block.next_header();
         if (client.batch == nullptr) {
             block.next_row(client.op);
         } else {
@@ -278,7 +278,7 @@ class OperationQueue {
 
     const QueueSettings _settings;
     std::size_t _field_count;
-    const std::shared_ptr<ExternalWorkloadInfo> _outline;
+    const std::shared_ptr<ExternalWorkloadInfo> _workload_info;
     const OperationSource _source;
     loop::Waker _space_waker;
 

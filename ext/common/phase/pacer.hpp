@@ -19,13 +19,13 @@ class Pacer {
     /// Return the start time of an operation that is due at `due`, or `pacing::kNever` if it must be dropped as too
     /// late.
     [[nodiscard]] std::int64_t start_ns(std::uint64_t number, std::int64_t due, std::int64_t now) {
-        return start_after([&] { return _schedule.gap_before(number) * static_cast<std::int64_t>(_plan.shards); }, due,
-                           now);
+        return apply_catch_up([&] { return _schedule.gap_before(number) * static_cast<std::int64_t>(_plan.shards); },
+                              due, now);
     }
 
     /// Apply the catch-up policy to an operation that is due `gap()` nanoseconds after this engine's previous one.
     template <class Gap>
-    [[nodiscard]] std::int64_t start_after(Gap&& gap, std::int64_t due, std::int64_t now) {
+    [[nodiscard]] std::int64_t apply_catch_up(Gap&& gap, std::int64_t due, std::int64_t now) {
         if (now - due <= pacing::kLateNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
             return due;
         }
@@ -42,11 +42,11 @@ class Pacer {
     /// Return the start time of a late operation. All threads together catch up at twice the scheduled rate, and
     /// compensate for timers that fire late.
     [[nodiscard]] std::int64_t paced(std::int64_t gap, std::int64_t now) noexcept {
-        std::int64_t last = _shared.late_start_ns.load(std::memory_order_relaxed);
+        std::int64_t last = _shared.last_catch_up_start_ns.load(std::memory_order_relaxed);
         std::int64_t start = 0;
         do {
             start = std::max(now - pacing::kLateNs, last + gap / 2);
-        } while (!_shared.late_start_ns.compare_exchange_weak(last, start, std::memory_order_relaxed));
+        } while (!_shared.last_catch_up_start_ns.compare_exchange_weak(last, start, std::memory_order_relaxed));
         return start;
     }
 

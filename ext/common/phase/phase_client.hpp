@@ -15,9 +15,9 @@ inline constexpr std::uint32_t kNoClient = 0xFFFFFFFF;
 
 /// The values match `ycsbpy.ops.Outcome`.
 enum class Outcome : std::uint8_t { ok = 0, not_found = 1, failed = 2, unknown = 3 };
-inline constexpr std::size_t kOutcomes = 4;
+inline constexpr std::size_t kOutcomeCount = 4;
 /// A read-modify-write consists of two inner operations: a read and an update.
-inline constexpr std::size_t kInnerKinds = 2;
+inline constexpr std::size_t kReadModifyWriteStepCount = 2;
 
 struct Batch;
 

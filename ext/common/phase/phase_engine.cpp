@@ -20,7 +20,7 @@ struct PhaseEngine::Threads {
 
     /// Run `work`. If it throws, stop the phase and keep the error message.
     template <class Work>
-    void guard(SharedPhase& shared, Work&& work) {
+    void run_or_stop_phase(SharedPhase& shared, Work&& work) {
         try {
             work();
         } catch (const std::exception& error) {
@@ -39,12 +39,12 @@ struct PhaseEngine::Threads {
     }
 
     template <class RecorderOf>
-    void move_into(Recorder& recorder, std::size_t kinds, bool paced, RecorderOf&& recorder_of) {
+    void move_latencies_into(Recorder& recorder, std::size_t kinds, bool paced, RecorderOf&& recorder_of) {
         if (recorder.kinds() < kinds) {
             throw std::invalid_argument("the recorder has not all kinds of operations that are recorded");
         }
         for (LoopThread* const worker : workers) {
-            Recorder taken(kinds, kOutcomes, paced);
+            Recorder taken(kinds, kOutcomeCount, paced);
             worker->with_counts_locked([&] {
                 recorder_of(*worker).swap(taken);
                 recorder_of(*worker).flush_samples();
@@ -74,7 +74,7 @@ void PhaseEngine::connect(std::int64_t until) {
     _threads->ensure_workers(*this);
     for (LoopThread* const worker : _threads->workers) {
         _threads->threads.emplace_back(
-            [this, worker, until] { _threads->guard(shared(), [&] { worker->connect(until); }); });
+            [this, worker, until] { _threads->run_or_stop_phase(shared(), [&] { worker->connect(until); }); });
     }
     join();
     _threads->threads.clear();
@@ -87,7 +87,7 @@ void PhaseEngine::start(std::int64_t origin_ns, std::int64_t deadline_ns) {
     shared().running.store(static_cast<std::uint32_t>(_threads->workers.size()));
     for (LoopThread* const worker : _threads->workers) {
         _threads->threads.emplace_back([this, worker] {
-            _threads->guard(shared(), [&] { worker->run(); });
+            _threads->run_or_stop_phase(shared(), [&] { worker->run(); });
             if (shared().running.fetch_sub(1) == 1) {
                 on_all_threads_ended();
             }
@@ -154,13 +154,13 @@ std::map<std::string, std::uint64_t> PhaseEngine::attempts() {
 }
 
 void PhaseEngine::merge_into(Recorder& recorder) {
-    _threads->move_into(recorder, plan().kinds(), plan().paced,
-                        [](LoopThread& worker) -> Recorder& { return worker.recorder(); });
+    _threads->move_latencies_into(recorder, plan().kinds(), plan().paced,
+                                  [](LoopThread& worker) -> Recorder& { return worker.recorder(); });
 }
 
 void PhaseEngine::merge_inner_into(Recorder& recorder) {
-    _threads->move_into(recorder, kInnerKinds, plan().paced,
-                        [](LoopThread& worker) -> Recorder& { return worker.inner(); });
+    _threads->move_latencies_into(recorder, kReadModifyWriteStepCount, plan().paced,
+                                  [](LoopThread& worker) -> Recorder& { return worker.inner(); });
 }
 
 std::string PhaseEngine::broken() {

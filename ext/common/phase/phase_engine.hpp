@@ -65,7 +65,8 @@ class PhaseEngine {
     PhaseEngine(const PhasePlan& plan, const OperationSource& source);
 
     /// Return the size of part number `part` when `all` is split evenly into `parts`.
-    [[nodiscard]] static std::uint64_t share(std::uint64_t all, std::uint32_t parts, std::uint32_t part) noexcept {
+    [[nodiscard]] static std::uint64_t even_split_size(std::uint64_t all, std::uint32_t parts,
+                                                       std::uint32_t part) noexcept {
         return all / parts + (part < all % parts ? 1 : 0);
     }
 

@@ -24,7 +24,7 @@ class OperationQueue;
 inline constexpr std::uint64_t kNoCount = std::numeric_limits<std::uint64_t>::max();
 
 /// Maps each `OpKind` to the index under which its latencies are recorded.
-using KindNumbers = std::array<std::uint8_t, kOpKinds>;
+using RecorderIndexByKind = std::array<std::uint8_t, kOpKinds>;
 
 /// The settings of a phase. Times are nanoseconds of CLOCK_MONOTONIC.
 struct PhasePlan {
@@ -40,9 +40,9 @@ struct PhasePlan {
     std::int64_t origin_ns = 0;     ///< start of the phase; `PhaseEngine::start` sets it and `deadline_ns`
     std::int64_t deadline_ns = -1;  ///< no operation begins after this time; -1: no limit
     std::int64_t timeout_ns = 20'000'000'000;
-    std::uint64_t batch_size = 1;               ///< rows per operation; `count` counts rows
-    KindNumbers recorded_as{0, 1, 2, 3, 4, 5};  ///< the recorder's index for each `OpKind`
-    std::uint8_t absent_as = 0;                 ///< the recorder's index for unbatched reads of absent keys
+    std::uint64_t batch_size = 1;                       ///< rows per operation; `count` counts rows
+    RecorderIndexByKind recorded_as{0, 1, 2, 3, 4, 5};  ///< the recorder's index for each `OpKind`
+    std::uint8_t absent_as = 0;                         ///< the recorder's index for unbatched reads of absent keys
 
     OperationQueue* queue = nullptr;  ///< null unless Python generates the operations
     SampleQueue* samples = nullptr;   ///< receives a sample of each operation; null: none

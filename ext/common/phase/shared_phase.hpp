@@ -33,8 +33,8 @@ class SharedPhase {
 
     alignas(64) std::atomic<std::uint64_t> next{0};
     alignas(64) std::atomic<int> stop{0};
-    std::atomic<std::int64_t> late_start_ns{0};  ///< latest start time given to an overdue operation
-    std::atomic<std::uint32_t> running{0};       ///< threads that have not ended
+    std::atomic<std::int64_t> last_catch_up_start_ns{0};  ///< latest start time given to an overdue operation
+    std::atomic<std::uint32_t> running{0};                ///< threads that have not ended
 
   private:
     virtual void wake_threads() noexcept = 0;

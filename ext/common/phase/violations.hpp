@@ -10,7 +10,7 @@
 
 namespace ycsbpy::engine {
 
-inline constexpr std::string_view kNeverWritten = "there is a record that was never written";
+inline constexpr std::string_view kNeverWrittenMessage = "there is a record that was never written";
 
 /// Return the violation message for a missing record; empty if the workload may have deleted the record.
 [[nodiscard]] inline std::string_view missing_record_message(const WorkloadSpec& spec) noexcept {

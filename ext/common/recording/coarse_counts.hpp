@@ -28,7 +28,7 @@ inline constexpr std::size_t kCounts = hdr::kCounts >> kMergedBucketBits;
 [[nodiscard]] constexpr std::size_t index_of(std::uint64_t value) noexcept {
     return hdr::index_of(std::min(value, hdr::kHighest)) >> kMergedBucketBits;
 }
-[[nodiscard]] constexpr std::uint64_t lowest(std::size_t index) noexcept {
+[[nodiscard]] constexpr std::uint64_t bucket_lower_bound(std::size_t index) noexcept {
     return hdr::lowest_equivalent(index << kMergedBucketBits);
 }
 
@@ -106,9 +106,9 @@ class Packed {
                 seen += count;
                 return true;
             }
-            const auto width = static_cast<double>(lowest(index + 1) - 1 - lowest(index));
+            const auto width = static_cast<double>(bucket_lower_bound(index + 1) - 1 - bucket_lower_bound(index));
             const double fraction = static_cast<double>(wanted - seen) / static_cast<double>(count);
-            value = lowest(index) + static_cast<std::uint64_t>(width * fraction);
+            value = bucket_lower_bound(index) + static_cast<std::uint64_t>(width * fraction);
             return false;
         });
         return std::min(value, _max);
@@ -123,8 +123,9 @@ class Packed {
         std::uint64_t below = 0;
         for_each_bucket([&](std::size_t index, std::uint64_t count) {
             if (index == last) {
-                const auto width = static_cast<double>(std::min(lowest(index + 1) - 1, _max) - lowest(index) + 1);
-                const double fraction = static_cast<double>(value - lowest(index) + 1) / width;
+                const auto width = static_cast<double>(std::min(bucket_lower_bound(index + 1) - 1, _max) -
+                                                       bucket_lower_bound(index) + 1);
+                const double fraction = static_cast<double>(value - bucket_lower_bound(index) + 1) / width;
                 below += static_cast<std::uint64_t>(static_cast<double>(count) * fraction);
             } else if (index < last) {
                 below += count;
@@ -165,12 +166,12 @@ class CoarseCounts {
                 std::accumulate(first, first + (std::size_t{1} << coarse::kMergedBucketBits), std::uint64_t{0});
         }
         _total += other.total();
-        add_sum(other.sum().high == 0 ? other.sum().low : kNoLimit);
+        add_sum(other.sum().high == 0 ? other.sum().low : kMaxSum);
         _max = std::max(_max, other.max());
     }
 
     void add(const CoarseCounts& other) noexcept {
-        for (std::size_t index = 0; index < other.used(); ++index) {
+        for (std::size_t index = 0; index < other.used_bucket_count(); ++index) {
             _counts[index] += other._counts[index];
         }
         _total += other._total;
@@ -189,7 +190,7 @@ class CoarseCounts {
     }
 
     void clear() noexcept {
-        std::fill_n(_counts.begin(), used(), 0);
+        std::fill_n(_counts.begin(), used_bucket_count(), 0);
         _total = _sum = _max = 0;
     }
 
@@ -219,12 +220,14 @@ class CoarseCounts {
     }
 
   private:
-    static constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
+    static constexpr std::uint64_t kMaxSum = std::numeric_limits<std::uint64_t>::max();
 
     /// The number of buckets up to and including the highest non-empty one.
-    [[nodiscard]] std::size_t used() const noexcept { return _total == 0 ? 0 : coarse::index_of(_max) + 1; }
+    [[nodiscard]] std::size_t used_bucket_count() const noexcept {
+        return _total == 0 ? 0 : coarse::index_of(_max) + 1;
+    }
 
-    void add_sum(std::uint64_t sum) noexcept { _sum += std::min(sum, kNoLimit - _sum); }
+    void add_sum(std::uint64_t sum) noexcept { _sum += std::min(sum, kMaxSum - _sum); }
 
     std::vector<std::uint64_t> _counts = std::vector<std::uint64_t>(coarse::kCounts);
     std::uint64_t _total = 0;

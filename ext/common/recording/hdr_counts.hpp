@@ -25,18 +25,18 @@ inline constexpr std::uint64_t kLowest = 1;
 inline constexpr std::uint64_t kHighest = 3'600'000'000'000;
 inline constexpr int kSignificantDigits = 3;
 
-inline constexpr unsigned kHalfMagnitude = 10;  ///< 2 * 10^3 values need 2^11 sub-buckets
-inline constexpr std::uint64_t kHalfCount = std::uint64_t{1} << kHalfMagnitude;
-inline constexpr std::uint64_t kSubBucketMask = 2 * kHalfCount - 1;
+inline constexpr unsigned kSubBucketHalfCountBits = 10;  ///< 2 * 10^3 values need 2^11 sub-buckets
+inline constexpr std::uint64_t kSubBucketHalfCount = std::uint64_t{1} << kSubBucketHalfCountBits;
+inline constexpr std::uint64_t kSubBucketMask = 2 * kSubBucketHalfCount - 1;
 
 [[nodiscard]] constexpr std::size_t index_of(std::uint64_t value) noexcept {
-    const auto bucket = static_cast<unsigned>(std::bit_width(value | kSubBucketMask)) - (kHalfMagnitude + 1);
-    return (static_cast<std::size_t>(bucket) << kHalfMagnitude) + static_cast<std::size_t>(value >> bucket);
+    const auto bucket = static_cast<unsigned>(std::bit_width(value | kSubBucketMask)) - (kSubBucketHalfCountBits + 1);
+    return (static_cast<std::size_t>(bucket) << kSubBucketHalfCountBits) + static_cast<std::size_t>(value >> bucket);
 }
 
 [[nodiscard]] constexpr std::uint64_t lowest_equivalent(std::size_t index) noexcept {
-    const std::size_t bucket = index < 2 * kHalfCount ? 0 : (index >> kHalfMagnitude) - 1;
-    return (index - (bucket << kHalfMagnitude)) << bucket;
+    const std::size_t bucket = index < 2 * kSubBucketHalfCount ? 0 : (index >> kSubBucketHalfCountBits) - 1;
+    return (index - (bucket << kSubBucketHalfCountBits)) << bucket;
 }
 
 [[nodiscard]] constexpr std::uint64_t highest_equivalent(std::size_t index) noexcept {
@@ -44,7 +44,7 @@ inline constexpr std::uint64_t kSubBucketMask = 2 * kHalfCount - 1;
 }
 
 /// Number of counters: all buckets up to and including the one that holds `kHighest`.
-inline constexpr std::size_t kCounts = (index_of(kHighest) / kHalfCount + 1) * kHalfCount;
+inline constexpr std::size_t kCounts = (index_of(kHighest) / kSubBucketHalfCount + 1) * kSubBucketHalfCount;
 static_assert(kCounts == 33792);
 
 }  // namespace hdr

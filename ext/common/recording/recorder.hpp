@@ -28,7 +28,7 @@ class Recorder {
     /// only when a histogram is first used. Never blocks: callers with a queue of samples must check
     /// `SampleQueue::is_full` themselves.
     void record(std::size_t kind, std::size_t outcome, std::int64_t intended, std::int64_t start, std::int64_t end) {
-        const std::size_t cell = cell_of(kind, outcome);
+        const std::size_t cell = histogram_index(kind, outcome);
         histogram(cell).record(elapsed(start, end));
         if (_response) {
             histogram(cell + 1).record(elapsed(intended, end));
@@ -42,7 +42,7 @@ class Recorder {
 
     /// Record how long an operation that was never sent has waited. It has a response time but no service time.
     void record_dropped(std::size_t kind, std::int64_t intended, std::int64_t now) {
-        histogram(cell_of(kind, 0) + 1).record(elapsed(intended, now));
+        histogram(histogram_index(kind, 0) + 1).record(elapsed(intended, now));
     }
 
     /// Move buffered samples to the queue.
@@ -54,7 +54,7 @@ class Recorder {
 
     /// Remove and return one histogram; null if nothing was recorded in it.
     [[nodiscard]] std::unique_ptr<HdrCounts> take(std::size_t kind, std::size_t outcome, bool response) noexcept {
-        return std::move(_cells[cell_of(kind, outcome) + (response ? 1 : 0)]);
+        return std::move(_cells[histogram_index(kind, outcome) + (response ? 1 : 0)]);
     }
 
     /// Swap all histograms with a recorder of the same kinds and outcomes. `recorded()` does not change.
@@ -80,15 +80,15 @@ class Recorder {
   private:
     void buffer_sample(const Sample& sample) {
         if (_block.capacity() == 0) [[unlikely]] {
-            _block.reserve(SampleQueue::kBlock);
+            _block.reserve(SampleQueue::kSamplesPerBlock);
         }
         _block.push_back(sample);
-        if (_block.size() == SampleQueue::kBlock) [[unlikely]] {
+        if (_block.size() == SampleQueue::kSamplesPerBlock) [[unlikely]] {
             flush_samples();
         }
     }
 
-    [[nodiscard]] std::size_t cell_of(std::size_t kind, std::size_t outcome) const noexcept {
+    [[nodiscard]] std::size_t histogram_index(std::size_t kind, std::size_t outcome) const noexcept {
         return (kind * _outcomes + outcome) * 2;
     }
 

@@ -64,7 +64,7 @@ class SampleCsvFormatter {
   private:
     static inline const std::string kTotal = "TOTAL";
     static constexpr std::size_t kMaxDigits = 20;  ///< maximum length of a number, with its sign
-    static constexpr std::int64_t kMicroseconds = 1'000'000;
+    static constexpr std::int64_t kMicrosPerSecond = 1'000'000;
 
     [[nodiscard]] std::size_t max_line_bytes() const {
         std::size_t longest = kTotal.size();
@@ -101,10 +101,10 @@ class SampleCsvFormatter {
 
     /// Write a timestamp in microseconds. Reuses the previous line's digits for the seconds if they are the same.
     char* write_timestamp(char* at, std::int64_t us) {
-        if (us < kMicroseconds) {
+        if (us < kMicrosPerSecond) {
             return write_number(at, us);
         }
-        const std::int64_t second = us / kMicroseconds;
+        const std::int64_t second = us / kMicrosPerSecond;
         if (second != _second) {
             _second = second;
             _second_text.assign(kMaxDigits, ' ');
@@ -112,7 +112,7 @@ class SampleCsvFormatter {
                 static_cast<std::size_t>(write_number(_second_text.data(), second) - _second_text.data()));
         }
         at = put(at, _second_text);
-        auto rest = static_cast<std::uint32_t>(us - second * kMicroseconds);
+        auto rest = static_cast<std::uint32_t>(us - second * kMicrosPerSecond);
         for (int index = 5; index >= 0; --index) {
             at[index] = static_cast<char>('0' + rest % 10);
             rest /= 10;

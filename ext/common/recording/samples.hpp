@@ -30,7 +30,7 @@ class SampleQueue {
   public:
     using Block = std::vector<Sample>;
 
-    static constexpr std::size_t kBlock = 4096;  ///< samples in a full block: 128 KiB
+    static constexpr std::size_t kSamplesPerBlock = 4096;  ///< samples in a full block: 128 KiB
     static constexpr std::size_t kMaxBlocks =
         256;  ///< blocks in a full queue: 32 MiB, a second at 1 million operations/s
     static constexpr std::size_t kWakeWriterBlocks = 16;  ///< blocks that wake the writer before its timeout
@@ -58,7 +58,7 @@ class SampleQueue {
     [[nodiscard]] bool is_full() const noexcept { return _full.load(std::memory_order_relaxed); }
 
     /// Wait until the queue has free space, but at most `kMaxWait`.
-    void wait_for_room() {
+    void wait_for_space() {
         const auto before = std::chrono::steady_clock::now();
         std::unique_lock lock(_mutex);
         _not_full.wait_for(lock, kMaxWait, [&] { return _blocks.size() < kMaxBlocks || _closed; });

@@ -79,7 +79,7 @@ class Call {
         bool is_grpc = false;
         for (const http2::hpack::Field& field : fields) {
             if (field.name == ":status") {
-                _http_status = number(field.value);
+                _http_status = parse_http_status(field.value);
             } else if (field.name == "content-type") {
                 is_grpc = is_grpc_type(field.value);
             }
@@ -88,7 +88,7 @@ class Call {
             return finish(fields);
         }
         if (!is_grpc) {
-            return fail_locally(from_http(_http_status), "the response is not application/grpc");
+            return fail_locally(status_from_http(_http_status), "the response is not application/grpc");
         }
         return _progress;
     }
@@ -121,11 +121,11 @@ class Call {
         }
         switch (closed.by) {
             case http2::ClosedBy::peer:
-                end(from_reset(closed.code), Origin::stream, "the server reset the stream: ");
+                end(status_from_reset(closed.code), Origin::stream, "the server reset the stream: ");
                 _status.message += http2::name(closed.code);
                 break;
             case http2::ClosedBy::violation:
-                end(from_reset(closed.code), Origin::client, closed.reason);
+                end(status_from_reset(closed.code), Origin::client, closed.reason);
                 break;
             case http2::ClosedBy::goaway:
                 end(StatusCode::unavailable, Origin::connection, "the server is leaving: ");
@@ -145,7 +145,7 @@ class Call {
     }
 
   private:
-    [[nodiscard]] static std::uint32_t number(std::string_view digits) noexcept {
+    [[nodiscard]] static std::uint32_t parse_http_status(std::string_view digits) noexcept {
         std::uint32_t value = 0;
         for (const char c : digits) {
             value = value * 10 + static_cast<std::uint32_t>(c - '0');  // three digits, as the connection has checked
@@ -181,7 +181,7 @@ class Call {
             }
         }
         if (!has_status) {
-            return end(from_http(_http_status), Origin::stream, "the response ends without a grpc-status");
+            return end(status_from_http(_http_status), Origin::stream, "the response ends without a grpc-status");
         }
         if (_status.code != StatusCode::ok) {
             return _progress;

@@ -74,7 +74,7 @@ struct Status {
 }
 
 /// The status for a response without grpc-status, which may come from a proxy instead of a gRPC server.
-[[nodiscard]] constexpr StatusCode from_http(std::uint32_t status) noexcept {
+[[nodiscard]] constexpr StatusCode status_from_http(std::uint32_t status) noexcept {
     switch (status) {
         case 400:
         case 431:
@@ -96,7 +96,7 @@ struct Status {
 }
 
 /// The status for a stream that ended with RST_STREAM.
-[[nodiscard]] constexpr StatusCode from_reset(http2::ErrorCode code) noexcept {
+[[nodiscard]] constexpr StatusCode status_from_reset(http2::ErrorCode code) noexcept {
     switch (code) {
         case http2::ErrorCode::refused_stream:
             return StatusCode::unavailable;

@@ -121,15 +121,15 @@ class Connection : public ConnectionCore {
 
     /// Report that `count` of the bytes from the last `gather` have been written. `count` may be 0.
     void wrote(std::size_t count) {
-        _sender.wrote(count, [this](std::uint32_t slot) { sent_end(slot); });
-        deliver_released();
+        _sender.wrote(count, [this](std::uint32_t slot) { on_end_stream_sent(slot); });
+        notify_released_buffers();
     }
 
     /// Reset a stream. The handler gets no further events of the stream except `on_released`.
     void reset(std::uint32_t id, ErrorCode code = ErrorCode::cancel) {
         if (const std::uint32_t slot = _streams.find(id); slot != kNone && _phase != Phase::closed) {
             reset_stream(slot, code);
-            deliver_released();
+            notify_released_buffers();
         }
     }
 
@@ -150,13 +150,13 @@ class Connection : public ConnectionCore {
             }
         }
         _sender.abandon();
-        deliver_released();
+        notify_released_buffers();
     }
 
   private:
     friend class FrameReader;
 
-    static constexpr unsigned kMaxInformational = 8;
+    static constexpr unsigned kMax1xxResponses = 8;
 
     // ---- errors and closed streams
 
@@ -204,10 +204,10 @@ class Connection : public ConnectionCore {
 
     void notify_closed(StreamRef stream, const Closed& closed) {
         _handler.on_closed(stream, closed);
-        deliver_released();
+        notify_released_buffers();
     }
 
-    void deliver_released() {
+    void notify_released_buffers() {
         auto& released = _sender.released();
         if (_delivering || released.empty()) {
             return;
@@ -273,7 +273,7 @@ class Connection : public ConnectionCore {
                 return begin_data(header);
             case FrameType::headers:
             case FrameType::continuation:
-                return begin_block(header);
+                return begin_header_block(header);
             case FrameType::settings:
                 if (header.length > _config.max_settings * kSettingSize) {
                     return stop({ErrorCode::enhance_your_calm, "too many settings in one frame"});
@@ -309,7 +309,9 @@ class Connection : public ConnectionCore {
         }
     }
 
-    bool bad_padding() { return fail({ErrorCode::protocol_error, "the padding of a frame is longer than the frame"}); }
+    bool on_bad_padding() {
+        return fail({ErrorCode::protocol_error, "the padding of a frame is longer than the frame"});
+    }
 
     // ---- data
 
@@ -327,13 +329,13 @@ class Connection : public ConnectionCore {
         }
         const std::uint32_t slot = _streams.find(header.stream);
         if (slot == kNone) [[unlikely]] {
-            const StreamState state = _streams.absent_state(header.stream);
+            const StreamState state = _streams.state_of_inactive_stream(header.stream);
             _data_slot = kNone;  // ignore the data
             return next(state, StreamInput::receive_data) || on_state_violation(header.stream, state)
                        ? PayloadAction::data
                        : PayloadAction::stop;
         }
-        if (const Failure failure = take_data(slot, header)) [[unlikely]] {
+        if (const Failure failure = account_data_frame(slot, header)) [[unlikely]] {
             _data_slot = kNone;
             return fail_stream(slot, failure) ? PayloadAction::data : PayloadAction::stop;
         }
@@ -344,7 +346,7 @@ class Connection : public ConnectionCore {
     }
 
     /// Count a DATA frame in the stream's window. Returns an error if the frame is not allowed.
-    [[nodiscard]] Failure take_data(std::uint32_t slot, const FrameHeader& header) {
+    [[nodiscard]] Failure account_data_frame(std::uint32_t slot, const FrameHeader& header) {
         Stream& stream = _streams.at(slot);
         if (!next(stream.state, StreamInput::receive_data)) {
             return violation(stream.state).failure;
@@ -388,7 +390,7 @@ class Connection : public ConnectionCore {
 
     // ---- header blocks
 
-    [[nodiscard]] PayloadAction begin_block(const FrameHeader& header) {
+    [[nodiscard]] PayloadAction begin_header_block(const FrameHeader& header) {
         const bool begins = header.type == FrameType::headers;
         if (!begins && header.stream != _block_stream) {
             return stop({ErrorCode::protocol_error, "CONTINUATION came for another stream"});
@@ -414,13 +416,13 @@ class Connection : public ConnectionCore {
             payload = payload.subspan(5);
         }
         if (padding > payload.size()) {
-            return bad_padding();
+            return on_bad_padding();
         }
         payload = payload.first(payload.size() - padding);
         _block_stream = header.stream;
         _block_ends = header.has(flag::kEndStream);
         if (header.has(flag::kEndHeaders)) [[likely]] {
-            return on_block(payload);
+            return on_header_block(payload);
         }
         _block.clear();
         _block.append(payload);
@@ -434,17 +436,17 @@ class Connection : public ConnectionCore {
             return true;
         }
         _phase = Phase::frames;
-        return on_block(_block.view());
+        return on_header_block(_block.view());
     }
 
-    bool on_block(Bytes block) {
+    bool on_header_block(Bytes block) {
         const hpack::Decoded decoded = _decoder.decode(block);
         if (decoded == hpack::Decoded::malformed) {
             return fail({ErrorCode::compression_error, _decoder.reason()});
         }
         std::uint32_t slot = _streams.find(_block_stream);
         if (slot == kNone) {
-            const StreamState state = _streams.absent_state(_block_stream);
+            const StreamState state = _streams.state_of_inactive_stream(_block_stream);
             if (state != StreamState::idle && next(state, StreamInput::receive_headers)) {
                 return accept_frame_after_reset();
             }
@@ -467,7 +469,7 @@ class Connection : public ConnectionCore {
     /// Accept a request on a new stream. Returns its slot, or `kNone` if it is refused.
     [[nodiscard]] std::uint32_t accept() {
         if (_goaway_sent || _streams.size() >= _config.max_concurrent_streams) {
-            _streams.skip_peer(_block_stream);
+            _streams.skip_peer_stream_id(_block_stream);
             _streams.remember_reset_by_us(_block_stream);
             if (take_token()) {
                 write_reset(_block_stream, ErrorCode::refused_stream);
@@ -487,7 +489,7 @@ class Connection : public ConnectionCore {
         }
         Stream& stream = _streams.at(slot);
         if (_role == Role::client && head.status < 200) {
-            if (_block_ends || ++stream.informational > kMaxInformational) {
+            if (_block_ends || ++stream.informational > kMax1xxResponses) {
                 return malformed(slot, "an informational response ends the stream, or there are too many of them");
             }
             return true;
@@ -527,7 +529,7 @@ class Connection : public ConnectionCore {
     bool on_rst_stream_frame(const FrameHeader& header, ErrorCode code) {
         const std::uint32_t slot = _streams.find(header.stream);
         if (slot == kNone) {
-            const StreamState state = _streams.absent_state(header.stream);
+            const StreamState state = _streams.state_of_inactive_stream(header.stream);
             if (!next(state, StreamInput::receive_reset)) {
                 return on_state_violation(header.stream, state);
             }
@@ -572,11 +574,11 @@ class Connection : public ConnectionCore {
         if (const Failure failure = _peer.apply(payload, from)) {
             return fail(failure);
         }
-        if (_peer.initial_window != before && !shift_windows(_peer.initial_window - before)) {
+        if (_peer.initial_window != before && !adjust_send_windows(_peer.initial_window - before)) {
             return fail({ErrorCode::flow_control_error, "SETTINGS_INITIAL_WINDOW_SIZE makes a window too large"});
         }
         _has_peer_settings = true;
-        if (!may_reply()) {
+        if (!try_count_reply()) {
             return fail({ErrorCode::enhance_your_calm, "the peer does not read the responses that it asks for"});
         }
         write_frame(FrameType::settings, flag::kAck, 0, 0);
@@ -584,7 +586,7 @@ class Connection : public ConnectionCore {
         return alive();
     }
 
-    [[nodiscard]] bool shift_windows(std::int64_t bytes) {
+    [[nodiscard]] bool adjust_send_windows(std::int64_t bytes) {
         for (std::uint32_t slot = 0; slot < _streams.slots(); ++slot) {
             Stream& stream = _streams.at(slot);
             if (stream.id == 0) {
@@ -610,7 +612,7 @@ class Connection : public ConnectionCore {
         if (!take_token()) {
             return false;
         }
-        if (!may_reply()) {
+        if (!try_count_reply()) {
             return fail({ErrorCode::enhance_your_calm, "the peer does not read the responses that it asks for"});
         }
         store64(write_frame(FrameType::ping, flag::kAck, 0, 8), payload);
@@ -646,7 +648,7 @@ class Connection : public ConnectionCore {
         }
         const std::uint32_t slot = _streams.find(header.stream);
         if (slot == kNone) {
-            const StreamState state = _streams.absent_state(header.stream);
+            const StreamState state = _streams.state_of_inactive_stream(header.stream);
             return next(state, StreamInput::receive_window_update).has_value() ||
                    on_state_violation(header.stream, state);
         }

@@ -157,12 +157,12 @@ class ConnectionCore {
         _goaway_sent = true;
         const std::span<const std::byte> debug = as_bytes(text.substr(0, 128));
         std::byte* out = write_frame(FrameType::goaway, 0, 0, static_cast<std::uint32_t>(8 + debug.size()));
-        out = store32(store32(out, _streams.last_peer()), static_cast<std::uint32_t>(code));
+        out = store32(store32(out, _streams.last_peer_id()), static_cast<std::uint32_t>(code));
         std::copy(debug.begin(), debug.end(), out);
     }
 
     /// Count one PING or SETTINGS acknowledgement. Returns false if too many are queued because the peer does not read.
-    [[nodiscard]] bool may_reply() noexcept {
+    [[nodiscard]] bool try_count_reply() noexcept {
         if (_sender.control_is_empty()) {
             _replies = 0;
         }
@@ -171,7 +171,7 @@ class ConnectionCore {
 
     void write_head(Stream& stream, const hpack::Block& block, bool end_stream) {
         stream.head_sent = true;
-        stream.head_at = _sender.control_total();
+        stream.headers_offset = _sender.control_bytes_total();
         std::span<const std::byte> bytes = block.bytes();
         const std::size_t prefix = _sent_table_size_update ? 0 : 1;
         std::size_t size = std::min<std::size_t>(bytes.size(), _peer.max_frame_size - prefix);
@@ -179,7 +179,7 @@ class ConnectionCore {
         std::uint8_t flags = size == bytes.size() ? flag::kEndHeaders | ends : ends;
         std::byte* out = write_frame(FrameType::headers, flags, stream.id, static_cast<std::uint32_t>(size + prefix));
         if (!_sent_table_size_update) {
-            *out++ = hpack::kNoTable;
+            *out++ = hpack::kZeroTableSizeUpdate;
             _sent_table_size_update = true;
         }
         std::copy_n(bytes.begin(), size, out);
@@ -191,7 +191,7 @@ class ConnectionCore {
         }
         if (end_stream) {
             stream.end_queued = true;
-            sent_end(_streams.find(stream.id));
+            on_end_stream_sent(_streams.find(stream.id));
         }
     }
 
@@ -207,7 +207,7 @@ class ConnectionCore {
     }
 
     /// Update the stream's state after END_STREAM has been written.
-    void sent_end(std::uint32_t slot) noexcept {
+    void on_end_stream_sent(std::uint32_t slot) noexcept {
         Stream& stream = _streams.at(slot);
         stream.state = next(stream.state, StreamInput::send_end).value_or(StreamState::closed);
         if (is_closed(stream.state)) {
@@ -231,7 +231,7 @@ class ConnectionCore {
 
     /// Whether no byte of the stream's HEADERS frame has been written, so that the peer cannot have seen the request.
     [[nodiscard]] bool is_unsent(const Stream& stream) const noexcept {
-        return _sender.control_written() <= stream.head_at;
+        return _sender.control_bytes_written() <= stream.headers_offset;
     }
 
     bool queue(std::uint32_t id, SliceKind kind, std::span<const std::byte> bytes, std::uint64_t tag, bool ends) {

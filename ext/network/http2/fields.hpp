@@ -33,7 +33,7 @@ namespace detail {
 }
 inline constexpr std::array<bool, 256> kNameCharacters = make_name_characters();
 
-[[nodiscard]] inline bool is_name(std::string_view name) noexcept {
+[[nodiscard]] inline bool is_valid_field_name(std::string_view name) noexcept {
     bool good = !name.empty();
     for (const char c : name) {
         good = good && kNameCharacters[static_cast<unsigned char>(c)];
@@ -41,7 +41,7 @@ inline constexpr std::array<bool, 256> kNameCharacters = make_name_characters();
     return good;
 }
 
-[[nodiscard]] inline bool is_value(std::string_view value) noexcept {
+[[nodiscard]] inline bool is_valid_field_value(std::string_view value) noexcept {
     bool good = true;
     for (const char c : value) {
         good = good && c != '\0' && c != '\r' && c != '\n';
@@ -57,10 +57,10 @@ inline constexpr std::array<bool, 256> kNameCharacters = make_name_characters();
 
 /// Why a regular field is invalid; null if it is valid.
 [[nodiscard]] inline const char* check_field(const hpack::Field& field) noexcept {
-    if (!is_name(field.name)) {
+    if (!is_valid_field_name(field.name)) {
         return "a field's name has a character that it may not have";
     }
-    if (!is_value(field.value)) {
+    if (!is_valid_field_value(field.value)) {
         return "a field's value has a character that it may not have";
     }
     return is_connection_specific(field) ? "a field belongs to connections of HTTP/1.1" : nullptr;
@@ -82,7 +82,7 @@ inline constexpr std::array<bool, 256> kNameCharacters = make_name_characters();
 }
 
 /// Check the fields after the pseudo-fields.
-inline void check_regular(std::span<const hpack::Field> fields, Head& head) noexcept {
+inline void check_regular_fields(std::span<const hpack::Field> fields, Head& head) noexcept {
     for (const hpack::Field& field : fields) {
         if (const char* const wrong = check_field(field)) {
             head.malformed = wrong;
@@ -111,7 +111,7 @@ inline void check_regular(std::span<const hpack::Field> fields, Head& head) noex
         return head;
     }
     head.status = static_cast<std::uint32_t>(status);
-    detail::check_regular(fields.subspan(1), head);
+    detail::check_regular_fields(fields.subspan(1), head);
     return head;
 }
 
@@ -127,7 +127,7 @@ inline void check_regular(std::span<const hpack::Field> fields, Head& head) noex
         while (which < kPseudo.size() && kPseudo[which] != fields[count].name) {
             ++which;
         }
-        if (which == kPseudo.size() || seen[which] || !detail::is_value(fields[count].value)) {
+        if (which == kPseudo.size() || seen[which] || !detail::is_valid_field_value(fields[count].value)) {
             head.malformed = "a pseudo-field is unknown, repeated or has a bad value";
             return head;
         }
@@ -141,7 +141,7 @@ inline void check_regular(std::span<const hpack::Field> fields, Head& head) noex
         head.malformed = "a request lacks :method, :scheme or :path";
         return head;
     }
-    detail::check_regular(fields.subspan(count), head);
+    detail::check_regular_fields(fields.subspan(count), head);
     return head;
 }
 

@@ -28,22 +28,22 @@ class FloodGuard {
     }
 
   private:
-    static constexpr std::uint64_t kSecond = 1'000'000'000;
+    static constexpr std::uint64_t kNsPerSecond = 1'000'000'000;
 
     void refill(std::uint64_t now_ns) noexcept {
-        if (_per_second == 0 || now_ns <= _since_ns) {
+        if (_per_second == 0 || now_ns <= _last_refill_ns) {
             return;
         }
-        const std::uint64_t price = std::max<std::uint64_t>(kSecond / _per_second, 1);
-        const std::uint64_t due = (now_ns - _since_ns) / price;
+        const std::uint64_t price = std::max<std::uint64_t>(kNsPerSecond / _per_second, 1);
+        const std::uint64_t due = (now_ns - _last_refill_ns) / price;
         _tokens = due >= _burst - _tokens ? _burst : _tokens + due;
-        _since_ns += due * price;
+        _last_refill_ns += due * price;
     }
 
     std::uint64_t _burst;
     std::uint64_t _per_second;
     std::uint64_t _tokens;
-    std::uint64_t _since_ns = 0;
+    std::uint64_t _last_refill_ns = 0;
 };
 
 }  // namespace ycsbpy::http2

@@ -25,7 +25,7 @@ enum class FrameType : std::uint8_t {
     continuation = 9,
     unknown = 10,
 };
-inline constexpr std::size_t kFrameTypes = 11;
+inline constexpr std::size_t kFrameTypeCount = 11;
 
 namespace flag {
 inline constexpr std::uint8_t kAck = 0x1;
@@ -79,7 +79,7 @@ struct FrameHeader {
 /// Parse a 9-byte frame header. The reserved bit before the stream id is ignored, as the RFC requires.
 [[nodiscard]] constexpr FrameHeader parse_frame_header(const std::byte* in) noexcept {
     const auto type = static_cast<std::uint8_t>(in[3]);
-    return FrameHeader{load24(in), type < kFrameTypes - 1 ? static_cast<FrameType>(type) : FrameType::unknown,
+    return FrameHeader{load24(in), type < kFrameTypeCount - 1 ? static_cast<FrameType>(type) : FrameType::unknown,
                        static_cast<std::uint8_t>(in[4]), load32(in + 5) & kMaxStreamId};
 }
 
@@ -99,7 +99,7 @@ struct FrameRule {
 };
 
 /// Rules by frame type. `check_frame` has three additional rules: two for SETTINGS and one for padding.
-inline constexpr std::array<FrameRule, kFrameTypes> kFrameRules{{
+inline constexpr std::array<FrameRule, kFrameTypeCount> kFrameRules{{
     {StreamIdRule::always, 0, kMaxMaxFrameSize},  // DATA
     {StreamIdRule::always, 0, kMaxMaxFrameSize},  // HEADERS
     {StreamIdRule::always, 5, 5},                 // PRIORITY

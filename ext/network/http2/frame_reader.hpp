@@ -30,7 +30,7 @@ inline constexpr std::size_t kTruncatedPayloadBytes =
     8 + 128;  ///< the part of a GOAWAY that is kept: last stream id, error code and start of the debug text
 
 /// Splits a byte stream into HTTP/2 frames and passes them to a sink. The sink must have `PayloadAction begin(header)`,
-/// and the functions `data`, `frame` and `bad_padding`, which return false to stop reading.
+/// and the functions `data`, `frame` and `on_bad_padding`, which return false to stop reading.
 class FrameReader {
   public:
     /// Process received bytes. Returns false if the sink has stopped reading.
@@ -107,7 +107,7 @@ class FrameReader {
                 _state = State::collect;
                 return _left != 0 || deliver({}, sink);
             case PayloadAction::skip:
-                pass(_left);
+                skip_to_next_frame(_left);
                 return true;
             case PayloadAction::stop:
                 break;
@@ -121,7 +121,7 @@ class FrameReader {
         bytes = bytes.subspan(1);
         --_left;
         if (_skip_after > _left) {
-            return sink.bad_padding();
+            return sink.on_bad_padding();
         }
         _left -= _skip_after;
         return begin_data(bytes, sink);
@@ -131,7 +131,7 @@ class FrameReader {
     [[nodiscard]] bool begin_data(std::span<const std::byte>& bytes, Sink& sink) {
         _state = State::data;
         if (_left == 0) {
-            pass(_skip_after);
+            skip_to_next_frame(_skip_after);
             return sink.data(std::span<const std::byte>(), true);
         }
         return bytes.empty() || read_data(bytes, sink);
@@ -144,7 +144,7 @@ class FrameReader {
         _left -= piece.size();
         const bool is_last = _left == 0;
         if (is_last) {
-            pass(_skip_after);
+            skip_to_next_frame(_skip_after);
         }
         return sink.data(piece, is_last);
     }
@@ -163,18 +163,18 @@ class FrameReader {
 
     template <class Sink>
     [[nodiscard]] bool deliver(std::span<const std::byte> payload, Sink& sink) {
-        pass(_skip_after);
+        skip_to_next_frame(_skip_after);
         return sink.frame(_header, payload);
     }
 
     void skip(std::span<const std::byte>& bytes) noexcept {
         const std::size_t count = std::min(bytes.size(), _left);
         bytes = bytes.subspan(count);
-        pass(_left - count);
+        skip_to_next_frame(_left - count);
     }
 
     /// Skip `count` bytes, then continue with the next frame.
-    void pass(std::size_t count) noexcept {
+    void skip_to_next_frame(std::size_t count) noexcept {
         _left = count;
         _state = count == 0 ? State::header : State::skip;
     }

@@ -44,14 +44,14 @@ class Decoder {
     /// until it has acknowledged the setting; then call `acknowledged()`.
     explicit Decoder(std::uint32_t table_limit = kDefaultTableSize, std::uint32_t list_limit = 16'384)
         : _table(std::max(table_limit, kDefaultTableSize)),
-          _announced(table_limit),
-          _allowed(std::max(table_limit, kDefaultTableSize)),
+          _announced_table_size(table_limit),
+          _max_table_size(std::max(table_limit, kDefaultTableSize)),
           _list_limit(list_limit),
           _arena_size(std::size_t{3} * list_limit) {
         _table.resize(kDefaultTableSize);
     }
 
-    void acknowledged() noexcept { _allowed = _announced; }
+    void acknowledged() noexcept { _max_table_size = _announced_table_size; }
 
     [[nodiscard]] Decoded decode(std::span<const std::byte> block) {
         _fields.clear();
@@ -67,7 +67,7 @@ class Decoder {
             if (resizes && !at_start) {
                 return fail("a table size update stands behind a field");
             }
-            if (!resizes && at_start && !may_start_fields()) {
+            if (!resizes && at_start && !is_table_size_allowed()) {
                 return fail("the block does not begin with the table size update that SETTINGS asked for");
             }
             at_start = resizes;
@@ -95,14 +95,14 @@ class Decoder {
         return false;
     }
 
-    [[nodiscard]] bool may_start_fields() const noexcept { return _table.size_limit() <= _allowed; }
+    [[nodiscard]] bool is_table_size_allowed() const noexcept { return _table.size_limit() <= _max_table_size; }
 
     [[nodiscard]] bool resize() noexcept {
-        const auto size = integer(5);
+        const auto size = read_integer(5);
         if (!size) {
             return false;
         }
-        if (*size > _allowed) {
+        if (*size > _max_table_size) {
             return refuse("a table size update is above SETTINGS_HEADER_TABLE_SIZE");
         }
         _table.resize(*size);
@@ -111,10 +111,10 @@ class Decoder {
 
     [[nodiscard]] bool field(std::uint8_t first) {
         if ((first & 0x80) != 0) {
-            return indexed();
+            return read_indexed_field();
         }
         const bool inserts = (first & 0x40) != 0;
-        const auto index = integer(inserts ? 6 : 4);
+        const auto index = read_integer(inserts ? 6 : 4);
         if (!index) {
             return false;
         }
@@ -134,12 +134,12 @@ class Decoder {
         if (inserts) {
             _table.insert(read.name, read.value);
         }
-        keep(read);
+        append_field(read);
         return true;
     }
 
-    [[nodiscard]] bool indexed() {
-        const auto index = integer(7);
+    [[nodiscard]] bool read_indexed_field() {
+        const auto index = read_integer(7);
         if (!index) {
             return false;
         }
@@ -148,7 +148,7 @@ class Decoder {
         if (!look_up(*index, read.name, &read.value)) {
             return false;
         }
-        keep(read);
+        append_field(read);
         return true;
     }
 
@@ -156,14 +156,14 @@ class Decoder {
         if (index == 0) {
             return refuse("there is no index 0");
         }
-        if (index <= kStaticEntries) {
+        if (index <= kStaticEntryCount) {
             name = kStaticTable[index - 1].name;
             if (value != nullptr) {
                 *value = kStaticTable[index - 1].value;
             }
             return true;
         }
-        const std::size_t age = index - kStaticEntries - 1;
+        const std::size_t age = index - kStaticEntryCount - 1;
         if (age >= _table.count()) {
             return refuse("an index is past the end of the tables");
         }
@@ -174,7 +174,7 @@ class Decoder {
     }
 
     /// Read an integer with a prefix of `bits` bits (section 5.1).
-    [[nodiscard]] std::optional<std::uint32_t> integer(unsigned bits) noexcept {
+    [[nodiscard]] std::optional<std::uint32_t> read_integer(unsigned bits) noexcept {
         const std::uint32_t mask = (1U << bits) - 1;
         std::uint32_t number = static_cast<std::uint32_t>(*_next++) & mask;
         if (number < mask) [[likely]] {
@@ -203,7 +203,7 @@ class Decoder {
             return refuse("the block ends where a string should begin");
         }
         const bool huffman = (static_cast<std::uint8_t>(*_next) & 0x80) != 0;
-        const auto length = integer(7);
+        const auto length = read_integer(7);
         if (!length) {
             return false;
         }
@@ -261,7 +261,7 @@ class Decoder {
         }
     }
 
-    void keep(const Field& read) {
+    void append_field(const Field& read) {
         _list_size += read.name.size() + read.value.size() + kEntryOverhead;
         if (_list_size <= _list_limit) {
             _fields.push_back(read);
@@ -271,8 +271,8 @@ class Decoder {
     }
 
     DynamicTable _table;
-    std::uint32_t _announced;
-    std::uint32_t _allowed;
+    std::uint32_t _announced_table_size;
+    std::uint32_t _max_table_size;
     std::uint32_t _list_limit;
     std::size_t _arena_size;
     std::size_t _arena_used = 0;

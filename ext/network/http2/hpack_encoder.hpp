@@ -2,8 +2,8 @@
 //
 // Without a table, an encoded block is valid at any time on any connection. So the header block for a method and an
 // authority is encoded once and then sent repeatedly, which is cheaper than using a table. The connection starts its
-// first block with a table size update to 0 (`kNoTable`), so that the peer does not expect a table, whatever its
-// SETTINGS_HEADER_TABLE_SIZE is.
+// first block with a table size update to 0 (`kZeroTableSizeUpdate`), so that the peer does not expect a table,
+// whatever its SETTINGS_HEADER_TABLE_SIZE is.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +17,7 @@
 
 namespace ycsbpy::http2::hpack {
 
-inline constexpr std::byte kNoTable{0x20};
+inline constexpr std::byte kZeroTableSizeUpdate{0x20};
 
 /// An encoded header block. Fields can be appended.
 class Block {
@@ -29,11 +29,11 @@ class Block {
     /// Append a field. `name` must be in lower case. A `secret` value is marked as "never indexed".
     Block& add(std::string_view name, std::string_view value, bool secret = false) {
         const StaticMatch found = find(name, value);
-        if (found.both && !secret) {
-            integer(0x80, 7, found.index);
+        if (found.value_matches && !secret) {
+            write_integer(0x80, 7, found.index);
             return *this;
         }
-        integer(secret ? 0x10 : 0x00, 4, found.index);
+        write_integer(secret ? 0x10 : 0x00, 4, found.index);
         if (found.index == 0) {
             string(name);
         }
@@ -46,12 +46,12 @@ class Block {
   private:
     struct StaticMatch {
         std::uint32_t index = 0;
-        bool both = false;
+        bool value_matches = false;
     };
 
     [[nodiscard]] static StaticMatch find(std::string_view name, std::string_view value) noexcept {
         StaticMatch found;
-        for (std::uint32_t index = 1; index <= kStaticEntries; ++index) {
+        for (std::uint32_t index = 1; index <= kStaticEntryCount; ++index) {
             const StaticEntry& entry = kStaticTable[index - 1];
             if (entry.name != name) {
                 continue;
@@ -66,7 +66,7 @@ class Block {
         return found;
     }
 
-    void integer(unsigned kind, unsigned bits, std::size_t number) {
+    void write_integer(unsigned kind, unsigned bits, std::size_t number) {
         const std::size_t mask = (std::size_t{1} << bits) - 1;
         if (number < mask) {
             *_bytes.extend(1) = static_cast<std::byte>(kind | number);
@@ -82,10 +82,10 @@ class Block {
     void string(std::string_view text) {
         const std::size_t encoded = huffman::encoded_size(text);
         if (_huffman == Huffman::when_shorter && encoded < text.size()) {
-            integer(0x80, 7, encoded);
+            write_integer(0x80, 7, encoded);
             huffman::encode(text, _bytes.extend(encoded));
         } else {
-            integer(0x00, 7, text.size());
+            write_integer(0x00, 7, text.size());
             _bytes.append(as_bytes(text));
         }
     }

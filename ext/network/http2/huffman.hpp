@@ -15,12 +15,12 @@
 
 namespace ycsbpy::http2::huffman {
 
-inline constexpr std::size_t kSymbols = 257;
+inline constexpr std::size_t kSymbolCount = 257;
 inline constexpr std::size_t kEndOfString = 256;
 inline constexpr unsigned kMaxCodeBits = 30;
-inline constexpr unsigned kFastBits = 10;
+inline constexpr unsigned kLookupTableBits = 10;
 
-inline constexpr std::array<std::uint8_t, kSymbols> kLengths{
+inline constexpr std::array<std::uint8_t, kSymbolCount> kCodeLengths{
     13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28,  //
     28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 28,  //
     6,  10, 10, 12, 13, 6,  8,  11, 10, 10, 8,  11, 8,  6,  6,  6,   // space ! " #
@@ -49,14 +49,14 @@ struct CodeLengthGroup {
 
 struct FastEntry {
     std::uint8_t symbol;
-    std::uint8_t length;  ///< 0 if the code is longer than `kFastBits`
+    std::uint8_t length;  ///< 0 if the code is longer than `kLookupTableBits`
 };
 
 struct Tables {
-    std::array<std::uint32_t, kSymbols> codes{};
-    std::array<std::uint16_t, kSymbols> in_order{};
+    std::array<std::uint32_t, kSymbolCount> codes{};
+    std::array<std::uint16_t, kSymbolCount> in_order{};
     std::array<CodeLengthGroup, kMaxCodeBits + 1> levels{};
-    std::array<FastEntry, (1U << kFastBits)> fast{};
+    std::array<FastEntry, (1U << kLookupTableBits)> fast{};
 };
 
 [[nodiscard]] constexpr Tables make_tables() {
@@ -67,15 +67,15 @@ struct Tables {
         code <<= 1;
         tables.levels[length].first = code;
         tables.levels[length].index = index;
-        for (std::size_t symbol = 0; symbol < kSymbols; ++symbol) {
-            if (kLengths[symbol] != length) {
+        for (std::size_t symbol = 0; symbol < kSymbolCount; ++symbol) {
+            if (kCodeLengths[symbol] != length) {
                 continue;
             }
             tables.codes[symbol] = code;
             tables.in_order[index++] = static_cast<std::uint16_t>(symbol);
-            if (length <= kFastBits) {
-                const std::uint32_t first = code << (kFastBits - length);
-                for (std::uint32_t rest = 0; rest < 1U << (kFastBits - length); ++rest) {
+            if (length <= kLookupTableBits) {
+                const std::uint32_t first = code << (kLookupTableBits - length);
+                for (std::uint32_t rest = 0; rest < 1U << (kLookupTableBits - length); ++rest) {
                     tables.fast[first + rest] = {static_cast<std::uint8_t>(symbol), static_cast<std::uint8_t>(length)};
                 }
             }
@@ -97,11 +97,11 @@ struct Match {
 };
 
 [[nodiscard]] inline Match match(std::uint32_t bits) noexcept {
-    const FastEntry fast = kTables.fast[bits >> (32 - kFastBits)];
+    const FastEntry fast = kTables.fast[bits >> (32 - kLookupTableBits)];
     if (fast.length != 0) [[likely]] {
         return {fast.symbol, fast.length};
     }
-    unsigned length = kFastBits + 1;
+    unsigned length = kLookupTableBits + 1;
     while (bits >= kTables.levels[length].end) {
         ++length;
     }
@@ -142,7 +142,7 @@ struct Match {
 [[nodiscard]] inline std::size_t encoded_size(std::string_view text) noexcept {
     std::size_t bits = 0;
     for (const char c : text) {
-        bits += kLengths[static_cast<unsigned char>(c)];
+        bits += kCodeLengths[static_cast<unsigned char>(c)];
     }
     return (bits + 7) / 8;
 }
@@ -153,8 +153,8 @@ inline void encode(std::string_view text, std::byte* out) noexcept {
     unsigned count = 0;
     for (const char c : text) {
         const auto symbol = static_cast<unsigned char>(c);
-        bits = bits << kLengths[symbol] | kTables.codes[symbol];
-        for (count += kLengths[symbol]; count >= 8; count -= 8) {
+        bits = bits << kCodeLengths[symbol] | kTables.codes[symbol];
+        for (count += kCodeLengths[symbol]; count >= 8; count -= 8) {
             *out++ = static_cast<std::byte>(bits >> (count - 8));
         }
     }

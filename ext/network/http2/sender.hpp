@@ -50,20 +50,20 @@ class Sender {
     [[nodiscard]] bool control_is_empty() const noexcept { return _control.empty(); }
 
     [[nodiscard]] bool wants_write() const noexcept {
-        return _current.left() != 0 || !_control.empty() || (_turn != kNone && !_stopped);
+        return _partial_frame.left() != 0 || !_control.empty() || (_next_ring_slot != kNone && !_stopped);
     }
 
     /// The tags of the send buffers that are no longer needed. The caller clears this list.
     [[nodiscard]] std::vector<Released>& released() noexcept { return _released; }
 
-    /// The number of control frame bytes written to the socket so far. `control_total` adds those still queued.
-    [[nodiscard]] std::uint64_t control_written() const noexcept { return _control_written; }
-    [[nodiscard]] std::uint64_t control_total() const noexcept {
+    /// The number of control frame bytes written to the socket so far. `control_bytes_total` adds those still queued.
+    [[nodiscard]] std::uint64_t control_bytes_written() const noexcept { return _control_written; }
+    [[nodiscard]] std::uint64_t control_bytes_total() const noexcept {
         return _control_written + _control.size() - _control_sent;
     }
 
     void queue(std::uint32_t slot, SliceKind kind, std::span<const std::byte> bytes, std::uint64_t tag, bool ends) {
-        const std::uint32_t index = take_slice();
+        const std::uint32_t index = allocate_slice();
         _slices[index] = Slice{bytes.data(), bytes.size(), 0, tag, kNone, kind, ends};
         Stream& stream = _streams.at(slot);
         (stream.first_slice == kNone ? stream.first_slice : _slices[stream.last_slice].next) = index;
@@ -85,8 +85,8 @@ class Sender {
         unlink(slot);
         for (std::uint32_t index = stream.first_slice; index != kNone;) {
             const std::uint32_t following = _slices[index].next;
-            if (_current.left() != 0 && _current.slice == index) {
-                _current.finishes = true;
+            if (_partial_frame.left() != 0 && _partial_frame.slice == index) {
+                _partial_frame.finishes = true;
             } else {
                 release(index, _slices[index].sent == 0 ? Sent::nothing : Sent::part);
             }
@@ -111,10 +111,10 @@ class Sender {
         if (out.size() < 3) {
             return 0;
         }
-        put(_current.header.data() + (kFrameHeaderSize - _current.header_left), _current.header_left);
-        put(_current.payload, _current.payload_left);
+        put(_partial_frame.header.data() + (kFrameHeaderSize - _partial_frame.header_left), _partial_frame.header_left);
+        put(_partial_frame.payload, _partial_frame.payload_left);
         put(_control.data() + _control_sent, _control.size() - _control_sent);
-        if (!_stopped && _turn != kNone) {
+        if (!_stopped && _next_ring_slot != kNone) {
             _plan.reserve((out.size() - used) / 2);
             plan((out.size() - used) / 2, max_frame);
             for (const PlannedFrame& frame : _plan) {
@@ -129,7 +129,7 @@ class Sender {
     /// frame was among them.
     template <class Ended>
     void wrote(std::size_t count, Ended&& ended) {
-        count -= write_current(count);
+        count -= advance_partial_frame(count);
         const std::size_t control = std::min(count, _control.size() - _control_sent);
         count -= control;
         _control_sent += control;
@@ -147,7 +147,7 @@ class Sender {
                     release(_plan[i].slice, Sent::all);
                 }
             } else {
-                begin_current(_plan[i], finished, count);
+                save_partial_frame(_plan[i], finished, count);
                 count = 0;
             }
             if (_plan[i].ends) {
@@ -159,10 +159,10 @@ class Sender {
 
     /// Release everything that is left after the connection has ended. All streams must have been dropped before.
     void abandon() {
-        if (_current.left() != 0 && _current.finishes) {
-            release(_current.slice, Sent::part);
+        if (_partial_frame.left() != 0 && _partial_frame.finishes) {
+            release(_partial_frame.slice, Sent::part);
         }
-        _current = {};
+        _partial_frame = {};
         _control.clear();
         _control_sent = 0;
         _plan.clear();
@@ -201,11 +201,11 @@ class Sender {
         [[nodiscard]] std::size_t left() const noexcept { return header_left + payload_left; }
     };
 
-    static constexpr std::size_t kQuantum = 65'536;  ///< bytes that a stream may send per turn if others wait
+    static constexpr std::size_t kRoundRobinBytes = 65'536;  ///< bytes that a stream may send per turn if others wait
 
     // ---- slices
 
-    [[nodiscard]] std::uint32_t take_slice() {
+    [[nodiscard]] std::uint32_t allocate_slice() {
         if (_free_slices.empty()) {
             _slices.emplace_back();
             _free_slices.reserve(_slices.capacity());
@@ -230,12 +230,12 @@ class Sender {
             return;
         }
         ++_ring_size;
-        if (_turn == kNone) {
-            _turn = stream.ring_next = stream.ring_previous = slot;
+        if (_next_ring_slot == kNone) {
+            _next_ring_slot = stream.ring_next = stream.ring_previous = slot;
             return;
         }
-        Stream& first = _streams.at(_turn);
-        stream.ring_next = _turn;
+        Stream& first = _streams.at(_next_ring_slot);
+        stream.ring_next = _next_ring_slot;
         stream.ring_previous = first.ring_previous;
         _streams.at(first.ring_previous).ring_next = slot;
         first.ring_previous = slot;
@@ -249,8 +249,8 @@ class Sender {
         --_ring_size;
         _streams.at(stream.ring_previous).ring_next = stream.ring_next;
         _streams.at(stream.ring_next).ring_previous = stream.ring_previous;
-        if (_turn == slot) {
-            _turn = stream.ring_next == slot ? kNone : stream.ring_next;
+        if (_next_ring_slot == slot) {
+            _next_ring_slot = stream.ring_next == slot ? kNone : stream.ring_next;
         }
         stream.ring_next = stream.ring_previous = kNone;
     }
@@ -259,24 +259,24 @@ class Sender {
 
     void plan(std::size_t frames, std::uint32_t max_frame) {
         std::uint64_t window = _window.available();
-        const std::size_t quantum = _ring_size == 1 ? std::numeric_limits<std::size_t>::max() : kQuantum;
-        std::uint32_t slot = _turn;
+        const std::size_t quantum = _ring_size == 1 ? std::numeric_limits<std::size_t>::max() : kRoundRobinBytes;
+        std::uint32_t slot = _next_ring_slot;
         for (std::size_t left = _ring_size; left != 0 && _plan.size() < frames; --left) {
             const std::uint32_t following = _streams.at(slot).ring_next;
-            if (plan_stream(slot, frames, max_frame, quantum, window)) {
+            if (plan_stream_frames(slot, frames, max_frame, quantum, window)) {
                 unlink(slot);
             }
             slot = following;
         }
-        if (_turn != kNone) {
-            _turn = _streams.at(_turn).ring_next;
+        if (_next_ring_slot != kNone) {
+            _next_ring_slot = _streams.at(_next_ring_slot).ring_next;
         }
     }
 
     /// Divide a stream's queued data into frames for the next write. Returns true if the stream is blocked by its own
     /// flow control window.
-    [[nodiscard]] bool plan_stream(std::uint32_t slot, std::size_t frames, std::uint32_t max_frame, std::size_t quantum,
-                                   std::uint64_t& connection_window) {
+    [[nodiscard]] bool plan_stream_frames(std::uint32_t slot, std::size_t frames, std::uint32_t max_frame,
+                                          std::size_t quantum, std::uint64_t& connection_window) {
         const Stream& stream = _streams.at(slot);
         std::uint64_t window = stream.send_window.available();
         for (std::uint32_t index = stream.first_slice; index != kNone; index = _slices[index].next) {
@@ -321,18 +321,18 @@ class Sender {
 
     // ---- accounting for written bytes
 
-    [[nodiscard]] std::size_t write_current(std::size_t count) {
-        if (_current.left() == 0) {
+    [[nodiscard]] std::size_t advance_partial_frame(std::size_t count) {
+        if (_partial_frame.left() == 0) {
             return 0;
         }
-        const std::size_t of_header = std::min(count, _current.header_left);
-        const std::size_t of_payload = std::min(count - of_header, _current.payload_left);
-        _current.header_left -= of_header;
-        _current.payload_left -= of_payload;
-        _current.payload += of_payload;
-        if (_current.left() == 0 && _current.finishes) {
-            const Slice& slice = _slices[_current.slice];
-            release(_current.slice, slice.sent == slice.size ? Sent::all : Sent::part);
+        const std::size_t of_header = std::min(count, _partial_frame.header_left);
+        const std::size_t of_payload = std::min(count - of_header, _partial_frame.payload_left);
+        _partial_frame.header_left -= of_header;
+        _partial_frame.payload_left -= of_payload;
+        _partial_frame.payload += of_payload;
+        if (_partial_frame.left() == 0 && _partial_frame.finishes) {
+            const Slice& slice = _slices[_partial_frame.slice];
+            release(_partial_frame.slice, slice.sent == slice.size ? Sent::all : Sent::part);
         }
         return of_header + of_payload;
     }
@@ -358,14 +358,14 @@ class Sender {
         return true;
     }
 
-    void begin_current(const PlannedFrame& frame, bool finished, std::size_t written) noexcept {
-        _current.header = frame.header;
-        _current.finishes = finished;
-        _current.slice = frame.slice;
+    void save_partial_frame(const PlannedFrame& frame, bool finished, std::size_t written) noexcept {
+        _partial_frame.header = frame.header;
+        _partial_frame.finishes = finished;
+        _partial_frame.slice = frame.slice;
         const std::size_t of_header = std::min(written, kFrameHeaderSize);
-        _current.header_left = kFrameHeaderSize - of_header;
-        _current.payload_left = frame.size - (written - of_header);
-        _current.payload = frame.payload + (written - of_header);
+        _partial_frame.header_left = kFrameHeaderSize - of_header;
+        _partial_frame.payload_left = frame.size - (written - of_header);
+        _partial_frame.payload = frame.payload + (written - of_header);
     }
 
     StreamTable& _streams;
@@ -374,12 +374,12 @@ class Sender {
     std::size_t _control_sent = 0;  // written bytes at the front of `_control`
     std::uint64_t _control_written = 0;
     bool _stopped = false;
-    PartialFrame _current;
+    PartialFrame _partial_frame;
     std::vector<PlannedFrame> _plan;
     std::vector<Slice> _slices;
     std::vector<std::uint32_t> _free_slices;
     std::vector<Released> _released;
-    std::uint32_t _turn = kNone;
+    std::uint32_t _next_ring_slot = kNone;
     std::size_t _ring_size = 0;
 };
 

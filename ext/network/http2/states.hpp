@@ -23,12 +23,12 @@ enum class Phase : std::uint8_t {
     block,     ///< inside a header block: only CONTINUATION of the same stream
     closed,    ///< after an error: all input is ignored
 };
-inline constexpr std::size_t kPhases = 5;
+inline constexpr std::size_t kPhaseCount = 5;
 
 namespace detail {
 
 [[nodiscard]] constexpr auto make_phase_table() {
-    std::array<std::array<bool, kFrameTypes>, kPhases> table{};
+    std::array<std::array<bool, kFrameTypeCount>, kPhaseCount> table{};
     const auto allow = [&table](Phase phase, FrameType type) {
         table[static_cast<std::size_t>(phase)][static_cast<std::size_t>(type)] = true;
     };
@@ -76,7 +76,7 @@ enum class StreamState : std::uint8_t {
     reset_by_us,    ///< closed by this side; frames that the peer sent before it knew are ignored
     reset_by_peer,  ///< closed by the peer; further frames are answered with another reset
 };
-inline constexpr std::size_t kStreamStates = 7;
+inline constexpr std::size_t kStreamStateCount = 7;
 
 enum class StreamInput : std::uint8_t {
     send_headers,
@@ -89,7 +89,7 @@ enum class StreamInput : std::uint8_t {
     receive_reset,
     receive_window_update,
 };
-inline constexpr std::size_t kStreamInputs = 9;
+inline constexpr std::size_t kStreamInputCount = 9;
 
 namespace detail {
 
@@ -150,7 +150,7 @@ struct Transition {
 };
 
 [[nodiscard]] constexpr auto make_stream_table() {
-    std::array<std::array<Transition, kStreamInputs>, kStreamStates> table{};
+    std::array<std::array<Transition, kStreamInputCount>, kStreamStateCount> table{};
     for (const StreamTransition& t : kStreamTransitions) {
         table[static_cast<std::size_t>(t.from)][static_cast<std::size_t>(t.input)] = {t.to, true};
     }

@@ -12,9 +12,9 @@ struct StaticEntry {
     std::string_view value;
 };
 
-inline constexpr std::size_t kStaticEntries = 61;
+inline constexpr std::size_t kStaticEntryCount = 61;
 
-inline constexpr std::array<StaticEntry, kStaticEntries> kStaticTable{{
+inline constexpr std::array<StaticEntry, kStaticEntryCount> kStaticTable{{
     {":authority", ""},
     {":method", "GET"},
     {":method", "POST"},

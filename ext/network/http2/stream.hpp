@@ -40,9 +40,9 @@ struct Stream {
     std::uint64_t context = 0;
     SendWindow send_window;
     ReceiveWindow receive_window{kDefaultWindow, kDefaultWindow};
-    std::int64_t content_left = -1;  ///< bytes left of the peer's content-length; -1: unknown
-    std::uint64_t queued = 0;        ///< bytes waiting to be sent
-    std::uint64_t head_at = 0;       ///< offset of the stream's HEADERS frame among all control frame bytes
+    std::int64_t content_left = -1;    ///< bytes left of the peer's content-length; -1: unknown
+    std::uint64_t queued = 0;          ///< bytes waiting to be sent
+    std::uint64_t headers_offset = 0;  ///< offset of the stream's HEADERS frame among all control frame bytes
 
     // used by `Sender`: the list of slices to send, and the ring of streams that have any
     std::uint32_t first_slice = kNone;
@@ -100,11 +100,11 @@ class StreamTable {
     [[nodiscard]] std::uint32_t next_local_id() const noexcept {
         return _last_local_id == 0 ? (_role == Role::client ? 1 : 2) : _last_local_id + 2;
     }
-    [[nodiscard]] std::uint32_t last_peer() const noexcept { return _last_peer; }
+    [[nodiscard]] std::uint32_t last_peer_id() const noexcept { return _last_peer_id; }
 
     /// The state of a stream that is not open: idle, closed or reset.
-    [[nodiscard]] StreamState absent_state(std::uint32_t id) const noexcept {
-        if (id > (is_locally_initiated(id) ? _last_local_id : _last_peer)) {
+    [[nodiscard]] StreamState state_of_inactive_stream(std::uint32_t id) const noexcept {
+        if (id > (is_locally_initiated(id) ? _last_local_id : _last_peer_id)) {
             return StreamState::idle;
         }
         if (_resets_by_us.contains(id)) {
@@ -115,7 +115,7 @@ class StreamTable {
 
     /// Add a stream and return its slot. Its id must be higher than all previous ids of the same side.
     [[nodiscard]] std::uint32_t add(std::uint32_t id) {
-        (is_locally_initiated(id) ? _last_local_id : _last_peer) = id;
+        (is_locally_initiated(id) ? _last_local_id : _last_peer_id) = id;
         if (2 * (_size + 1) > _buckets.size()) {
             grow();
         }
@@ -138,7 +138,7 @@ class StreamTable {
     /// Remember that a stream was reset. Call this before erasing it, or if it was refused and never added.
     void remember_reset_by_us(std::uint32_t id) noexcept { _resets_by_us.add(id); }
     void remember_reset_by_peer(std::uint32_t id) noexcept { _resets_by_peer.add(id); }
-    void skip_peer(std::uint32_t id) noexcept { _last_peer = std::max(_last_peer, id); }
+    void skip_peer_stream_id(std::uint32_t id) noexcept { _last_peer_id = std::max(_last_peer_id, id); }
 
     void erase(std::uint32_t slot) noexcept {
         erase_id(_slots[slot].id);
@@ -198,7 +198,7 @@ class StreamTable {
     Role _role;
     std::size_t _size = 0;
     std::uint32_t _last_local_id = 0;
-    std::uint32_t _last_peer = 0;
+    std::uint32_t _last_peer_id = 0;
     std::vector<Stream> _slots;
     std::vector<std::uint32_t> _free;
     std::vector<Bucket> _buckets;

@@ -173,9 +173,9 @@ class TlsSession {
             const int result = SSL_do_handshake(_ssl.get());
             const bool failed = result != 1 && SSL_get_error(_ssl.get(), result) != SSL_ERROR_WANT_READ;
             if (failed) {
-                _problem = handshake_problem();
+                _problem = describe_handshake_error();
             }
-            if (!push(fd)) {
+            if (!flush_ciphertext(fd)) {
                 return fail("the connection was reset");
             }
             if (failed) {
@@ -185,7 +185,7 @@ class TlsSession {
                 return !_is_http2 || agreed_on_h2() ? Handshake::done
                                                     : fail("the server does not offer HTTP/2 by ALPN");
             }
-            const std::ptrdiff_t count = pull(fd);
+            const std::ptrdiff_t count = receive_ciphertext(fd);
             if (count == kWouldBlock) {
                 return Handshake::waiting;
             }
@@ -209,7 +209,7 @@ class TlsSession {
             std::ptrdiff_t pulled = 0;
             switch (SSL_get_error(_ssl.get(), 0)) {
                 case SSL_ERROR_WANT_READ:
-                    pulled = is_drained && filled != 0 ? kWouldBlock : pull(fd);
+                    pulled = is_drained && filled != 0 ? kWouldBlock : receive_ciphertext(fd);
                     is_drained = pulled < static_cast<std::ptrdiff_t>(kReadChunkBytes);
                     break;
                 case SSL_ERROR_ZERO_RETURN:
@@ -231,7 +231,7 @@ class TlsSession {
     [[nodiscard]] std::ptrdiff_t write(int fd, std::span<const iovec> iovecs) {
         std::size_t taken = 0;
         std::size_t at = 0;  // offset in iovecs.front()
-        while (push(fd)) {
+        while (flush_ciphertext(fd)) {
             if (iovecs.empty() || has_unsent()) {
                 return static_cast<std::ptrdiff_t>(taken);
             }
@@ -288,7 +288,7 @@ class TlsSession {
         return Handshake::failed;
     }
 
-    [[nodiscard]] std::string handshake_problem() const {
+    [[nodiscard]] std::string describe_handshake_error() const {
         const long verified = SSL_get_verify_result(_ssl.get());
         if (verified != X509_V_OK) {
             ERR_clear_error();
@@ -305,7 +305,7 @@ class TlsSession {
     }
 
     /// Move data from the socket to OpenSSL. Returns the same values as `read_some`.
-    [[nodiscard]] std::ptrdiff_t pull(int fd) {
+    [[nodiscard]] std::ptrdiff_t receive_ciphertext(int fd) {
         std::array<std::byte, kReadChunkBytes> buffer;
         const std::ptrdiff_t count = read_some(fd, buffer);
         if (count > 0) {
@@ -315,7 +315,7 @@ class TlsSession {
     }
 
     /// Move data from OpenSSL to the socket, as much as it accepts. Returns false if the connection is lost.
-    [[nodiscard]] bool push(int fd) {
+    [[nodiscard]] bool flush_ciphertext(int fd) {
         BIO* const out = SSL_get_wbio(_ssl.get());
         for (;;) {
             char* bytes = nullptr;

@@ -60,7 +60,7 @@ class Session final : public servers::Session {
         }
         _finished.clear();
         expect(is_understood, _http.failure().reason);
-        end_if_idle();
+        close_if_drained();
         return bytes.size();
     }
 
@@ -91,17 +91,18 @@ class Session final : public servers::Session {
     // ---- the handler of the HTTP/2 connection
 
     void on_head(http2::StreamRef stream, http2::Fields fields, bool end) {
-        track_progress(stream, _streams[stream.context].rpc.on_head(fields, end));
+        queue_if_finished(stream, _streams[stream.context].rpc.on_head(fields, end));
     }
     void on_data(http2::StreamRef stream, http2::Bytes data, bool end) {
         Stream& own = _streams[stream.context];
-        track_progress(stream, own.rpc.on_data(data, end, [&](grpc::Bytes message) { own.response.append(message); }));
+        queue_if_finished(stream,
+                          own.rpc.on_data(data, end, [&](grpc::Bytes message) { own.response.append(message); }));
     }
     void on_trailers(http2::StreamRef stream, http2::Fields fields) {
-        track_progress(stream, _streams[stream.context].rpc.on_trailers(fields));
+        queue_if_finished(stream, _streams[stream.context].rpc.on_trailers(fields));
     }
     void on_closed(http2::StreamRef stream, const http2::Closed& closed) {
-        track_progress(stream, _streams[stream.context].rpc.on_closed(closed));
+        queue_if_finished(stream, _streams[stream.context].rpc.on_closed(closed));
     }
     void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) { _close_reason = "the server is leaving"; }
     void on_settings(const http2::PeerSettings&) {}
@@ -126,12 +127,12 @@ class Session final : public servers::Session {
     /// Send a call's next gRPC request, or finish the call if no request is left.
     void send_next(std::size_t index) {
         Stream& stream = _streams[index];
-        if (!stream.exchange.advance()) {
+        if (!stream.exchange.select_next_requests()) {
             return finish(index);
         }
         stream.id = _http.open(_heads[static_cast<std::size_t>(stream.exchange.method()) - 1], index);
         if (stream.id == 0) {
-            return restart(index);
+            return retry_call(index);
         }
         stream.request.assign(grpc::kPrefixSize, '\0');
         stream.exchange.write(stream.request);
@@ -143,7 +144,7 @@ class Session final : public servers::Session {
         _http.send(stream.id, http2::as_bytes(stream.request), index, true);
     }
 
-    void track_progress(http2::StreamRef ref, grpc::Progress progress) {
+    void queue_if_finished(http2::StreamRef ref, grpc::Progress progress) {
         Stream& stream = _streams[ref.context];
         if (progress == grpc::Progress::finished && stream.id != 0) {
             _finished.push_back(ref.context);
@@ -158,8 +159,8 @@ class Session final : public servers::Session {
             throw servers::BadReply(status.message);
         }
         if (status.unprocessed) {
-            exchange.not_applied();
-            return restart(index);
+            exchange.mark_not_applied();
+            return retry_call(index);
         }
         if (status.origin != grpc::Origin::server) {
             _close_reason = "the server has ended a call without a response";
@@ -173,8 +174,8 @@ class Session final : public servers::Session {
         if (std::ranges::find(_expired_token_errors, status.message) != _expired_token_errors.end()) {
             _close_reason = "the login has expired";
             if (exchange.call().redirects < kMaxRestarts) {
-                exchange.not_applied();
-                return restart(index);
+                exchange.mark_not_applied();
+                return retry_call(index);
             }
         }
         exchange.on_error(std::string(grpc::name(status.code)) + ' ' + status.message, status.message);
@@ -186,7 +187,7 @@ class Session final : public servers::Session {
         _unused.push_back(index);
     }
 
-    void restart(std::size_t index) {
+    void retry_call(std::size_t index) {
         Call& call = _streams[index].exchange.call();
         if (call.redirects++ >= kMaxRestarts) {
             call.fail_unfinished("unavailable", "the server takes no calls");
@@ -196,7 +197,7 @@ class Session final : public servers::Session {
         _unused.push_back(index);
     }
 
-    void end_if_idle() const {
+    void close_if_drained() const {
         if (_unused.size() == _streams.size() && _http.has_peer_settings() && !accepts_call()) {
             throw servers::ConnectionLost(_close_reason != nullptr ? _close_reason
                                                                    : "the connection has no stream left");

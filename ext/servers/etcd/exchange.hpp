@@ -71,7 +71,7 @@ class CallExchange {
     }
 
     /// Select the next requests to send together, within etcd's transaction limits. Returns false if none are left.
-    [[nodiscard]] bool advance() {
+    [[nodiscard]] bool select_next_requests() {
         _first = _end;
         if (_first == _requests.size()) {
             std::swap(_requests, _writes);
@@ -127,7 +127,7 @@ class CallExchange {
         each_row([&](Row& row) { _call->on_error({&row, 1}, error, message); });
     }
 
-    void not_applied() {
+    void mark_not_applied() {
         each_row([](Row& row) { Call::mark_not_written({&row, 1}); });
     }
 
@@ -145,7 +145,7 @@ class CallExchange {
             items.clear();
         }
         /// Register the request that was just appended to `bodies`.
-        void added(std::uint32_t row_index) { items.push_back({row_index, bodies.size()}); }
+        void register_request(std::uint32_t row_index) { items.push_back({row_index, bodies.size()}); }
         [[nodiscard]] std::size_t size() const noexcept { return items.size(); }
         [[nodiscard]] std::string_view body(std::size_t at) const noexcept {
             const std::size_t start = at == 0 ? 0 : items[at - 1].end;
@@ -174,7 +174,7 @@ class CallExchange {
     }
 
     template <class Use>
-    void each_row_with(std::uint32_t row_index, Use&& use) {
+    void each_row_of_request(std::uint32_t row_index, Use&& use) {
         for (const std::uint32_t each : rows_sharing_request(row_index)) {
             use(_call->rows[each]);
         }
@@ -184,7 +184,7 @@ class CallExchange {
     template <class Use>
     void each_row(Use&& use) {
         for (std::size_t at = _first; at < _end; ++at) {
-            each_row_with(_requests.items[at].row_index, use);
+            each_row_of_request(_requests.items[at].row_index, use);
         }
     }
 
@@ -212,7 +212,7 @@ class CallExchange {
                 append_delete(out, key);
                 break;
         }
-        _requests.added(row_index);
+        _requests.register_request(row_index);
     }
 
     void on_row_response(std::uint32_t row_index, std::string_view response) {
@@ -221,21 +221,21 @@ class CallExchange {
                 return _call->verb == Verb::scan ? on_scan_response(_call->rows[row_index], response)
                                                  : on_read_response(row_index, response);
             case Method::put:
-                return settle(row_index, true);
+                return finish_rows(row_index, true);
             case Method::delete_range:
-                return settle(row_index, has_deleted(response));
+                return finish_rows(row_index, has_deleted(response));
             case Method::txn: {
                 const bool is_missing = has_succeeded(response);
                 std::size_t puts = 0;
                 each_response(response, Method::put, [&](std::string_view) { ++puts; });
                 expect(puts == (is_missing ? 0 : 1), "a transaction lacks the response to its put");
-                return settle(row_index, !is_missing);
+                return finish_rows(row_index, !is_missing);
             }
         }
     }
 
-    void settle(std::uint32_t row_index, bool is_done) {
-        each_row_with(row_index, [&](Row& row) { is_done ? _call->done(row) : _call->missing(row); });
+    void finish_rows(std::uint32_t row_index, bool record_exists) {
+        each_row_of_request(row_index, [&](Row& row) { record_exists ? _call->done(row) : _call->missing(row); });
     }
 
     void on_scan_response(Row& row, std::string_view response) {
@@ -249,7 +249,7 @@ class CallExchange {
         if (count == 0) {
             return _call->missing(row);
         }
-        return are_records ? _call->done(row) : _call->bad_row(row);
+        return are_records ? _call->done(row) : _call->fail_undecodable(row);
     }
 
     void on_read_response(std::uint32_t row_index, std::string_view response) {
@@ -261,20 +261,20 @@ class CallExchange {
             stored = value;
         });
         if (!is_found) {
-            settle(row_index, false);
+            finish_rows(row_index, false);
         } else if (!_table.json.parse(stored)) {
-            each_row_with(row_index, [&](Row& row) { _call->bad_row(row); });
+            each_row_of_request(row_index, [&](Row& row) { _call->fail_undecodable(row); });
         } else if (_call->verb == Verb::update) {
-            add_write(row_index, key);
+            queue_update_put(row_index, key);
         } else {
             _call->found(_call->rows[row_index], [&](std::size_t field) { return _table.json.value(field); });
         }
     }
 
     /// Queue the put that writes back an updated record, with the changes of all batch rows that have this key.
-    void add_write(std::uint32_t row_index, std::string_view key) {
+    void queue_update_put(std::uint32_t row_index, std::string_view key) {
         std::string_view value;
-        each_row_with(row_index, [&](const Row& row) {
+        each_row_of_request(row_index, [&](const Row& row) {
             if (!value.empty()) {
                 static_cast<void>(_table.json.parse(_table.copy.assign(value)));
             }
@@ -285,7 +285,7 @@ class CallExchange {
         } else {
             append_put_unless_missing(_writes.bodies, key, value);
         }
-        _writes.added(row_index);
+        _writes.register_request(row_index);
     }
 
     Table& _table;

@@ -16,13 +16,13 @@ enum class Method : std::uint8_t { range = 1, put = 2, delete_range = 3, txn = 4
 
 // ---- requests
 
-inline void append_head(std::string& out, std::uint32_t field, std::size_t size) {
+inline void append_field_header(std::string& out, std::uint32_t field, std::size_t size) {
     char head[16];
     out.append(head, kvproto::write_bytes_head(head, field, size));
 }
 
 inline void append_bytes(std::string& out, std::uint32_t field, std::string_view bytes) {
-    append_head(out, field, bytes.size());
+    append_field_header(out, field, bytes.size());
     out += bytes;
 }
 
@@ -56,17 +56,17 @@ inline void append_delete(std::string& out, std::string_view key) {
 /// the response means that the key is missing.
 inline void append_put_unless_missing(std::string& out, std::string_view key, std::string_view value) {
     const std::size_t put = kvproto::bytes_field_size(1, key.size()) + kvproto::bytes_field_size(2, value.size());
-    append_head(out, 1, kvproto::bytes_field_size(3, key.size()));
+    append_field_header(out, 1, kvproto::bytes_field_size(3, key.size()));
     append_bytes(out, 3, key);
-    append_head(out, 3, kvproto::bytes_field_size(2, put));
-    append_head(out, 2, put);
+    append_field_header(out, 3, kvproto::bytes_field_size(2, put));
+    append_field_header(out, 2, put);
     append_put(out, key, value);
 }
 
 /// Append one request to an unconditional transaction.
 inline void append_to_txn(std::string& out, Method method, std::string_view request) {
     const auto field = static_cast<std::uint32_t>(method);
-    append_head(out, 2, kvproto::bytes_field_size(field, request.size()));
+    append_field_header(out, 2, kvproto::bytes_field_size(field, request.size()));
     append_bytes(out, field, request);
 }
 
@@ -85,42 +85,43 @@ void each_field(std::string_view message, std::uint32_t number, kvproto::WireTyp
     servers::expect(reader.good(), "a message is not valid protobuf");
 }
 
-[[nodiscard]] inline std::string_view bytes_of(std::string_view message, std::uint32_t number) {
+[[nodiscard]] inline std::string_view read_bytes_field(std::string_view message, std::uint32_t number) {
     std::string_view bytes;
     each_field(message, number, kvproto::WireType::bytes, [&](const kvproto::Field& field) { bytes = field.bytes; });
     return bytes;
 }
 
-[[nodiscard]] inline std::uint64_t number_of(std::string_view message, std::uint32_t number) {
+[[nodiscard]] inline std::uint64_t read_varint_field(std::string_view message, std::uint32_t number) {
     std::uint64_t value = 0;
     each_field(message, number, kvproto::WireType::varint, [&](const kvproto::Field& field) { value = field.value; });
     return value;
 }
 
 [[nodiscard]] inline bool has_header(std::string_view response) {
-    return !bytes_of(response, 1).empty();
+    return !read_bytes_field(response, 1).empty();
 }
 
 /// Calls `use(key, value)` for each record of a `RangeResponse`.
 template <class Use>
 void each_record(std::string_view response, Use&& use) {
-    each_field(response, 2, kvproto::WireType::bytes,
-               [&](const kvproto::Field& pair) { use(bytes_of(pair.bytes, 1), bytes_of(pair.bytes, 5)); });
+    each_field(response, 2, kvproto::WireType::bytes, [&](const kvproto::Field& pair) {
+        use(read_bytes_field(pair.bytes, 1), read_bytes_field(pair.bytes, 5));
+    });
 }
 
 [[nodiscard]] inline bool has_deleted(std::string_view response) {
-    return number_of(response, 2) != 0;
+    return read_varint_field(response, 2) != 0;
 }
 
 [[nodiscard]] inline bool has_succeeded(std::string_view txn_response) {
-    return number_of(txn_response, 2) != 0;
+    return read_varint_field(txn_response, 2) != 0;
 }
 
 /// Calls `use(response)` for each response in a `TxnResponse`. All must be of this method.
 template <class Use>
 void each_response(std::string_view txn_response, Method method, Use&& use) {
     each_field(txn_response, 3, kvproto::WireType::bytes, [&](const kvproto::Field& each) {
-        const std::string_view response = bytes_of(each.bytes, static_cast<std::uint32_t>(method));
+        const std::string_view response = read_bytes_field(each.bytes, static_cast<std::uint32_t>(method));
         servers::expect(response.data() != nullptr, "a transaction has the response to another request");
         use(response);
     });

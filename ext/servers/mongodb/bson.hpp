@@ -149,7 +149,7 @@ class Writer {
     }
 
     [[nodiscard]] std::size_t open(std::string_view name, Type type = Type::document) {
-        head(type, name);
+        write_element_header(type, name);
         return begin();
     }
     void close(std::size_t position) {
@@ -158,32 +158,32 @@ class Writer {
     }
 
     void text(std::string_view name, std::string_view value) {
-        head(Type::text, name);
+        write_element_header(Type::text, name);
         _out.little_endian(value.size() + 1, 4);
         _out.text(value);
     }
     void boolean(std::string_view name, bool value) {
-        head(Type::boolean, name);
+        write_element_header(Type::boolean, name);
         _out.byte(value ? 1 : 0);
     }
     void int32(std::string_view name, std::uint64_t value) {
-        head(Type::int32, name);
+        write_element_header(Type::int32, name);
         _out.little_endian(value, 4);
     }
     void int64(std::string_view name, std::uint64_t value) {
-        head(Type::int64, name);
+        write_element_header(Type::int64, name);
         _out.little_endian(value, 8);
     }
 
     /// Append a binary element, and return the buffer that the caller must fill.
     [[nodiscard]] char* binary(std::string_view name, std::size_t size) {
-        head(Type::binary, name);
+        write_element_header(Type::binary, name);
         _out.little_endian(size, 5);  // with the subtype 0
         return _out.room(size);
     }
 
   private:
-    void head(Type type, std::string_view name) {
+    void write_element_header(Type type, std::string_view name) {
         _out.byte(static_cast<std::uint8_t>(type));
         _out.text(name);
     }

@@ -52,13 +52,13 @@ class Session final : public servers::Session {
         std::size_t used = 0;
         while (used < bytes.size()) {
             expect(_call != nullptr, "the server has sent something without a request");
-            const std::size_t size = _reply.read(bytes.substr(used), _commands.number());
+            const std::size_t size = _reply.read(bytes.substr(used), _commands.request_id());
             if (size == 0) {
                 break;
             }
             used += size;
             if (_step == CommandStage::write) {
-                on_written();
+                on_write_reply();
             } else {
                 on_documents();
             }
@@ -114,7 +114,7 @@ class Session final : public servers::Session {
 
     void on_documents() {
         if (_reply.error && _step == CommandStage::find_updated) {
-            return conclude_updates(false);
+            return finish_update_batch(false);
         }
         if (_reply.error) {
             on_error(_records, "error", *_reply.error);
@@ -124,16 +124,16 @@ class Session final : public servers::Session {
         _received += _reply.documents.size();
         expect(_received <= _limit, "a query has more documents than its limit");
         for (ResultDocument& document : _reply.documents) {
-            take(document);
+            on_document(document);
         }
         if (*_reply.cursor != 0) {
             return _commands.get_more(*_reply.cursor);
         }
         if (_step == CommandStage::find_updated) {
-            return conclude_updates(_found.size() == _matched);
+            return finish_update_batch(_found.size() == _matched);
         }
         if (_step == CommandStage::scan && _has_bad_row) {
-            _call->bad_row(_call->rows[0]);
+            _call->fail_undecodable(_call->rows[0]);
         } else if (_step == CommandStage::scan && _received > 0) {
             done(_records);
         }
@@ -141,7 +141,7 @@ class Session final : public servers::Session {
         finish();
     }
 
-    void take(ResultDocument& document) {
+    void on_document(ResultDocument& document) {
         if (_step == CommandStage::scan) {
             _has_bad_row = _has_bad_row || !document.is_record;
             return;
@@ -158,7 +158,7 @@ class Session final : public servers::Session {
             if (document.is_record) {
                 _call->found(row, [&](std::size_t field) { return document.value(_fields[field]); });
             } else {
-                _call->bad_row(row);
+                _call->fail_undecodable(row);
             }
         });
     }
@@ -188,12 +188,12 @@ class Session final : public servers::Session {
         each_row(_sent, [](Row& row) { Call::mark_write_sent({&row, 1}); });
     }
 
-    void on_written() {
+    void on_write_reply() {
         if (_reply.error) {
             on_error(_sent, "error", *_reply.error);
             return write_next();
         }
-        take_write_errors();
+        handle_write_errors();
         if (_reply.concern_error) {  // the primary has the writes, but can still lose them
             on_error(_accepted, "concern", *_reply.concern_error);
         } else if (_reply.count == 0) {
@@ -216,7 +216,7 @@ class Session final : public servers::Session {
 
     /// Process a write command's per-record errors. Inserts that hit a duplicate key go to `_existing`, to be replaced.
     /// Other errors fail their rows, and records without an error go to `_accepted`.
-    void take_write_errors() {
+    void handle_write_errors() {
         _errors.assign(_sent.size(), nullptr);
         for (const Error& error : _reply.write_errors) {
             const auto statement = static_cast<std::uint64_t>(error.statement);
@@ -240,7 +240,7 @@ class Session final : public servers::Session {
         }
     }
 
-    void conclude_updates(bool is_unambiguous) {
+    void finish_update_batch(bool is_unambiguous) {
         if (is_unambiguous) {
             done(_found);
             missing(_accepted);

@@ -45,12 +45,12 @@ class Commands {
         : _fields(fields), _target(login), _out(out), _bson(out) {}
 
     /// The request ID of the last command, which the reply must echo.
-    [[nodiscard]] std::uint32_t number() const noexcept { return _number; }
+    [[nodiscard]] std::uint32_t request_id() const noexcept { return _request_id; }
 
     void read_one(const Call& call) {
         begin("find");
         write_id_filter("filter", call.rows[0].key);
-        projection(call);
+        write_projection(call);
         _bson.int32("limit", 1);
         _bson.boolean("singleBatch", true);
         end(_target.read_options);
@@ -58,7 +58,7 @@ class Commands {
 
     void read_many(const Call& call, RowIndexes records) {
         begin_find_by_ids(call, records);
-        projection(call);
+        write_projection(call);
         end_query(records.size());
     }
 
@@ -75,7 +75,7 @@ class Commands {
         _bson.close(id);
         _bson.close(filter);
         write_single_field("sort", "_id");
-        projection(call);
+        write_projection(call);
         end_query(count);
     }
 
@@ -88,12 +88,12 @@ class Commands {
 
     /// Encode a write command for as many records as fit, at least one. Returns their number.
     [[nodiscard]] std::size_t write(Write kind, Call& call, RowIndexes records) {
-        begin(names_of(kind).command);
+        begin(command_names(kind).command);
         _bson.boolean("ordered", false);
         end(_target.write_options);
         _out.byte(1);  // a sequence of documents
         const std::size_t sequence = _bson.begin();
-        _out.text(names_of(kind).statements);
+        _out.text(command_names(kind).statements);
         std::size_t count = 0, size = 0;
         for (; count < std::min(records.size(), kMaxStatements); ++count) {
             const std::string_view key = call.rows[records[count]].key;
@@ -102,7 +102,7 @@ class Commands {
             if (count > 0 && size > kMaxCommandBytes) {
                 break;
             }
-            statement(kind, call, key);
+            write_statement(kind, call, key);
         }
         _bson.set_length(sequence);
         _bson.set_length(_message);
@@ -112,9 +112,9 @@ class Commands {
   private:
     static constexpr std::size_t kMaxStatements = 100'000;
     static constexpr std::size_t kMaxCommandBytes = 16 << 20;
-    static constexpr std::size_t kFrameBytes = 64, kFieldBytes = 7;
+    static constexpr std::size_t kStatementOverheadBytes = 64, kFieldOverheadBytes = 7;
 
-    struct Names {
+    struct CommandNames {
         std::string_view command, statements;
     };
     struct Value {
@@ -122,7 +122,7 @@ class Commands {
         const ValuePlan* plan;
     };
 
-    [[nodiscard]] static Names names_of(Write kind) noexcept {
+    [[nodiscard]] static CommandNames command_names(Write kind) noexcept {
         if (kind == Write::insert) {
             return {"insert", "documents"};
         }
@@ -133,11 +133,11 @@ class Commands {
     }
 
     void begin_message() {
-        _number = _number % 0x7FFF'FFFF + 1;
+        _request_id = _request_id % 0x7FFF'FFFF + 1;
         _message = _bson.begin();
-        _out.little_endian(_number, 8);  // requestID, and responseTo = 0
-        _out.little_endian(kOpMsg, 8);   // without flags
-        _out.byte(0);                    // the body
+        _out.little_endian(_request_id, 8);  // requestID, and responseTo = 0
+        _out.little_endian(kOpMsg, 8);       // without flags
+        _out.byte(0);                        // the body
         _body = _bson.begin();
     }
 
@@ -185,7 +185,7 @@ class Commands {
     }
 
     /// Write a projection of all fields that any row reads.
-    void projection(const Call& call) {
+    void write_projection(const Call& call) {
         if (std::ranges::any_of(call.rows, [](const Row& row) { return row.op->fields_to_read().empty(); })) {
             return;
         }
@@ -227,9 +227,9 @@ class Commands {
     }
 
     [[nodiscard]] std::size_t statement_bytes(std::string_view key) const noexcept {
-        std::size_t size = kFrameBytes + key.size();
+        std::size_t size = kStatementOverheadBytes + key.size();
         for (const Value& value : _values) {
-            size += kFieldBytes + _fields[value.plan->field].size() + value.plan->length;
+            size += kFieldOverheadBytes + _fields[value.plan->field].size() + value.plan->length;
         }
         return size;
     }
@@ -246,7 +246,7 @@ class Commands {
         _bson.close(position);
     }
 
-    void statement(Write kind, const Call& call, std::string_view key) {
+    void write_statement(Write kind, const Call& call, std::string_view key) {
         const std::size_t position = _bson.begin();
         switch (kind) {
             case Write::insert:
@@ -277,7 +277,7 @@ class Commands {
     CommandOptions _target;
     servers::Output& _out;
     Writer _bson;
-    std::uint32_t _number = 0;
+    std::uint32_t _request_id = 0;
     std::size_t _message = 0;
     std::size_t _body = 0;
     std::vector<Value> _values;

@@ -79,7 +79,7 @@ class Reply {
   public:
     /// Read the message at the front of `bytes` and return its size; 0 if it is not whole yet. Throws `BadReply`.
     [[nodiscard]] std::size_t read(std::string_view bytes, std::uint32_t request) {
-        if (bytes.size() < kHeader) {
+        if (bytes.size() < kHeaderBytes) {
             return 0;
         }
         servers::Reader header(bytes);
@@ -87,11 +87,11 @@ class Reply {
         header.bytes(4);
         expect(header.little_endian(4) == request, "a reply is for another request");
         expect(header.little_endian(4) == kOpMsg, "a reply is no OP_MSG");
-        expect(size > kHeader && size <= kMaxMessageBytes, "a reply has an impossible size");
+        expect(size > kHeaderBytes && size <= kMaxMessageBytes, "a reply has an impossible size");
         if (bytes.size() < size) {
             return 0;
         }
-        servers::Reader message(bytes.substr(kHeader, size - kHeader));
+        servers::Reader message(bytes.substr(kHeaderBytes, size - kHeaderBytes));
         expect((message.little_endian(4) & kRequiredFlags) == 0, "a reply has flags that were not asked for");
         expect(message.byte() == 0, "a reply does not begin with its body");
         const Elements body = Elements::of(message);
@@ -111,7 +111,7 @@ class Reply {
     std::optional<std::int64_t> cursor;  ///< 0 unless the server has more documents
 
   private:
-    static constexpr std::size_t kHeader = 16;
+    static constexpr std::size_t kHeaderBytes = 16;
     static constexpr std::size_t kMaxMessageBytes = 48'000'000;
     static constexpr std::uint64_t kRequiredFlags = 0xFFFF;
 

@@ -26,23 +26,23 @@ class Packets {
   public:
     [[nodiscard]] static std::size_t begin_request(Output& out, std::uint8_t command) {
         const std::size_t start = out.size();
-        out.little_endian(0, kHeader);
+        out.little_endian(0, kHeaderBytes);
         out.byte(command);
         return start;
     }
 
     /// Finish a request by splitting it into packets in place, from the last to the first.
     void end_request(Output& out, std::size_t start) {
-        const std::size_t size = out.size() - start - kHeader;
+        const std::size_t size = out.size() - start - kHeaderBytes;
         const std::size_t last = size / kMaxPayloadBytes;
-        static_cast<void>(out.room(last * kHeader));
+        static_cast<void>(out.room(last * kHeaderBytes));
         for (std::size_t number = last + 1; number-- != 0;) {
             const std::size_t part = std::min(kMaxPayloadBytes, size - number * kMaxPayloadBytes);
-            char* const header = out.at(start + number * (kHeader + kMaxPayloadBytes));
+            char* const header = out.at(start + number * (kHeaderBytes + kMaxPayloadBytes));
             if (number != 0) {
-                std::memmove(header + kHeader, out.at(start + kHeader + number * kMaxPayloadBytes), part);
+                std::memmove(header + kHeaderBytes, out.at(start + kHeaderBytes + number * kMaxPayloadBytes), part);
             }
-            Output::set_little_endian(header, number << 24 | part, kHeader);
+            Output::set_little_endian(header, number << 24 | part, kHeaderBytes);
         }
         _sequence = static_cast<std::uint8_t>(last + 1);
     }
@@ -66,25 +66,25 @@ class Packets {
     template <class Use>
     [[nodiscard]] std::size_t each_message(std::string_view bytes, std::uint64_t max_size, Use&& use) {
         Reader packets(bytes);
-        while (packets.rest().size() >= kHeader) {
+        while (packets.rest().size() >= kHeaderBytes) {
             Reader next = packets;
             const std::uint64_t size = next.little_endian(3);
             const std::uint8_t sequence = next.byte();
             if (next.rest().size() < size) {
                 break;
             }
-            packet(next.bytes(size), sequence, max_size, use);
+            on_packet(next.bytes(size), sequence, max_size, use);
             packets = next;
         }
         return bytes.size() - packets.rest().size();
     }
 
   private:
-    static constexpr std::size_t kHeader = 4;
+    static constexpr std::size_t kHeaderBytes = 4;
     static constexpr std::size_t kMaxPayloadBytes = 0xFFFFFF;  ///< a message goes on after a packet of this size
 
     template <class Use>
-    void packet(std::string_view payload, std::uint8_t sequence, std::uint64_t max_size, Use& use) {
+    void on_packet(std::string_view payload, std::uint8_t sequence, std::uint64_t max_size, Use& use) {
         // The error packet with which a server closes the connection may be out of sequence.
         const bool is_error = _partial_message.empty() && payload.starts_with(static_cast<char>(kError));
         expect(is_error || sequence == _sequence, "packets are out of order");

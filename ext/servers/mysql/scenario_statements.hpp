@@ -35,13 +35,13 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             parameters.clear();
             return send_as_text();
         }
-        if (_prepared.is_off()) {
-            return only_prepares ? complete() : send_as_text();
+        if (_prepared.is_disabled()) {
+            return only_prepares ? complete_reply() : send_as_text();
         }
         _key.assign(reinterpret_cast<const char*>(&id), sizeof id);
-        const auto* const prepared = find_for_types();
+        const auto* const prepared = find_prepared_by_types();
         if (only_prepares && (prepared != nullptr || !_prepared.has_capacity(text.size()))) {
-            return complete();
+            return complete_reply();
         }
         if (prepared != nullptr) {
             return execute(*prepared);
@@ -50,13 +50,21 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes) override {
-        return _packets.each_message(bytes, reply.max_bytes, [this](Reader reader) { message(reader); });
+        return _packets.each_message(bytes, reply.max_bytes, [this](Reader reader) { on_message(reader); });
     }
 
     void leave() override { _packets.request(out, kQuit); }
 
   private:
-    enum class Expected : std::uint8_t { nothing, prepared, parameters, prepared_columns, result, columns, rows };
+    enum class ExpectedMessage : std::uint8_t {
+        nothing,
+        prepared,
+        parameters,
+        prepared_columns,
+        result,
+        columns,
+        rows
+    };
 
     static constexpr std::string_view kCannotPrepare = "1295/", kWrongArguments = "1210/HY000",
                                       kTooManyPrepared = "1461/";
@@ -68,7 +76,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     /// Find the prepared statement for the current parameter types. Each combination needs its own, because once a
     /// parameter was a number, MySQL converts its later values to numbers. NULL matches any type.
-    [[nodiscard]] const sql::PreparedStatements::Entry* find_for_types() {
+    [[nodiscard]] const sql::PreparedStatements::Entry* find_prepared_by_types() {
         static constexpr char kNull = static_cast<char>(sql::Type::null);
         sql::PreparedStatements::Entry* const first = _prepared.find(_key);
         _preparing.types.assign(parameters.size(), kNull);
@@ -96,7 +104,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         const std::size_t start = Packets::begin_request(out, kPrepare);
         std::replace_copy(_text.begin(), _text.end(), out.room(_text.size()), kPlaceholder, '?');
         _packets.end_request(out, start);
-        _expected_message = Expected::prepared;
+        _expected_message = ExpectedMessage::prepared;
     }
 
     void send_as_text() {
@@ -108,7 +116,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _packets.end_request(out, start);
         reply.has_run = true;
         _is_text = true;
-        _expected_message = Expected::result;
+        _expected_message = ExpectedMessage::result;
     }
 
     [[gnu::flatten]] void execute(const sql::PreparedStatements::Entry& prepared) {
@@ -125,7 +133,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _packets.end_request(out, start);
         reply.has_run = true;
         _is_text = false;
-        _expected_message = Expected::result;
+        _expected_message = ExpectedMessage::result;
     }
 
     void write_parameters() {
@@ -156,42 +164,43 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     // ---- replies
 
-    void message(Reader reader) {
+    void on_message(Reader reader) {
         const std::uint8_t first = Reader(reader).byte();
         if (first == kError) {
-            return error(reader);
+            return on_error_message(reader);
         }
         switch (_expected_message) {
-            case Expected::nothing:
+            case ExpectedMessage::nothing:
                 servers::bad_reply("nothing was asked");
-            case Expected::prepared:
+            case ExpectedMessage::prepared:
                 return prepared(reader);
-            case Expected::parameters:
-            case Expected::prepared_columns:
-            case Expected::columns:
-                return _definitions != 0 ? definition(reader) : on_definitions_end(reader);
-            case Expected::result:
-                return first == kOk ? written(reader) : on_result_header(reader);
-            case Expected::rows:
+            case ExpectedMessage::parameters:
+            case ExpectedMessage::prepared_columns:
+            case ExpectedMessage::columns:
+                return _definitions != 0 ? on_column_definition(reader) : on_definitions_end(reader);
+            case ExpectedMessage::result:
+                return first == kOk ? on_ok_packet(reader) : on_result_header(reader);
+            case ExpectedMessage::rows:
                 if (first == kEof && reader.rest().size() < 9) {  // a text of 16 MiB begins with this byte too
                     // An OK follows the row of a procedure's OUT parameters, although MySQL does not announce it.
-                    return ended(read_eof(reader) | (_has_out_parameters ? kMoreResults : 0));
+                    return on_result_end(read_eof(reader) | (_has_out_parameters ? kMoreResults : 0));
                 }
-                return _is_text ? text_row(reader) : binary_row(reader);
+                return _is_text ? on_text_row(reader) : on_binary_row(reader);
         }
     }
 
-    void error(Reader reader) {
+    void on_error_message(Reader reader) {
         std::string code = read_error_code(reader);
-        if (_expected_message == Expected::nothing) {
+        if (_expected_message == ExpectedMessage::nothing) {
             throw servers::ConnectionLost("the server ended the connection with error " + code);
         }
-        if (_expected_message == Expected::prepared && code.starts_with(kCannotPrepare) && parameters.empty() &&
+        if (_expected_message == ExpectedMessage::prepared && code.starts_with(kCannotPrepare) && parameters.empty() &&
             !only_prepares) {
             return send_as_text();
         }
-        if (_expected_message == Expected::prepared && code.starts_with(kTooManyPrepared) && !_prepared.empty()) {
-            _prepared.halve();  // all connections share the server's limit
+        if (_expected_message == ExpectedMessage::prepared && code.starts_with(kTooManyPrepared) &&
+            !_prepared.empty()) {
+            _prepared.halve_capacity();  // all connections share the server's limit
             return prepare();
         }
         on_error(std::move(code), reader.rest());
@@ -200,12 +209,12 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     void on_error(std::string code, std::string_view text) {
         reply.error_code = std::move(code);
         reply.error_text = text;
-        complete();
+        complete_reply();
     }
 
-    void complete() noexcept {
+    void complete_reply() noexcept {
         reply.is_complete = true;
-        _expected_message = Expected::nothing;
+        _expected_message = ExpectedMessage::nothing;
     }
 
     void prepared(Reader reader) {
@@ -214,15 +223,15 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _preparing.text_bytes = _text.size();
         _prepared_columns = reader.little_endian(2);
         _definitions = _preparing.parameters = reader.little_endian(2);
-        _expected_message = Expected::parameters;
+        _expected_message = ExpectedMessage::parameters;
         if (_definitions == 0) {
             advance_after_definitions();
         }
     }
 
-    void definition(Reader reader) {
+    void on_column_definition(Reader reader) {
         const Column column(reader);
-        if (_expected_message == Expected::columns) {
+        if (_expected_message == ExpectedMessage::columns) {
             _columns.push_back(column);
         }
         --_definitions;
@@ -234,22 +243,22 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     void advance_after_definitions() {
-        if (_expected_message == Expected::columns) {
-            _expected_message = Expected::rows;
-        } else if (_expected_message == Expected::parameters && _prepared_columns != 0) {
-            _expected_message = Expected::prepared_columns;
+        if (_expected_message == ExpectedMessage::columns) {
+            _expected_message = ExpectedMessage::rows;
+        } else if (_expected_message == ExpectedMessage::parameters && _prepared_columns != 0) {
+            _expected_message = ExpectedMessage::prepared_columns;
             _definitions = _prepared_columns;
         } else {
             _prepared.add(_key, _preparing);
-            only_prepares ? complete() : execute(_preparing);
+            only_prepares ? complete_reply() : execute(_preparing);
         }
     }
 
-    void written(Reader reader) {
+    void on_ok_packet(Reader reader) {
         reader.byte();
         reply.changed = read_length(reader);
         read_length(reader);  // the last inserted id
-        ended(reader.little_endian(2));
+        on_result_end(reader.little_endian(2));
     }
 
     /// Start a result set. If a procedure returns several, the reply keeps the last one with columns.
@@ -259,10 +268,10 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _definitions = read_length(reader);
         expect(_definitions != 0 && _definitions <= kMaxColumns && reader.empty(), "a result has no number of columns");
         reply.columns = _definitions;
-        _expected_message = Expected::columns;
+        _expected_message = ExpectedMessage::columns;
     }
 
-    void binary_row(Reader reader) {
+    void on_binary_row(Reader reader) {
         expect(reader.byte() == 0, "a row is not binary");
         const std::string_view nulls = reader.bytes((_columns.size() + 9) / 8);  // the first two bits are not used
         reply.begin_row();
@@ -273,7 +282,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         expect(reader.empty(), "a row is longer than its columns");
     }
 
-    void text_row(Reader reader) {
+    void on_text_row(Reader reader) {
         reply.begin_row();
         for (const Column& column : _columns) {
             if (Reader(reader).byte() == kNullText) {
@@ -286,18 +295,18 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         expect(reader.empty(), "a row is longer than its columns");
     }
 
-    void ended(std::uint64_t status) {
+    void on_result_end(std::uint64_t status) {
         if ((status & kMoreResults) != 0) {
-            _expected_message = Expected::result;
+            _expected_message = ExpectedMessage::result;
             return;
         }
         reply.is_in_transaction = (status & kInTransaction) != 0;
-        complete();
+        complete_reply();
     }
 
     Packets _packets;
     sql::PreparedStatements _prepared;
-    Expected _expected_message = Expected::nothing;
+    ExpectedMessage _expected_message = ExpectedMessage::nothing;
     std::string_view _text;                       ///< the current statement's SQL
     std::string _key;                             ///< the current statement's cache key
     bool _has_out_parameters = false;             ///< whether the current result holds a procedure's OUT parameters

@@ -22,13 +22,22 @@ class Session final : public sql::SqlSession {
     Session(sql::Statements& statements, const servers::CodecArgs&) : SqlSession(statements) {}
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
-        return _packets.each_message(bytes, settings().max_message_bytes, [this](Reader reader) { message(reader); });
+        return _packets.each_message(bytes, settings().max_message_bytes,
+                                     [this](Reader reader) { on_message(reader); });
     }
 
     void leave() override { _packets.request(out, kQuit); }
 
   private:
-    enum class Expected : std::uint8_t { nothing, prepared, parameters, prepared_columns, result, columns, rows };
+    enum class ExpectedMessage : std::uint8_t {
+        nothing,
+        prepared,
+        parameters,
+        prepared_columns,
+        result,
+        columns,
+        rows
+    };
 
     static constexpr std::uint8_t kNull = 6, kLongLong = 8, kVarchar = 15, kFirstText = 245, kVarString = 253;
 
@@ -39,7 +48,7 @@ class Session final : public sql::SqlSession {
             _packets.close_statement(out, oldest->handle);
         }
         _packets.request(out, kPrepare, statement().text);
-        _expected_message = Expected::prepared;
+        _expected_message = ExpectedMessage::prepared;
     }
 
     void execute() override {
@@ -69,38 +78,38 @@ class Session final : public sql::SqlSession {
         };
         write_parameters(length, null, [this](std::uint64_t limit) { out.little_endian(limit, 8); });
         _packets.end_request(out, start);
-        _expected_message = Expected::result;
+        _expected_message = ExpectedMessage::result;
     }
 
     // ---- replies
 
-    void message(Reader reader) {
+    void on_message(Reader reader) {
         const std::uint8_t first = Reader(reader).byte();
         if (first == kError) {
-            return error(reader);
+            return on_error_message(reader);
         }
         switch (_expected_message) {
-            case Expected::nothing:
+            case ExpectedMessage::nothing:
                 servers::bad_reply("nothing was asked");
-            case Expected::prepared:
+            case ExpectedMessage::prepared:
                 return prepared(reader);
-            case Expected::parameters:
-            case Expected::prepared_columns:
-            case Expected::columns:
-                return _definitions != 0 ? definition(reader) : on_definitions_end(reader);
-            case Expected::result:
+            case ExpectedMessage::parameters:
+            case ExpectedMessage::prepared_columns:
+            case ExpectedMessage::columns:
+                return _definitions != 0 ? on_column_definition(reader) : on_definitions_end(reader);
+            case ExpectedMessage::result:
                 return result(reader);
-            case Expected::rows:
+            case ExpectedMessage::rows:
                 if (first != kEof) {
-                    return row(reader);
+                    return on_data_row(reader);
                 }
                 return result_ended(read_eof(reader), 0);
         }
     }
 
-    void error(Reader reader) {
+    void on_error_message(Reader reader) {
         const std::string code = read_error_code(reader);
-        if (std::exchange(_expected_message, Expected::nothing) == Expected::nothing) {
+        if (std::exchange(_expected_message, ExpectedMessage::nothing) == ExpectedMessage::nothing) {
             throw servers::ConnectionLost("the server ended the connection with error " + code);
         }
         on_error(code, reader.rest());
@@ -112,14 +121,14 @@ class Session final : public sql::SqlSession {
         _prepared_columns = reader.little_endian(2);
         _definitions = reader.little_endian(2);
         expect(_definitions == statement().parameters, "a statement has other parameters");
-        _expected_message = Expected::parameters;
+        _expected_message = ExpectedMessage::parameters;
     }
 
     void result(Reader reader) {
         if (statement().columns() != 0) {
             _definitions = read_length(reader);
             expect(_definitions == statement().columns() && reader.empty(), "a result has other columns");
-            _expected_message = Expected::columns;
+            _expected_message = ExpectedMessage::columns;
             return;
         }
         expect(reader.byte() == kOk, "a write has a result");
@@ -131,36 +140,36 @@ class Session final : public sql::SqlSession {
     void result_ended(std::uint64_t status, std::uint64_t matched) {
         expect((status & kMoreResults) == 0, "a statement has several results");
         if ((status & kInTransaction) != 0) [[unlikely]] {
-            not_committed();
+            fail_not_committed();
         }
-        _expected_message = Expected::nothing;
-        finished(matched);
+        _expected_message = ExpectedMessage::nothing;
+        on_statement_committed(matched);
     }
 
     /// Check the type in a column definition, which ends with the type, flags, decimals and two zero bytes.
-    void definition(Reader reader) {
+    void on_column_definition(Reader reader) {
         expect(reader.rest().size() >= 19, "a column's definition is too short");
         const auto type = static_cast<std::uint8_t>(reader.rest()[reader.rest().size() - 6]);
         const bool is_text = type >= kFirstText || type == kVarchar || type == kNull;
-        expect(is_text || _expected_message != Expected::columns, "a column is neither text nor binary");
+        expect(is_text || _expected_message != ExpectedMessage::columns, "a column is neither text nor binary");
         --_definitions;
     }
 
     void on_definitions_end(Reader reader) {
         read_eof(reader);
-        if (_expected_message == Expected::columns) {
-            _expected_message = Expected::rows;
-        } else if (_expected_message == Expected::parameters && _prepared_columns != 0) {
-            _expected_message = Expected::prepared_columns;
+        if (_expected_message == ExpectedMessage::columns) {
+            _expected_message = ExpectedMessage::rows;
+        } else if (_expected_message == ExpectedMessage::parameters && _prepared_columns != 0) {
+            _expected_message = ExpectedMessage::prepared_columns;
             _definitions = _prepared_columns;
         } else {
-            _expected_message = Expected::nothing;
+            _expected_message = ExpectedMessage::nothing;
             _prepared.push_back({statement().id, _handle});
             has_call() ? execute() : prepare_next();
         }
     }
 
-    void row(Reader reader) {
+    void on_data_row(Reader reader) {
         const std::size_t count = statement().columns();
         expect(reader.byte() == 0, "a row is not binary");
         const std::string_view nulls = reader.bytes((count + 9) / 8);  // the first two bits are not used
@@ -174,7 +183,7 @@ class Session final : public sql::SqlSession {
     }
 
     Packets _packets;
-    Expected _expected_message = Expected::nothing;
+    ExpectedMessage _expected_message = ExpectedMessage::nothing;
     std::uint32_t _handle = 0;  ///< the ID of the statement being prepared
     std::uint64_t _prepared_columns = 0;
     std::uint64_t _definitions = 0;  ///< column or parameter definitions still expected

@@ -114,26 +114,27 @@ class Column {
     }
 
     /// Read the next component of a date or time. The server omits trailing components that are zero.
-    static unsigned next_part(Reader& parts, std::size_t size) {
+    static unsigned read_time_component(Reader& parts, std::size_t size) {
         return parts.empty() ? 0 : static_cast<unsigned>(parts.little_endian(size));
     }
 
     [[nodiscard]] std::string date_text(Reader parts) const {
-        const unsigned year = next_part(parts, 2), month = next_part(parts, 1), day = next_part(parts, 1);
+        const unsigned year = read_time_component(parts, 2), month = read_time_component(parts, 1),
+                       day = read_time_component(parts, 1);
         char text[40];
         std::snprintf(text, sizeof text, "%04u-%02u-%02u", year, month, day);
-        return _type == type::kDate ? std::string(text) : text + (" " + clock_text(parts, 0));
+        return _type == type::kDate ? std::string(text) : text + (" " + format_time_of_day(parts, 0));
     }
 
     [[nodiscard]] static std::string time_text(Reader parts) {
-        const bool is_negative = next_part(parts, 1) != 0;
-        const unsigned days = next_part(parts, 4);
-        return std::string(is_negative ? "-" : "") + clock_text(parts, 24 * days);
+        const bool is_negative = read_time_component(parts, 1) != 0;
+        const unsigned days = read_time_component(parts, 4);
+        return std::string(is_negative ? "-" : "") + format_time_of_day(parts, 24 * days);
     }
 
-    [[nodiscard]] static std::string clock_text(Reader parts, unsigned more_hours) {
-        const unsigned hours = next_part(parts, 1) + more_hours, minutes = next_part(parts, 1);
-        const unsigned seconds = next_part(parts, 1), microseconds = next_part(parts, 4);
+    [[nodiscard]] static std::string format_time_of_day(Reader parts, unsigned more_hours) {
+        const unsigned hours = read_time_component(parts, 1) + more_hours, minutes = read_time_component(parts, 1);
+        const unsigned seconds = read_time_component(parts, 1), microseconds = read_time_component(parts, 4);
         char digits[48];
         std::snprintf(digits, sizeof digits, "%02u:%02u:%02u.%06u", hours, minutes, seconds, microseconds);
         return std::string(without_trailing_zeros(digits));

@@ -48,12 +48,12 @@ inline void end_message(Output& out, std::size_t start) {
     Output::set_big_endian(out.at(start), out.size() - start, 4);
 }
 
-inline void empty_message(Output& out, char type) {
+inline void write_empty_message(Output& out, char type) {
     end_message(out, begin_message(out, type));
 }
 
 /// Write the name of a prepared statement. An empty prefix selects the unnamed statement.
-inline void write_name(Output& out, std::string_view prefix, std::uint32_t handle) {
+inline void write_statement_name(Output& out, std::string_view prefix, std::uint32_t handle) {
     if (!prefix.empty()) {
         char digits[16];
         out.bytes(prefix);
@@ -65,7 +65,7 @@ inline void write_name(Output& out, std::string_view prefix, std::uint32_t handl
 inline void close_statement(Output& out, std::string_view prefix, std::uint32_t handle) {
     const std::size_t start = begin_message(out, 'C');
     out.byte('S');
-    write_name(out, prefix, handle);
+    write_statement_name(out, prefix, handle);
     end_message(out, start);
 }
 
@@ -75,7 +75,7 @@ inline void execute_and_sync(Output& out) {
     out.text("");
     out.big_endian(0, 4);  // all rows
     end_message(out, start);
-    empty_message(out, 'S');
+    write_empty_message(out, 'S');
 }
 
 struct Error {
@@ -100,7 +100,7 @@ struct Error {
 }
 
 /// Whether an error invalidates a prepared statement: its result columns have changed, or it no longer exists.
-[[nodiscard]] inline bool is_stale(std::string_view code) noexcept {
+[[nodiscard]] inline bool is_stale_statement_error(std::string_view code) noexcept {
     return code == "0/0A000" || code == "0/26000";
 }
 

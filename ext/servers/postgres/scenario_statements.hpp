@@ -36,7 +36,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             const std::size_t start = begin_message(out, 'Q');
             out.text(text);
             end_message(out, start);
-            _expected_message = Expected::description;
+            _expected_message = ExpectedMessage::description;
             return;
         }
         _key.append(reinterpret_cast<const char*>(&id), sizeof id);
@@ -48,14 +48,14 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             reply.is_complete = _prepared.find(_key) != nullptr || !_prepared.has_capacity(text.size());
             if (!reply.is_complete) {
                 prepare(text);
-                empty_message(out, 'S');
+                write_empty_message(out, 'S');
             }
             return;
         }
-        _expected_message = Expected::bound;
+        _expected_message = ExpectedMessage::bound;
         if (is_uncached) {
             parse({}, text);
-            _expected_message = Expected::parsed;
+            _expected_message = ExpectedMessage::parsed;
         } else if (const auto* const prepared = _prepared.find(_key)) {
             _handle = prepared->handle;
         } else {
@@ -70,19 +70,19 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         begin_statement();
         parse({}, text);
         describe_unnamed('S');
-        empty_message(out, 'S');
-        _expected_message = Expected::parsed_to_describe;
+        write_empty_message(out, 'S');
+        _expected_message = ExpectedMessage::parsed_to_describe;
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes) override {
         return each_message(bytes, "2DCZTn13IENSAGHt", kMaxMessageBytes,
-                            [this](std::uint8_t type, Reader reader) { message(type, reader); });
+                            [this](std::uint8_t type, Reader reader) { on_message(type, reader); });
     }
 
-    void leave() override { empty_message(out, 'X'); }
+    void leave() override { write_empty_message(out, 'X'); }
 
   private:
-    enum class Expected : std::uint8_t {
+    enum class ExpectedMessage : std::uint8_t {
         nothing,
         parsed,
         bound,
@@ -118,7 +118,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     [[nodiscard]] static std::uint32_t oid_of(const sql::Parameter& parameter) noexcept {
-        return parameter.oid == sql::Parameter::kUsualOid ? default_oid(parameter) : parameter.oid;
+        return parameter.oid == sql::Parameter::kDefaultOid ? default_oid(parameter) : parameter.oid;
     }
 
     [[nodiscard]] static bool is_number(std::uint32_t oid) noexcept {
@@ -151,7 +151,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     [[nodiscard]] std::string_view prefix() const noexcept {
-        return _prepared.is_off() || is_uncached ? std::string_view() : _prefix;
+        return _prepared.is_disabled() || is_uncached ? std::string_view() : _prefix;
     }
 
     void prepare(std::string_view text) {
@@ -162,7 +162,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _handle = ++_last_handle;
         _text_bytes = text.size();
         parse(prefix(), text);
-        _expected_message = Expected::parsed;
+        _expected_message = ExpectedMessage::parsed;
     }
 
     /// Write a Describe message for the unnamed statement (S) or portal (P).
@@ -175,7 +175,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     void parse(std::string_view name_prefix, std::string_view text) {
         const std::size_t start = begin_message(out, 'P');
-        write_name(out, name_prefix, _handle);
+        write_statement_name(out, name_prefix, _handle);
         out.text(text);
         out.big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
@@ -187,7 +187,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     [[gnu::flatten]] void bind() {
         const std::size_t start = begin_message(out, 'B');
         out.text("");  // the portal
-        write_name(out, prefix(), _handle);
+        write_statement_name(out, prefix(), _handle);
         out.big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
             out.big_endian(is_binary(parameter) ? 1 : 0, 2);
@@ -246,48 +246,49 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     void send_copy_data() {
-        expect(std::exchange(_has_copy_data, false) && _expected_message == Expected::description,
+        expect(std::exchange(_has_copy_data, false) && _expected_message == ExpectedMessage::description,
                "COPY has no data to send");
         const std::size_t start = begin_message(out, 'd');
         out.bytes(parameters.front().data);
         end_message(out, start);
-        empty_message(out, 'c');
+        write_empty_message(out, 'c');
     }
 
     // ---- replies
 
-    void message(std::uint8_t type, Reader reader) {
-        if (_expected_message >= Expected::parsed_to_describe && add_to_description(type, reader)) {
+    void on_message(std::uint8_t type, Reader reader) {
+        if (_expected_message >= ExpectedMessage::parsed_to_describe && on_describe_message(type, reader)) {
             return;
         }
         switch (type) {
             case 'E':
-                return error(read_error(reader));
+                return on_error_message(read_error(reader));
             case '3':  // CloseComplete
-                return transition(Expected::parsed, Expected::parsed);
+                return transition(ExpectedMessage::parsed, ExpectedMessage::parsed);
             case '1':
-                transition(Expected::parsed, only_prepares ? Expected::ready : Expected::bound);
+                transition(ExpectedMessage::parsed, only_prepares ? ExpectedMessage::ready : ExpectedMessage::bound);
                 if (!is_uncached) {
                     _prepared.add(_key, {_handle, parameters.size(), _text_bytes});
                 }
                 return;
             case '2':
                 reply.has_run = true;
-                return transition(Expected::bound, Expected::description);
+                return transition(ExpectedMessage::bound, ExpectedMessage::description);
             case 'T':
-                transition(Expected::description, Expected::rows);
+                transition(ExpectedMessage::description, ExpectedMessage::rows);
                 return description(reader);
             case 'n':  // NoData
-                return transition(Expected::description, Expected::description);
+                return transition(ExpectedMessage::description, ExpectedMessage::description);
             case 'D':
-                transition(Expected::rows, Expected::rows);
-                return row(reader);
+                transition(ExpectedMessage::rows, ExpectedMessage::rows);
+                return on_data_row(reader);
             case 'C':
-                transition(_expected_message == Expected::rows ? Expected::rows : Expected::description,
-                           Expected::ready);
+                transition(
+                    _expected_message == ExpectedMessage::rows ? ExpectedMessage::rows : ExpectedMessage::description,
+                    ExpectedMessage::ready);
                 return on_command_complete(reader.text());
             case 'I':  // EmptyQueryResponse
-                return transition(Expected::description, Expected::ready);
+                return transition(ExpectedMessage::description, ExpectedMessage::ready);
             case 't':
                 servers::bad_reply("nobody has asked for the types of the marks");
             case 'G':
@@ -295,7 +296,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             case 'H':
                 servers::bad_reply("COPY cannot receive data here");
             case 'Z':
-                transition(Expected::ready, Expected::nothing);
+                transition(ExpectedMessage::ready, ExpectedMessage::nothing);
                 return ready(reader.rest());
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
@@ -303,17 +304,17 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     /// Handle a message of the response to `describe`. Returns false for any other message.
-    [[nodiscard]] bool add_to_description(std::uint8_t type, Reader reader) {
+    [[nodiscard]] bool on_describe_message(std::uint8_t type, Reader reader) {
         if (type == '1') {
-            transition(Expected::parsed_to_describe, Expected::parameter_types);
+            transition(ExpectedMessage::parsed_to_describe, ExpectedMessage::parameter_types);
         } else if (type == 't') {
-            transition(Expected::parameter_types, Expected::column_types);
+            transition(ExpectedMessage::parameter_types, ExpectedMessage::column_types);
             expect(reader.big_endian(2) == parameters.size(), "a statement has other marks");
             for (std::size_t placeholder = 0; placeholder < parameters.size(); ++placeholder) {
                 _types.push_back(static_cast<std::uint32_t>(reader.big_endian(4)));
             }
         } else if (type == 'T' || type == 'n') {
-            transition(Expected::column_types, Expected::ready);
+            transition(ExpectedMessage::column_types, ExpectedMessage::ready);
             if (type == 'T') {
                 description(reader);
             }
@@ -328,7 +329,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         return true;
     }
 
-    void transition(Expected expected, Expected then) {
+    void transition(ExpectedMessage expected, ExpectedMessage then) {
         expect(_expected_message == expected, "messages are out of order");
         _expected_message = then;
     }
@@ -344,7 +345,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         }
     }
 
-    [[gnu::flatten]] void row(Reader reader) {
+    [[gnu::flatten]] void on_data_row(Reader reader) {
         expect(reader.big_endian(2) == _types.size(), "a row has other columns");
         reply.begin_row();
         for (const std::uint32_t type : _types) {
@@ -411,16 +412,16 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         }
     }
 
-    void error(Error found) {
-        if (found.is_fatal || _expected_message == Expected::nothing) {
+    void on_error_message(Error found) {
+        if (found.is_fatal || _expected_message == ExpectedMessage::nothing) {
             throw servers::ConnectionLost(found.text.substr(0, 500));
         }
-        if (is_stale(found.code)) {
+        if (is_stale_statement_error(found.code)) {
             _prepared.forget(_key);
         }
         reply.error_code = std::move(found.code);
         reply.error_text = std::move(found.text);
-        _expected_message = Expected::ready;
+        _expected_message = ExpectedMessage::ready;
     }
 
     /// Handle ReadyForQuery, which completes the statement. The commit can still fail after CommandComplete.
@@ -432,7 +433,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     std::string _prefix;
     sql::PreparedStatements _prepared;
-    Expected _expected_message = Expected::nothing;
+    ExpectedMessage _expected_message = ExpectedMessage::nothing;
     std::string _key;             ///< the current statement's cache key
     std::uint32_t _handle = 0;    ///< the number in the current statement's name
     std::size_t _text_bytes = 0;  ///< the size of the statement being prepared

@@ -24,13 +24,13 @@ class Session final : public sql::SqlSession {
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
         return each_message(bytes, kTypes, settings().max_message_bytes,
-                            [this](std::uint8_t type, Reader reader) { message(type, reader); });
+                            [this](std::uint8_t type, Reader reader) { on_message(type, reader); });
     }
 
-    void leave() override { empty_message(out, 'X'); }
+    void leave() override { write_empty_message(out, 'X'); }
 
   private:
-    enum class Expected : std::uint8_t { nothing, parsed, bound, rows, ready };
+    enum class ExpectedMessage : std::uint8_t { nothing, parsed, bound, rows, ready };
 
     static constexpr std::string_view kTypes = "2DCZ13ENSA";
 
@@ -38,11 +38,11 @@ class Session final : public sql::SqlSession {
 
     void prepare() override {
         parse();
-        empty_message(out, 'S');
+        write_empty_message(out, 'S');
     }
 
     void execute() override {
-        _expected_message = Expected::bound;
+        _expected_message = ExpectedMessage::bound;
         if (const auto prepared = find_prepared(); prepared != _prepared.end()) {
             _handle = prepared->handle;
         } else {
@@ -50,7 +50,7 @@ class Session final : public sql::SqlSession {
         }
         const std::size_t start = begin_message(out, 'B');
         out.text("");  // the portal
-        write_name(out, prefix(), _handle);
+        write_statement_name(out, prefix(), _handle);
         write_binary_format_codes();
         out.big_endian(statement().parameters, 2);
         write_parameters([this](std::uint64_t size) { out.big_endian(size, 4); },
@@ -70,11 +70,11 @@ class Session final : public sql::SqlSession {
         }
         _handle = ++_last_handle;
         const std::size_t start = begin_message(out, 'P');
-        write_name(out, prefix(), _handle);
+        write_statement_name(out, prefix(), _handle);
         out.text(statement().text);
         out.big_endian(0, 2);  // the server infers the types
         end_message(out, start);
-        _expected_message = Expected::parsed;
+        _expected_message = ExpectedMessage::parsed;
     }
 
     [[nodiscard]] std::string_view prefix() const noexcept {
@@ -88,32 +88,32 @@ class Session final : public sql::SqlSession {
 
     // ---- replies
 
-    void message(std::uint8_t type, Reader reader) {
+    void on_message(std::uint8_t type, Reader reader) {
         switch (type) {
             case 'E':
-                return error(read_error(reader));
+                return on_error_message(read_error(reader));
             case '3':  // CloseComplete
-                return transition(Expected::parsed, Expected::parsed);
+                return transition(ExpectedMessage::parsed, ExpectedMessage::parsed);
             case '1':
-                transition(Expected::parsed, Expected::bound);
+                transition(ExpectedMessage::parsed, ExpectedMessage::bound);
                 return parsed();
             case '2':
-                return transition(Expected::bound, Expected::rows);
+                return transition(ExpectedMessage::bound, ExpectedMessage::rows);
             case 'D':
-                transition(Expected::rows, Expected::rows);
-                return row(reader);
+                transition(ExpectedMessage::rows, ExpectedMessage::rows);
+                return on_data_row(reader);
             case 'C':
-                transition(Expected::rows, Expected::ready);
+                transition(ExpectedMessage::rows, ExpectedMessage::ready);
                 return on_command_complete(reader.text());
             case 'Z':
-                transition(Expected::ready, Expected::nothing);
-                return reader.rest() == "I" ? ready() : not_committed();
+                transition(ExpectedMessage::ready, ExpectedMessage::nothing);
+                return reader.rest() == "I" ? ready() : fail_not_committed();
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
         }
     }
 
-    void transition(Expected expected, Expected then) {
+    void transition(ExpectedMessage expected, ExpectedMessage then) {
         expect(_expected_message == expected, "messages are out of order");
         _expected_message = then;
     }
@@ -123,11 +123,11 @@ class Session final : public sql::SqlSession {
             _prepared.push_back({statement().id, _handle});
         }
         if (!has_call()) {
-            _expected_message = Expected::ready;
+            _expected_message = ExpectedMessage::ready;
         }
     }
 
-    void row(Reader reader) {
+    void on_data_row(Reader reader) {
         _columns.resize(reader.big_endian(2));
         for (sql::Column& column : _columns) {
             const std::uint64_t size = reader.big_endian(4);
@@ -145,27 +145,27 @@ class Session final : public sql::SqlSession {
         expect(tag.substr(0, 7) == std::string_view(statement().text).substr(0, 7), "another statement has ended");
     }
 
-    void error(Error found) {
-        if (found.is_fatal || _expected_message == Expected::nothing) {
+    void on_error_message(Error found) {
+        if (found.is_fatal || _expected_message == ExpectedMessage::nothing) {
             throw servers::ConnectionLost(found.text.substr(0, 500));
         }
         _code = std::move(found.code);
         _text = std::move(found.text);
-        _expected_message = Expected::ready;
+        _expected_message = ExpectedMessage::ready;
     }
 
     void ready() {
         if (_code.empty()) {
-            return has_call() ? finished(_matched) : prepare_next();
+            return has_call() ? on_statement_committed(_matched) : prepare_next();
         }
-        if (const auto stale = find_prepared(); stale != _prepared.end() && is_stale(_code)) {
+        if (const auto stale = find_prepared(); stale != _prepared.end() && is_stale_statement_error(_code)) {
             _prepared.erase(stale);
         }
         on_error(std::exchange(_code, {}), _text);
     }
 
     std::string _prefix;
-    Expected _expected_message = Expected::nothing;
+    ExpectedMessage _expected_message = ExpectedMessage::nothing;
     std::uint32_t _handle = 0;  ///< the number in the current statement's name
     std::uint32_t _last_handle = 0;
     std::uint64_t _matched = 0;

@@ -26,8 +26,8 @@ struct HashTableHints {
 
 class HashSession final : public Session {
   public:
-    static constexpr std::uint64_t kCheckedUpdates = 1000;
-    static constexpr std::int64_t kUndoNs = 200'000'000;
+    static constexpr std::uint64_t kUpdatesToCheckAfterMiss = 1000;
+    static constexpr std::int64_t kMaxUndoWaitNs = 200'000'000;
     static constexpr std::uint8_t kMaxUndos = 3;
     static constexpr std::size_t kMaxRecheckRecords = 10'000;
 
@@ -43,7 +43,7 @@ class HashSession final : public Session {
             --_table.checked_updates_left;
             return RowStep::check;
         }
-        return step_of(call.verb);
+        return step_for_verb(call.verb);
     }
 
     // ---- commands
@@ -54,37 +54,37 @@ class HashSession final : public Session {
             case RowStep::read:
                 return read(sent, op.fields_to_read());
             case RowStep::insert:
-                sent.has_hkeys = _table.expects_existing || !op.writes_exactly_first(_field_count);
+                sent.has_hkeys = _table.expects_existing || !op.writes_only_first_fields(_field_count);
                 hset(sent);
                 if (sent.has_hkeys) {
                     sent.step = RowStep::names;
-                    command(sent, "HKEYS");
+                    begin_command(sent, "HKEYS");
                 }
                 return;
             case RowStep::update:
                 return hset(sent);
             case RowStep::undo:
-                command(sent, "HDEL", op.values.size());
+                begin_command(sent, "HDEL", op.values.size());
                 for (const ValuePlan& plan : op.values) {
                     write_word(out, _names[plan.field]);
                 }
                 return;
             case RowStep::check:
-                return command(sent, "HLEN");
+                return begin_command(sent, "HLEN");
             case RowStep::exists:
-                return command(sent, "EXISTS");
+                return begin_command(sent, "EXISTS");
             case RowStep::names:
-                return command(sent, "HKEYS");
+                return begin_command(sent, "HKEYS");
             default:
-                return write(sent, "DEL");
+                return begin_write_command(sent, "DEL");
         }
     }
 
     void read(const PendingCommand& sent, std::span<const std::uint32_t> fields) {
         if (fields.empty()) {
-            return command(sent, "HGETALL");
+            return begin_command(sent, "HGETALL");
         }
-        command(sent, "HMGET", fields.size());
+        begin_command(sent, "HMGET", fields.size());
         for (const std::uint32_t field : fields) {
             write_word(out, _names[field]);
         }
@@ -92,14 +92,14 @@ class HashSession final : public Session {
 
     void hset(const PendingCommand& sent) {
         const std::vector<ValuePlan>& values = sent.row->op->values;
-        write(sent, "HSET", 2 * values.size());
+        begin_write_command(sent, "HSET", 2 * values.size());
         for (const ValuePlan& plan : values) {
             write_word(out, _names[plan.field]);
             sent.call->write_value(*sent.row, plan, reserve_bulk_string(out, plan.length));
         }
     }
 
-    void next(PendingCommand sent, RowStep step) {
+    void send_step(PendingCommand sent, RowStep step) {
         sent.step = step;
         send(sent);
     }
@@ -114,7 +114,7 @@ class HashSession final : public Session {
             case RowStep::insert:
                 return on_insert_reply(sent, reply.count(values) < values);
             case RowStep::names:
-                return delete_other_fields(sent, texts(reply));
+                return delete_other_fields(sent, expect_string_array(reply));
             case RowStep::delete_others:
                 static_cast<void>(reply.count(kAnyCount));
                 return sent.call->done(*sent.row);
@@ -123,20 +123,20 @@ class HashSession final : public Session {
             case RowStep::undo:
                 static_cast<void>(reply.count(values));
                 Call::mark_not_written({sent.row, 1});
-                return next(sent, RowStep::check);
+                return send_step(sent, RowStep::check);
             case RowStep::check:
-                return on_check_reply(sent, reply.count(kAnyCount), now_ns);
+                return on_hlen_reply(sent, reply.count(kAnyCount), now_ns);
             case RowStep::exists:
                 if (reply.count(1) == 0) {
                     return sent.call->missing(*sent.row);
                 }
                 return sent.call->found(*sent.row, [](std::size_t) { return std::optional<std::string_view>(); });
             default:
-                return settle(sent, reply.count(1) == 1);
+                return finish_row(sent, reply.count(1) == 1);
         }
     }
 
-    [[nodiscard]] static const std::vector<std::string_view>& texts(const Reply& reply) {
+    [[nodiscard]] static const std::vector<std::string_view>& expect_string_array(const Reply& reply) {
         expect(reply.kind == Reply::Kind::array && std::ranges::none_of(reply.items, Reply::is_nil),
                "it is not an array of texts");
         return reply.items;
@@ -147,11 +147,11 @@ class HashSession final : public Session {
             expect(reply.kind == Reply::Kind::array && reply.items.size() == fields.size(),
                    "HMGET did not return one value for each field");
             if (std::ranges::all_of(reply.items, Reply::is_nil)) {
-                return next(sent, RowStep::exists);
+                return send_step(sent, RowStep::exists);
             }
             return sent.call->found(*sent.row, [&](std::size_t) { return std::optional(reply.items[0]); });
         }
-        const auto& pairs = texts(reply);
+        const auto& pairs = expect_string_array(reply);
         expect(pairs.size() % 2 == 0, "a field has no value");
         if (pairs.empty()) {
             return sent.call->missing(*sent.row);
@@ -167,12 +167,12 @@ class HashSession final : public Session {
     }
 
     void on_insert_reply(const PendingCommand& sent, bool is_old) {
-        _table.expects_existing = is_old || !sent.row->op->writes_exactly_first(_field_count);
+        _table.expects_existing = is_old || !sent.row->op->writes_only_first_fields(_field_count);
         _table.recheck_until.erase(sent.row->op->record);
         if (sent.has_hkeys) {
             _record_existed = is_old;
         } else if (is_old) {
-            next(sent, RowStep::names);
+            send_step(sent, RowStep::names);
         } else {
             sent.call->done(*sent.row);
         }
@@ -194,7 +194,7 @@ class HashSession final : public Session {
         }
         _table.expects_existing = true;
         sent.step = RowStep::delete_others;
-        command(sent, "HDEL", static_cast<std::size_t>(others));
+        begin_command(sent, "HDEL", static_cast<std::size_t>(others));
         for (const std::string_view name : names) {
             if (is_other(name)) {
                 write_word(out, name);
@@ -208,27 +208,27 @@ class HashSession final : public Session {
     }
 
     void on_update_reply(PendingCommand sent, bool are_all_new, std::int64_t now_ns) {
-        bool may_be_missing = are_all_new || follows_an_undo(*sent.call, *sent.row);
+        bool may_be_missing = are_all_new || has_earlier_pending_update(*sent.call, *sent.row);
         if (sent.undos != 0) {
             may_be_missing = are_all_new && sent.undos < kMaxUndos && !_table.has_partial_records;
         }
         if (!may_be_missing) [[likely]] {
             return sent.call->done(*sent.row);
         }
-        _table.checked_updates_left = kCheckedUpdates;
+        _table.checked_updates_left = kUpdatesToCheckAfterMiss;
         if (_table.recheck_until.size() > kMaxRecheckRecords) {
             _table.recheck_until.clear();
         }
-        _table.recheck_until[sent.row->op->record] = now_ns + kUndoNs;
+        _table.recheck_until[sent.row->op->record] = now_ns + kMaxUndoWaitNs;
         ++sent.undos;
         sent.since_ns = 0;
-        next(sent, RowStep::undo);
+        send_step(sent, RowStep::undo);
     }
 
     /// Whether an earlier, unfinished row of the batch updates the same key and field. That row's HSET may have created
     /// the field, so finding the field does not prove that the record exists.
-    [[nodiscard]] static bool follows_an_undo(Call& call, const Row& row) {
-        if (call.rows.data() + call.settled() >= &row) {
+    [[nodiscard]] static bool has_earlier_pending_update(Call& call, const Row& row) {
+        if (call.rows.data() + call.finished_rows() >= &row) {
             return false;
         }
         return std::ranges::any_of(call.rows_with_key(row.key), [&](std::uint32_t row_index) {
@@ -237,27 +237,27 @@ class HashSession final : public Session {
         });
     }
 
-    void on_check_reply(PendingCommand sent, std::size_t length, std::int64_t now_ns) {
+    void on_hlen_reply(PendingCommand sent, std::size_t length, std::int64_t now_ns) {
         if (length == 0) {
-            _table.checked_updates_left = kCheckedUpdates;
+            _table.checked_updates_left = kUpdatesToCheckAfterMiss;
             return sent.call->missing(*sent.row);
         }
         if (length < _field_count && !_table.has_partial_records) {
             sent.since_ns = sent.since_ns == 0 ? now_ns : sent.since_ns;
-            _table.has_partial_records = now_ns - sent.since_ns > kUndoNs;
-            return next(sent, RowStep::check);
+            _table.has_partial_records = now_ns - sent.since_ns > kMaxUndoWaitNs;
+            return send_step(sent, RowStep::check);
         }
         const auto doubted = _table.recheck_until.find(sent.row->op->record);
         if (doubted != _table.recheck_until.end() && now_ns < doubted->second && !_table.has_partial_records) {
-            return next(sent, RowStep::check);
+            return send_step(sent, RowStep::check);
         }
-        next(sent, RowStep::update);
+        send_step(sent, RowStep::update);
     }
 
     // ---- errors
 
     [[nodiscard]] RowStep step_after_redirect(const PendingCommand& sent) override {
-        if (!is_half_done(sent)) {
+        if (!is_partly_written(sent)) {
             Call::mark_not_written({sent.row, 1});
         }
         return sent.step == RowStep::delete_others ? RowStep::names : sent.step;
@@ -268,14 +268,14 @@ class HashSession final : public Session {
             !_record_existed) {  // the user may lack permission for HKEYS
             return sent.call->done(*sent.row);
         }
-        if (!is_half_done(sent)) {
+        if (!is_partly_written(sent)) {
             return sent.call->on_error({sent.row, 1}, code, message);
         }
         const servers::ErrorClass& error_class = _common.context.error_class(code, message);
         sent.call->fail(*sent.row, Outcome::unknown, error_class.name, error_class.detail);
     }
 
-    [[nodiscard]] static bool is_half_done(const PendingCommand& sent) noexcept {
+    [[nodiscard]] static bool is_partly_written(const PendingCommand& sent) noexcept {
         return sent.step == RowStep::names || sent.step == RowStep::delete_others || sent.step == RowStep::undo;
     }
 

@@ -90,7 +90,7 @@ class Session : public servers::Session {
                 send({&call, &row, step});
             }
         }
-        end_if_settled(call);
+        end_call_if_finished(call);
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t now_ns) final {
@@ -118,7 +118,7 @@ class Session : public servers::Session {
     virtual void on_error_reply(const PendingCommand& sent, std::string_view code, std::string_view message) = 0;
 
     /// Write a command's name and key. The caller must append `more` arguments.
-    void command(const PendingCommand& sent, std::string_view name, std::size_t more = 0) {
+    void begin_command(const PendingCommand& sent, std::string_view name, std::size_t more = 0) {
         if ((sent.call->step & kAsking) != 0) {
             out.bytes("*1\r\n$6\r\nASKING\r\n");
             _sent.emplace_back();
@@ -132,12 +132,12 @@ class Session : public servers::Session {
     }
 
     /// Start a command that modifies the record, and mark the row's outcome as unknown until the reply.
-    void write(const PendingCommand& sent, std::string_view name, std::size_t more = 0) {
+    void begin_write_command(const PendingCommand& sent, std::string_view name, std::size_t more = 0) {
         Call::mark_write_sent({sent.row, 1});
-        command(sent, name, more);
+        begin_command(sent, name, more);
     }
 
-    [[nodiscard]] static RowStep step_of(Verb verb) noexcept {
+    [[nodiscard]] static RowStep step_for_verb(Verb verb) noexcept {
         switch (verb) {
             case Verb::insert:
                 return RowStep::insert;
@@ -150,7 +150,7 @@ class Session : public servers::Session {
         }
     }
 
-    static void settle(const PendingCommand& sent, bool exists) {
+    static void finish_row(const PendingCommand& sent, bool exists) {
         if (exists) {
             sent.call->done(*sent.row);
         } else {
@@ -168,7 +168,7 @@ class Session : public servers::Session {
         Call& call = *sent.call;
         if (reply.kind != Reply::Kind::error) [[likely]] {
             on_reply(sent, reply, now_ns);
-            return end_if_settled(call);
+            return end_call_if_finished(call);
         }
         if (sent.has_hkeys && sent.step == RowStep::insert) {
             ignore_next_reply();
@@ -184,7 +184,7 @@ class Session : public servers::Session {
         }
         const std::size_t code = reply.text.starts_with("ERR ") ? kErrCodeLength : reply.text.find(' ');
         on_error_reply(sent, reply.text.substr(0, code), reply.text);
-        end_if_settled(call);
+        end_call_if_finished(call);
     }
 
     /// Discard the next expected reply that belongs to a row, such as that of an HKEYS pipelined after a failed HSET.
@@ -197,8 +197,8 @@ class Session : public servers::Session {
         }
     }
 
-    void end_if_settled(Call& call) {
-        if (call.settled() == call.rows.size()) {
+    void end_call_if_finished(Call& call) {
+        if (call.finished_rows() == call.rows.size()) {
             end(call);
         }
     }

@@ -21,13 +21,13 @@ class StringSession final : public Session {
 
   private:
     [[nodiscard]] RowStep first_step(Call& call, const Row& row) override {
-        if (call.verb != Verb::update || is_whole(row)) {
-            return step_of(call.verb);
+        if (call.verb != Verb::update || writes_all_fields(row)) {
+            return step_for_verb(call.verb);
         }
         return &row == &call.rows[call.rows_with_key(row.key).front()] ? RowStep::check : RowStep::none;
     }
 
-    [[nodiscard]] bool is_whole(const Row& row) const noexcept {
+    [[nodiscard]] bool writes_all_fields(const Row& row) const noexcept {
         const std::size_t configured = _common.context.fields().size();
         const auto is_configured = [configured](const ValuePlan& plan) { return plan.field < configured; };
         const std::vector<ValuePlan>& values = row.op->values;
@@ -36,16 +36,16 @@ class StringSession final : public Session {
 
     void send(PendingCommand sent) override {
         if (sent.step == RowStep::read || sent.step == RowStep::check) {
-            command(sent, "GET");
+            begin_command(sent, "GET");
         } else if (sent.step == RowStep::remove) {
-            write(sent, "DEL");
+            begin_write_command(sent, "DEL");
         } else {
-            set(sent, _json.whole(*sent.call, *sent.row));
+            send_set(sent, _json.whole(*sent.call, *sent.row));
         }
     }
 
-    void set(const PendingCommand& sent, std::string_view record) {
-        write(sent, "SET", sent.step == RowStep::update ? 2 : 1);
+    void send_set(const PendingCommand& sent, std::string_view record) {
+        begin_write_command(sent, "SET", sent.step == RowStep::update ? 2 : 1);
         write_word(out, record);
         if (sent.step == RowStep::update) {
             write_word(out, "XX");
@@ -55,26 +55,26 @@ class StringSession final : public Session {
     void on_reply(PendingCommand sent, const Reply& reply, std::int64_t) override {
         const bool is_nil = reply.kind == Reply::Kind::nil;
         if (sent.step == RowStep::remove) {
-            return settle(sent, reply.count(1) == 1);
+            return finish_row(sent, reply.count(1) == 1);
         }
         if (sent.step == RowStep::insert || sent.step == RowStep::update) {
             expect(reply.is_ok() || (is_nil && sent.step == RowStep::update), "SET did not return OK");
-            return settle(sent, !is_nil);
+            return finish_row(sent, !is_nil);
         }
         expect(is_nil || reply.kind == Reply::Kind::text, "GET did not return a string");
         if (sent.step == RowStep::check) {
-            change(*sent.call, sent.row->key, reply.text);
+            apply_updates(*sent.call, sent.row->key, reply.text);
         } else if (is_nil) {
             sent.call->missing(*sent.row);
         } else if (_json.parse(reply.text)) {
             sent.call->found(*sent.row, [&](std::size_t field) { return _json.value(field); });
         } else {
-            sent.call->bad_row(*sent.row);
+            sent.call->fail_undecodable(*sent.row);
         }
     }
 
     /// Apply the updates of all rows with this key in order, each on top of the previous one.
-    void change(Call& call, std::string_view key, std::string_view stored) {
+    void apply_updates(Call& call, std::string_view key, std::string_view stored) {
         std::string last;
         const auto row_indexes = call.rows_with_key(key);
         for (const std::uint32_t row_index : row_indexes) {
@@ -83,12 +83,12 @@ class StringSession final : public Session {
                 call.missing(row);
             } else if (_json.parse(stored)) {
                 const std::string_view record = _json.changed(call, row);
-                set({&call, &row, RowStep::update}, record);
+                send_set({&call, &row, RowStep::update}, record);
                 if (row_index != row_indexes.back()) {
                     stored = last = record;
                 }
             } else {
-                call.bad_row(row);
+                call.fail_undecodable(row);
             }
         }
     }

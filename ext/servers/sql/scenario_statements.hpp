@@ -23,14 +23,14 @@ enum class Type : std::uint8_t { null, boolean, integer, real, decimal, text, by
 
 /// The value for one placeholder. The caller must keep `data` alive until the reply arrives.
 struct Parameter {
-    static constexpr std::uint32_t kUsualOid = 0xFFFFFFFF;
+    static constexpr std::uint32_t kDefaultOid = 0xFFFFFFFF;
 
     Type type = Type::null;
     std::int64_t integer = 0;
     double real = 0;
     std::string_view data;
-    std::uint32_t oid = kUsualOid;  ///< the PostgreSQL type chosen for the placeholder, if any
-    std::uint8_t kind = 0;          ///< the value's category, from which the bindings choose `oid`
+    std::uint32_t oid = kDefaultOid;  ///< the PostgreSQL type chosen for the placeholder, if any
+    std::uint8_t kind = 0;            ///< the value's category, from which the bindings choose `oid`
 };
 
 /// Whether an integer of 64 bits can hold this number.
@@ -140,7 +140,7 @@ class PreparedStatements {
 
     explicit PreparedStatements(std::size_t maximum) : _capacity(maximum) {}
 
-    [[nodiscard]] bool is_off() const noexcept { return _capacity == 0; }
+    [[nodiscard]] bool is_disabled() const noexcept { return _capacity == 0; }
     [[nodiscard]] bool empty() const noexcept { return _by_key.empty(); }
 
     [[nodiscard]] bool has_capacity(std::size_t text_bytes) const noexcept {
@@ -167,10 +167,10 @@ class PreparedStatements {
     }
 
     /// Reduce the capacity to half the current number of statements.
-    void halve() noexcept { _capacity = std::max<std::size_t>(_by_key.size() / 2, 1); }
+    void halve_capacity() noexcept { _capacity = std::max<std::size_t>(_by_key.size() / 2, 1); }
 
     void add(const std::string& key, Entry entry) {
-        if (!is_off() && !_by_key.contains(key)) {
+        if (!is_disabled() && !_by_key.contains(key)) {
             _by_key.emplace(key, _lru.insert(_lru.end(), {key, entry}));
             _text_bytes += entry.text_bytes;
         }

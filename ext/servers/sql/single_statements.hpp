@@ -152,7 +152,7 @@ class SingleStatements final : public servers::Codec {
         /// Prepare the next statement ahead of its use. PostgreSQL needs the parameter types, which are the same for
         /// all statements of a phase.
         void prepare_next() {
-            const std::vector<Operation>& examples = _codec._context.source().outline()->examples;
+            const std::vector<Operation>& examples = _codec._context.source().external_info()->examples;
             if (_prepared == _codec._to_prepare.size() || examples.empty()) {
                 return;
             }
@@ -195,7 +195,7 @@ class SingleStatements final : public servers::Codec {
             }
             if (reply.error_code.empty()) {
                 count_success(statement, reply);
-                settle(reply);
+                set_final_outcome(reply);
             } else {
                 _call->on_error(_call->rows, reply.error_code, reply.error_text);
             }
@@ -217,7 +217,7 @@ class SingleStatements final : public servers::Codec {
             }
         }
 
-        void settle(const Reply& reply) {
+        void set_final_outcome(const Reply& reply) {
             const Settings& settings = _codec._settings;
             servers::Row& row = _call->rows.front();
             if (reply.is_in_transaction) [[unlikely]] {

@@ -40,16 +40,16 @@ class SqlSession : public servers::Session {
 
     void begin(Call& call) final {
         _call = &call;
-        _part = {call.rows.data(), 0};
-        next_part();
+        _chunk = {call.rows.data(), 0};
+        execute_next_chunk();
     }
 
     /// Prepare the next statement that the phase is expected to use, if any is left.
     void prepare_next() {
-        const auto& expected = _statements.expected();
+        const auto& to_prepare = _statements.to_prepare();
         _statement = nullptr;
-        if (_prepared.size() < std::min(expected.size(), settings().max_prepared)) {
-            _statement = expected[_prepared.size()];
+        if (_prepared.size() < std::min(to_prepare.size(), settings().max_prepared)) {
+            _statement = to_prepare[_prepared.size()];
             prepare();
         }
     }
@@ -64,7 +64,7 @@ class SqlSession : public servers::Session {
 
     /// Write a request that only prepares `statement()`. On the reply, call `prepare_next` or `on_error`.
     virtual void prepare() = 0;
-    /// Write a request that executes `statement()`. On the reply, call `finished` or `on_error`.
+    /// Write a request that executes `statement()`. On the reply, call `on_statement_committed` or `on_error`.
     virtual void execute() = 0;
 
     [[nodiscard]] const Settings& settings() const noexcept { return _statements.settings(); }
@@ -115,11 +115,11 @@ class SqlSession : public servers::Session {
         if (_call->verb == Verb::insert) {
             for (const Row* const row : _inserts) {
                 key(*row);
-                const bool fits = _fields.empty() && row->op->writes_exactly_first(_statements.field_count());
+                const bool fits = _fields.empty() && row->op->writes_only_first_fields(_statements.field_count());
                 fits ? values(*row) : each_column(*row);
             }
         } else {
-            for (const Row& row : _part) {
+            for (const Row& row : _chunk) {
                 if (_call->verb == Verb::update) {
                     values(row);
                 }
@@ -127,10 +127,10 @@ class SqlSession : public servers::Session {
             }
         }
         if (is_scan()) {
-            limit(_part.front().op->scan_length);
+            limit(_chunk.front().op->scan_length);
         }
         if (_call->writes()) {
-            Call::mark_write_sent(_part);
+            Call::mark_write_sent(_chunk);
         }
     }
 
@@ -144,14 +144,14 @@ class SqlSession : public servers::Session {
         };
         ++_rows;
         if (is_scan()) {
-            expect(_rows <= _part.front().op->scan_length, "a scan has too many rows");
+            expect(_rows <= _chunk.front().op->scan_length, "a scan has too many rows");
         } else if (!current.returns_key) {
             if (_rows == 1) {
-                _call->found(_part.front(), value_of);
+                _call->found(_chunk.front(), value_of);
             }
         } else {
             for (const std::uint32_t index : _call->rows_with_key(_columns.back().value_or(""))) {
-                if (Row& row = _call->rows[index]; !row.is_finished && &row <= &_part.back()) {
+                if (Row& row = _call->rows[index]; !row.is_finished && &row <= &_chunk.back()) {
                     _call->found(row, value_of);
                 }
             }
@@ -159,31 +159,31 @@ class SqlSession : public servers::Session {
     }
 
     /// Set the row outcomes after a statement has committed. `matched` is the row count of a write.
-    void finished(std::uint64_t matched) {
+    void on_statement_committed(std::uint64_t matched) {
         std::uint64_t found = matched;
         if (_call->verb == Verb::insert) {
             if (matched < _inserts.size()) [[unlikely]] {
                 return on_error("fewer_rows", "");
             }
-            found = _part.size();
+            found = _chunk.size();
         } else if (!_call->writes()) {
             found = is_scan() ? _rows : 0;  // rows that a read found are finished already
         }
         // The server does not say which keys of a delete were missing. Workloads delete the oldest records first.
-        for (std::size_t index = 0; index < _part.size(); ++index) {
-            if (_part[index].is_finished) {
+        for (std::size_t index = 0; index < _chunk.size(); ++index) {
+            if (_chunk[index].is_finished) {
                 continue;
             }
-            if (_part.size() - index <= found) {
-                _call->done(_part[index]);
+            if (_chunk.size() - index <= found) {
+                _call->done(_chunk[index]);
             } else {
-                _call->missing(_part[index]);
+                _call->missing(_chunk[index]);
             }
         }
-        next_part();
+        execute_next_chunk();
     }
 
-    [[noreturn]] void not_committed() { fail_uncommitted(_call); }
+    [[noreturn]] void fail_not_committed() { fail_uncommitted(_call); }
 
     /// Handle a failed statement. `code` is "NUMBER/SQLSTATE", or `fewer_rows` if an insert stored too few rows.
     void on_error(std::string_view code, std::string_view message) {
@@ -191,20 +191,20 @@ class SqlSession : public servers::Session {
             _statement = nullptr;  // the first call that needs it gets the error
             return;
         }
-        _call->on_error(_part, code, message);
+        _call->on_error(_chunk, code, message);
         if (_call->after() == servers::ConnectionAction::close) {
             _call->fail_unfinished("not_sent", "an earlier part of the batch got no response");
-            _part = _call->rows;
+            _chunk = _call->rows;
         }
-        next_part();
+        execute_next_chunk();
     }
 
     std::vector<Prepared> _prepared;  ///< the oldest first
     std::vector<Column> _columns;
 
   private:
-    void next_part() {
-        Row* const first = _part.data() + _part.size();
+    void execute_next_chunk() {
+        Row* const first = _chunk.data() + _chunk.size();
         const auto left = static_cast<std::size_t>(_call->rows.data() + _call->rows.size() - first);
         if (left == 0) {
             _statement = nullptr;
@@ -214,23 +214,23 @@ class SqlSession : public servers::Session {
         if (_call->verb == Verb::insert || _call->verb == Verb::update) {
             maximum = _call->verb == Verb::insert ? settings().max_insert_rows : 1;
         }
-        _part = {first, std::min(left, maximum)};
+        _chunk = {first, std::min(left, maximum)};
         _rows = 0;
         if (_call->verb == Verb::insert) {
-            choose_inserts();
-            _statements.choose_for_insert(_inserts, _fields);
+            sort_and_dedupe_inserts();
+            _statements.choose_insert_fields(_inserts, _fields);
         } else {
-            _statements.choose_fields(_call->verb, _part, _fields);
+            _statements.choose_fields(_call->verb, _chunk, _fields);
         }
         _statement =
-            _statements.get(_call->verb, _call->verb == Verb::insert ? _inserts.size() : _part.size(), _fields);
+            _statements.get(_call->verb, _call->verb == Verb::insert ? _inserts.size() : _chunk.size(), _fields);
         execute();
     }
 
     /// Sort the rows to insert by key, so that two batches cannot deadlock. Of duplicate keys, keep the last row.
-    void choose_inserts() {
+    void sort_and_dedupe_inserts() {
         _inserts.clear();
-        for (const Row& row : _part) {
+        for (const Row& row : _chunk) {
             _inserts.push_back(&row);
         }
         std::ranges::sort(_inserts,
@@ -242,7 +242,7 @@ class SqlSession : public servers::Session {
     Statements& _statements;
     std::shared_ptr<const Statement> _statement;  ///< the statement in flight
     Call* _call = nullptr;
-    servers::Rows _part;
+    servers::Rows _chunk;
     std::vector<const Row*> _inserts;
     std::vector<std::uint32_t> _fields;
     std::uint64_t _rows = 0;  ///< rows returned by the current statement

@@ -54,10 +54,10 @@ class Statements {
         if (_settings.is_batch) {
             return;
         }
-        if (const ExternalWorkloadInfo* const outline = context.source().outline()) {
-            find_expected_among(outline->examples);
+        if (const ExternalWorkloadInfo* const external_info = context.source().external_info()) {
+            plan_prepares_from_examples(external_info->examples);
         } else {
-            find_expected();
+            plan_prepares_from_mix();
         }
     }
 
@@ -65,14 +65,16 @@ class Statements {
     [[nodiscard]] std::size_t field_count() const noexcept { return _context.fields().size(); }
 
     /// The statements to prepare before the phase starts: the ones it will use, unless there are too many.
-    [[nodiscard]] const std::vector<std::shared_ptr<const Statement>>& expected() const noexcept { return _expected; }
+    [[nodiscard]] const std::vector<std::shared_ptr<const Statement>>& to_prepare() const noexcept {
+        return _to_prepare;
+    }
 
     /// Set `fields` to the fields that a read, scan or update of these rows uses. An update has one row.
     void choose_fields(Verb verb, std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (verb == Verb::read || verb == Verb::scan) {
-            choose_for_query(rows, fields);
-        } else if (verb == Verb::update && !rows.front().op->writes_exactly_first(field_count())) {
+            choose_query_fields(rows, fields);
+        } else if (verb == Verb::update && !rows.front().op->writes_only_first_fields(field_count())) {
             for (const ValuePlan& plan : rows.front().op->values) {
                 fields.push_back(plan.field);
             }
@@ -81,7 +83,7 @@ class Statements {
 
     /// Set `fields` for an insert. An insert replaces whole records, so it lists all configured fields, followed by the
     /// extra fields of any row.
-    void choose_for_insert(std::span<const servers::Row* const> rows, std::vector<std::uint32_t>& fields) const {
+    void choose_insert_fields(std::span<const servers::Row* const> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (!rows.front()->op->is_external) {
             return;
@@ -117,7 +119,7 @@ class Statements {
     static constexpr std::size_t kMaxPreparedFields = 16;
 
     /// Set `fields` to the union of the fields that the rows read.
-    void choose_for_query(std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
+    void choose_query_fields(std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
         for (const servers::Row& row : rows) {
             if (row.op->fields_to_read().empty()) {
                 return fields.clear();
@@ -156,52 +158,53 @@ class Statements {
         return std::make_shared<const Statement>(std::move(statement));
     }
 
-    void find_expected() {
+    void plan_prepares_from_mix() {
         const WorkloadSpec& spec = _context.spec();
         const auto occurs = [&](OpKind kind) {
             return _settings.is_load ? kind == OpKind::insert : spec.proportions[static_cast<std::size_t>(kind)] > 0;
         };
         const bool modifies = occurs(OpKind::read_modify_write);
         const bool updates = occurs(OpKind::update);
-        add_expected(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
-        add_expected(occurs(OpKind::scan), Verb::scan, spec.readallfields);
-        add_expected(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
-        add_expected(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
-        add_expected(occurs(OpKind::remove), Verb::remove, true);
+        plan_prepares_for_verb(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
+        plan_prepares_for_verb(occurs(OpKind::scan), Verb::scan, spec.readallfields);
+        plan_prepares_for_verb(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
+        plan_prepares_for_verb(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
+        plan_prepares_for_verb(occurs(OpKind::remove), Verb::remove, true);
     }
 
-    void find_expected_among(const std::vector<Operation>& examples) {
+    void plan_prepares_from_examples(const std::vector<Operation>& examples) {
         static constexpr Verb kVerbs[kOpKinds] = {Verb::read, Verb::update, Verb::insert,
                                                   Verb::scan, Verb::update, Verb::remove};
         for (const Operation& op : examples) {
             if (op.kind == OpKind::read_modify_write) {
-                add_expected_for(op, Verb::read);
+                plan_prepare_for_operation(op, Verb::read);
             }
             const bool is_blind = _context.spec().writes_blindly(op.kind);
-            add_expected_for(op, is_blind ? Verb::insert : kVerbs[static_cast<std::size_t>(op.kind)]);
+            plan_prepare_for_operation(op, is_blind ? Verb::insert : kVerbs[static_cast<std::size_t>(op.kind)]);
         }
     }
 
-    void add_expected_for(const Operation& op, Verb verb) {
+    void plan_prepare_for_operation(const Operation& op, Verb verb) {
         const servers::Row row{&op, {}};
         std::vector<std::uint32_t> fields;
         if (verb == Verb::insert) {
-            choose_for_insert(std::array{&row}, fields);
+            choose_insert_fields(std::array{&row}, fields);
         } else {
             choose_fields(verb, {&row, 1}, fields);
         }
-        if (const auto& statement = get(verb, 1, fields); std::ranges::find(_expected, statement) == _expected.end()) {
-            _expected.push_back(statement);
+        if (const auto& statement = get(verb, 1, fields);
+            std::ranges::find(_to_prepare, statement) == _to_prepare.end()) {
+            _to_prepare.push_back(statement);
         }
     }
 
-    void add_expected(bool is_needed, Verb verb, bool has_all_fields) {
+    void plan_prepares_for_verb(bool is_needed, Verb verb, bool has_all_fields) {
         const std::size_t count = _context.fields().size();
         if (is_needed && (has_all_fields || count == 1)) {
-            _expected.push_back(get(verb, 1, {}));
+            _to_prepare.push_back(get(verb, 1, {}));
         } else if (is_needed && count <= kMaxPreparedFields) {
             for (std::uint32_t field = 0; field < count; ++field) {
-                _expected.push_back(get(verb, 1, {&field, 1}));
+                _to_prepare.push_back(get(verb, 1, {&field, 1}));
             }
         }
     }
@@ -209,7 +212,7 @@ class Statements {
     servers::Context& _context;
     Settings _settings;
     std::unordered_map<std::string, std::shared_ptr<const Statement>> _cache;
-    std::vector<std::shared_ptr<const Statement>> _expected;
+    std::vector<std::shared_ptr<const Statement>> _to_prepare;
     std::string _key;
     std::uint64_t _last_id = 0;
 };

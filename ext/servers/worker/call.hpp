@@ -100,7 +100,7 @@ class Call {
     }
 
     /// Mark a row as successful: its write was acknowledged, or its scan returned a record.
-    void done(Row& row) noexcept { settle(row, Outcome::ok); }
+    void done(Row& row) noexcept { set_final_outcome(row, Outcome::ok); }
 
     /// Finish a row whose record does not exist, or whose scan was empty.
     void missing(Row& row) {
@@ -110,7 +110,7 @@ class Call {
         if (checks_values() && !engine::missing_record_message(_context->spec()).empty()) {
             return fail_wrong_data(row, engine::missing_record_message(_context->spec()));
         }
-        settle(row, Outcome::not_found);
+        set_final_outcome(row, Outcome::not_found);
     }
 
     /// Apply a server error, as classified by `Context::error_class`. Only rows with a write in flight can become
@@ -132,12 +132,12 @@ class Call {
     }
 
     /// Fail a row whose stored value cannot be decoded as a record.
-    void bad_row(Row& row) {
+    void fail_undecodable(Row& row) {
         fail(row, Outcome::failed, "bad_row", "the stored value is not a record in go-ycsb's layout");
     }
 
     void fail(Row& row, Outcome outcome, std::string_view name, std::string_view detail) {
-        settle(row, outcome);
+        set_final_outcome(row, outcome);
         if (outcome > _error_outcome) {
             _error = name;
             _detail = detail;
@@ -153,7 +153,7 @@ class Call {
         verb = next;
         rows.clear();
         _by_key.clear();
-        step = redirects = _settled = 0;
+        step = redirects = _finished_rows = 0;
         _after = ConnectionAction::keep;
     }
     void clear_error() noexcept { _error_outcome = Outcome::ok; }
@@ -177,7 +177,7 @@ class Call {
     }
 
     /// The number of rows with a final outcome.
-    [[nodiscard]] std::size_t settled() const noexcept { return _settled; }
+    [[nodiscard]] std::size_t finished_rows() const noexcept { return _finished_rows; }
     [[nodiscard]] ConnectionAction after() const noexcept { return _after; }
     /// The error name of the row with the most severe outcome (unknown, then failed) since `clear_error`.
     [[nodiscard]] const std::string& error() const noexcept { return _error; }
@@ -186,8 +186,8 @@ class Call {
     std::uint32_t client = 0;
 
   private:
-    void settle(Row& row, Outcome outcome) noexcept {
-        _settled += row.is_finished ? 0 : 1;
+    void set_final_outcome(Row& row, Outcome outcome) noexcept {
+        _finished_rows += row.is_finished ? 0 : 1;
         row.is_finished = true;
         row.outcome = outcome;
     }
@@ -199,7 +199,7 @@ class Call {
     template <class ValueOf>
     [[nodiscard]] std::string find_mismatch(const Row& row, ValueOf& value_of) {
         if (is_absent(row.op->record)) {
-            return std::string(engine::kNeverWritten);
+            return std::string(engine::kNeverWrittenMessage);
         }
         const auto& names = _context->fields();
         const bool reads_all = row.op->read_field == kAllFields;
@@ -218,7 +218,7 @@ class Call {
 
     Context* _context = nullptr;
     std::vector<std::uint32_t> _by_key;
-    std::uint32_t _settled = 0;
+    std::uint32_t _finished_rows = 0;
     ConnectionAction _after = ConnectionAction::keep;
     std::string _error;
     std::string _detail;

@@ -18,14 +18,14 @@
 namespace ycsbpy::servers {
 
 /// Describe why a connection was lost, given the `result` of the failed read or write.
-[[nodiscard]] inline std::string describe_loss(const loop::Wire& wire, std::ptrdiff_t result) {
+[[nodiscard]] inline std::string describe_connection_loss(const loop::Wire& wire, std::ptrdiff_t result) {
     return result == 0 ? "the server closed the connection" : wire.problem("the connection was reset");
 }
 
 class Connection {
   public:
     Connection(loop::Wire wire, std::unique_ptr<Session> session, std::uint64_t max_message_bytes)
-        : _wire(std::move(wire)), _session(std::move(session)), _longest_message(max_message_bytes) {}
+        : _wire(std::move(wire)), _session(std::move(session)), _max_message_bytes(max_message_bytes) {}
 
     [[nodiscard]] int fd() const noexcept { return _wire.fd(); }
     [[nodiscard]] Session& session() noexcept { return *_session; }
@@ -44,19 +44,19 @@ class Connection {
     }
 
     /// Read available data into the scratch buffer, and pass it to the session. Returns the time of the read.
-    std::int64_t receive(std::span<std::byte> room) {
+    std::int64_t receive(std::span<std::byte> buffer) {
         for (;;) {
             const std::ptrdiff_t count =
-                _prefetched == loop::kWouldBlock ? _wire.read(room) : std::exchange(_prefetched, loop::kWouldBlock);
+                _prefetched == loop::kWouldBlock ? _wire.read(buffer) : std::exchange(_prefetched, loop::kWouldBlock);
             const std::int64_t now = loop::now_ns();
             if (count == loop::kWouldBlock) {
                 return now;
             }
             if (count <= 0) {
-                throw ConnectionLost(describe_loss(_wire, count));
+                throw ConnectionLost(describe_connection_loss(_wire, count));
             }
-            feed_session(room.first(static_cast<std::size_t>(count)), now);
-            if (_wire.is_plain() || static_cast<std::size_t>(count) < room.size()) {
+            feed_session(buffer.first(static_cast<std::size_t>(count)), now);
+            if (_wire.is_plain() || static_cast<std::size_t>(count) < buffer.size()) {
                 return now;  // the reactor reports what is left in the socket, but not what TLS has kept
             }
         }
@@ -72,7 +72,7 @@ class Connection {
         std::array<iovec, 1> place{{{out.data() + _sent, out.size() - _sent}}};
         const std::ptrdiff_t written = _wire.write(place);
         if (written < 0) {
-            throw ConnectionLost(describe_loss(_wire, written));
+            throw ConnectionLost(describe_connection_loss(_wire, written));
         }
         _sent += static_cast<std::size_t>(written);
         if (_sent >= out.size() - _sent) {  // compact, because a shared connection's buffer may never drain
@@ -104,12 +104,12 @@ class Connection {
         if (const std::size_t used = _session->receive(http2::as_text(_partial_message.view()), now); used != 0) {
             _partial_message.drop_front(used);
         }
-        expect(_partial_message.size() <= _longest_message, "a message is longer than this workload can need");
+        expect(_partial_message.size() <= _max_message_bytes, "a message is longer than this workload can need");
     }
 
     loop::Wire _wire;
     std::unique_ptr<Session> _session;
-    std::uint64_t _longest_message;
+    std::uint64_t _max_message_bytes;
     http2::Buffer _partial_message;                  ///< an incomplete message
     std::size_t _sent = 0;                           ///< bytes of the session's output already sent
     std::ptrdiff_t _prefetched = loop::kWouldBlock;  ///< the result of the read in `prefetch`

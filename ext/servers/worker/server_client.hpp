@@ -51,14 +51,16 @@ class Client : public engine::PhaseClient {
     }
 
     /// Whether more rows have finished since the last check. A batch that makes progress gets a new timeout.
-    [[nodiscard]] bool has_progressed() noexcept { return std::exchange(_settled, call.settled()) != call.settled(); }
+    [[nodiscard]] bool has_progressed() noexcept {
+        return std::exchange(_finished_rows, call.finished_rows()) != call.finished_rows();
+    }
 
   private:
     [[nodiscard]] std::span<engine::BatchRow> batch_rows() noexcept { return {batch->rows.data(), batch->count}; }
 
     void begin_call(Context& context, Verb verb) {
         call.begin(context, verb);
-        _settled = 0;
+        _finished_rows = 0;
         if (batch == nullptr) {
             call.rows.push_back({&op, key});
             return;
@@ -86,7 +88,7 @@ class Client : public engine::PhaseClient {
         return is_any_ok;
     }
 
-    std::size_t _settled = 0;
+    std::size_t _finished_rows = 0;
 };
 
 }  // namespace ycsbpy::servers

@@ -48,7 +48,7 @@ std::size_t Wire::size_or_throw(std::ptrdiff_t result) const {
 std::ptrdiff_t Wire::read_into(char* room, std::size_t size) {
     const std::ptrdiff_t arrived = _wire->read(std::as_writable_bytes(std::span(room, size)));
     if (arrived == 0 || arrived == loop::kConnectionLost) {
-        _problem = describe_loss(*_wire, arrived);
+        _problem = describe_connection_loss(*_wire, arrived);
         return -1;
     }
     return arrived == loop::kWouldBlock ? 0 : arrived;
@@ -58,7 +58,7 @@ std::ptrdiff_t Wire::write_from(std::string_view bytes) {
     std::array<iovec, 1> place{{{const_cast<char*>(bytes.data()), bytes.size()}}};
     const std::ptrdiff_t taken = _wire->write(place);
     if (taken < 0) {
-        _problem = describe_loss(*_wire, taken);
+        _problem = describe_connection_loss(*_wire, taken);
         return -1;
     }
     return taken;
@@ -85,7 +85,7 @@ ServerEngine::ServerEngine(const ServerPlan& plan, const OperationSource& source
         throw std::invalid_argument("threads: must be from 1 to the number of clients");
     }
     for (std::uint32_t i = 0; i < plan.threads; ++i) {
-        const std::uint64_t clients = share(plan.clients, plan.threads, i);
+        const std::uint64_t clients = even_split_size(plan.clients, plan.threads, i);
         _impl->workers.push_back(std::make_unique<ServerWorker>(_impl->shared, i, source, clients, query_python));
     }
 }

@@ -43,8 +43,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         for (std::int64_t wait_until = 0;; wait_until = std::min(until, _next_tick_ns)) {
             const auto events = _reactor.wait(wait_until);
             const std::lock_guard lock(_counts_mutex);
-            take_mail();
-            handle(events);
+            process_mailbox();
+            handle_events(events);
             tick(loop::now_ns());
             flush_all(0);
             if (std::ranges::none_of(_connections, is_opening) || _shared.stop.load() != 0 || loop::now_ns() >= until) {
@@ -56,7 +56,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     [[nodiscard]] const Codec& codec() const noexcept { return *_codec; }
 
     void shut_down() {
-        take_mail();
+        process_mailbox();
         for (const auto& connection : std::exchange(_connections, {})) {
             try {
                 if (connection != nullptr && !connection->is_closed) {
@@ -109,17 +109,17 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     }
 
     void serve(std::span<const loop::Event> events) {
-        handle(events);
+        handle_events(events);
         const std::int64_t now = loop::now_ns();
         run_timers(now);
         tick(now);
         flush_all(now);
     }
 
-    void handle(std::span<const loop::Event> events) {
+    void handle_events(std::span<const loop::Event> events) {
         for (const loop::Event& event : events) {
             if (event.data.u64 == kMailboxEventId) {
-                take_mail();
+                process_mailbox();
             } else if (event.data.u64 == kQueueEventId) {
                 drain_queue_waker();
             } else if (Connection& connection = *_connections[event.data.u64]; !connection.is_closed) {
@@ -174,7 +174,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     [[nodiscard]] std::int64_t next_poll_ns() const noexcept { return _matchable.empty() ? _next_tick_ns : 0; }
 
-    void take_mail() {
+    void process_mailbox() {
         for (auto& letter : _shared.mailboxes[_number].take()) {
             if (NewConnection* const arrival = std::get_if<NewConnection>(&letter)) {
                 add(*arrival);
@@ -218,8 +218,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             work();
             send_or_defer(connection);
             collect_ended_calls(connection);
-            update_pool(connection);
-            close_if_done(connection);
+            update_free_list(connection);
+            close_if_outdated_and_idle(connection);
         } catch (const BadReply& error) {
             close(connection, "bad_reply", std::string("the reply is not understood: ") + error.what());
         } catch (const ConnectionLost& error) {
@@ -267,14 +267,14 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
         ended.clear();
         if (failover_message) {
-            renew_connections(connection, *failover_message, now);
+            replace_outdated_connections(connection, *failover_message, now);
         }
         if (must_close) {
             close(connection, "connection_lost", "it was closed after an error of another call");
         }
     }
 
-    void update_pool(Connection& connection) {
+    void update_free_list(Connection& connection) {
         const bool is_free = !connection.is_closed && !connection.is_outdated && connection.session().accepts_call();
         if (std::exchange(connection.is_free, is_free) == is_free) {
             return;
@@ -299,7 +299,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         if (!_is_force_stopping) {
             _shared.lost.put(connection.slot_id);
         }
-        update_pool(connection);
+        update_free_list(connection);
         collect_ended_calls(connection);
         const std::int64_t now = loop::now_ns();
         for (std::uint32_t index = 0; connection.calls != 0; ++index) {
@@ -325,7 +325,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     /// Replace the connections that still lead to the old server after a failover, as shown by an error such as "read
     /// only". `ycsbpy/databases/common/reconnects.py` selects the connections.
-    void renew_connections(const Connection& origin, const std::string& message, std::int64_t now) {
+    void replace_outdated_connections(const Connection& origin, const std::string& message, std::int64_t now) {
         Pool& pool = _pools[origin.pool];
         if (origin.is_closed || origin.is_outdated || now < pool.next_query_ns) {
             return;
@@ -336,13 +336,13 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         for (const auto& connection : _connections) {
             if (connection != nullptr && slot_ids.contains(std::to_string(connection->slot_id))) {
                 connection->is_outdated = true;
-                update_pool(*connection);
-                close_if_done(*connection);
+                update_free_list(*connection);
+                close_if_outdated_and_idle(*connection);
             }
         }
     }
 
-    void close_if_done(Connection& connection) {
+    void close_if_outdated_and_idle(Connection& connection) {
         if (connection.is_outdated && connection.calls == 0) {
             close(connection, {}, {});
         }
@@ -449,7 +449,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             close(*client.connection, "connection_lost", "it was closed, because another call got no response");
         } else {
             const std::string problem = _shared.problem(client.pool);
-            stop_waiting(index, "no_connection", problem.empty() ? timeout_message("no connection") : problem, now);
+            fail_waiting_call(index, "no_connection", problem.empty() ? timeout_message("no connection") : problem,
+                              now);
         }
     }
 
@@ -457,11 +458,11 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         if (client.wait == Wait::response) {
             close(*client.connection, "interrupted", {});
         } else {
-            stop_waiting(index, "interrupted", {}, now);
+            fail_waiting_call(index, "interrupted", {}, now);
         }
     }
 
-    void stop_waiting(std::uint32_t index, std::string_view error, std::string_view detail, std::int64_t now) {
+    void fail_waiting_call(std::uint32_t index, std::string_view error, std::string_view detail, std::int64_t now) {
         if (Client& client = _clients[index]; client.wait == Wait::backoff) {  // its last attempt has failed
             return end_operation(client, index, Outcome::failed, client.call.error(), client.call.detail(), now);
         }

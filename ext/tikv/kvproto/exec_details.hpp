@@ -15,47 +15,51 @@ namespace ycsbpy::kvproto {
 class ExecDetails {
   public:
     /// Field numbers of the submessages of ExecDetailsV2.
-    enum Part : std::uint8_t { old_time = 1, scan = 2, write = 3, time = 4 };
+    enum Submessage : std::uint8_t { old_time = 1, scan = 2, write = 3, time = 4 };
 
     /// Decode the details in field `number` of a response. Missing or invalid values count as 0.
     ExecDetails(std::string_view response, std::uint32_t number) noexcept {
         Reader reader(response);
         for (Field field; reader.next(field);) {
             if (field.number == number && field.type == WireType::bytes) {
-                read_parts(field.bytes);
+                read_submessages(field.bytes);
             }
         }
     }
 
     /// The store's total time for the RPC. TiKV 6.5 reports it only in the older submessage.
-    [[nodiscard]] std::uint64_t total_rpc_ns() const noexcept { return std::max(of(time, 5), of(old_time, 4)); }
+    [[nodiscard]] std::uint64_t total_rpc_ns() const noexcept {
+        return std::max(field_value(time, 5), field_value(old_time, 4));
+    }
 
     /// The duration of one stage, or 0 if it exceeds the RPC's total: TiKV computes some by unchecked subtraction.
-    [[nodiscard]] std::uint64_t stage_ns(Part part, std::uint32_t field) const noexcept {
-        return of(part, field) <= total_rpc_ns() ? of(part, field) : 0;
+    [[nodiscard]] std::uint64_t stage_ns(Submessage submessage, std::uint32_t field) const noexcept {
+        return field_value(submessage, field) <= total_rpc_ns() ? field_value(submessage, field) : 0;
     }
 
   private:
-    static constexpr std::size_t kFields = 18;
+    static constexpr std::size_t kFieldsPerSubmessage = 18;
 
-    [[nodiscard]] std::uint64_t of(Part part, std::uint32_t field) const noexcept { return _parts[part - 1][field]; }
+    [[nodiscard]] std::uint64_t field_value(Submessage submessage, std::uint32_t field) const noexcept {
+        return _submessages[submessage - 1][field];
+    }
 
-    void read_parts(std::string_view details) noexcept {
+    void read_submessages(std::string_view details) noexcept {
         Reader reader(details);
-        for (Field part; reader.next(part);) {
-            if (part.type != WireType::bytes || part.number > _parts.size()) {
+        for (Field submessage; reader.next(submessage);) {
+            if (submessage.type != WireType::bytes || submessage.number > _submessages.size()) {
                 continue;
             }
-            Reader fields(part.bytes);
+            Reader fields(submessage.bytes);
             for (Field field; fields.next(field);) {
-                if (field.type == WireType::varint && field.number < kFields) {
-                    _parts[part.number - 1][field.number] = field.value;
+                if (field.type == WireType::varint && field.number < kFieldsPerSubmessage) {
+                    _submessages[submessage.number - 1][field.number] = field.value;
                 }
             }
         }
     }
 
-    std::array<std::array<std::uint64_t, kFields>, 4> _parts{};
+    std::array<std::array<std::uint64_t, kFieldsPerSubmessage>, 4> _submessages{};
 };
 
 }  // namespace ycsbpy::kvproto

@@ -116,7 +116,7 @@ class BatchReader {
     /// message is invalid or the numbers of ids and responses differ, possibly after some calls.
     template <class OnResponse>
     [[nodiscard]] bool read(std::string_view message, OnResponse&& on_response) {
-        if (!collect(message)) {
+        if (!collect_ids_and_responses(message)) {
             return false;
         }
         for (std::size_t i = 0; i < _ids.size(); ++i) {
@@ -132,7 +132,7 @@ class BatchReader {
   private:
     // Both functions are flattened, so that their readers stay in registers.
 
-    [[nodiscard, gnu::flatten]] bool collect(std::string_view message) {
+    [[nodiscard, gnu::flatten]] bool collect_ids_and_responses(std::string_view message) {
         _responses.clear();
         _ids.clear();
         Reader reader(message);

@@ -12,10 +12,10 @@
 
 namespace ycsbpy::kvproto {
 
-inline constexpr unsigned kCounterBits = 18;
+inline constexpr unsigned kLogicalBits = 18;
 
 [[nodiscard]] constexpr std::uint64_t timestamp_of_ms(std::uint64_t ms) noexcept {
-    return ms << kCounterBits;
+    return ms << kLogicalBits;
 }
 
 struct Timestamps {
@@ -33,7 +33,7 @@ struct Timestamps {
 }
 
 [[nodiscard]] inline std::string encode_tso_response(std::uint64_t last, std::uint64_t count) {
-    const std::uint64_t ms = last >> kCounterBits;
+    const std::uint64_t ms = last >> kLogicalBits;
     const std::uint64_t counter = last - timestamp_of_ms(ms);
     const std::size_t timestamp = number_field_size(1, ms) + number_field_size(2, counter);
     std::string bytes(number_field_size(2, count) + bytes_field_size(3, timestamp), '\0');

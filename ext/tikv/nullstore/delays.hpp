@@ -20,39 +20,39 @@ struct Delay {
     std::int64_t spike_ns = 0;
     std::size_t workers = 0;  ///< commands that all stores together can serve at the same time; 0 for no limit
 
-    [[nodiscard]] bool is_none() const noexcept { return floor_ns == 0 && mean_ns == 0 && spike_ns == 0; }
+    [[nodiscard]] bool is_zero() const noexcept { return floor_ns == 0 && mean_ns == 0 && spike_ns == 0; }
 };
 
 class Delays {
   public:
     explicit Delays(const Delay& config) : _config(config), _free_ns(config.workers) {}
 
-    [[nodiscard]] bool is_disabled() const noexcept { return _config.is_none(); }
+    [[nodiscard]] bool is_disabled() const noexcept { return _config.is_zero(); }
 
     /// Return when the response to a message with this many commands is due. Each command takes the first free worker.
     /// Service starts when the worker is free, not when a timer fires, so that timer delays do not accumulate.
     [[nodiscard]] std::int64_t response_due_ns(std::int64_t arrived_ns, std::uint64_t commands) noexcept {
         if (_free_ns.empty()) {
-            return arrived_ns + draw();
+            return arrived_ns + sample_delay_ns();
         }
         std::int64_t last = arrived_ns;
         for (; commands != 0; --commands) {
             std::int64_t& free_ns = *std::ranges::min_element(_free_ns);
-            free_ns = std::max(free_ns, arrived_ns) + draw();
+            free_ns = std::max(free_ns, arrived_ns) + sample_delay_ns();
             last = std::max(last, free_ns);
         }
         return last;
     }
 
   private:
-    [[nodiscard]] std::int64_t draw() noexcept {
-        const double exponential = -std::log1p(-unit()) * static_cast<double>(_config.mean_ns);
-        const std::int64_t rare = unit() < _config.spike_probability ? _config.spike_ns : 0;
+    [[nodiscard]] std::int64_t sample_delay_ns() noexcept {
+        const double exponential = -std::log1p(-random_fraction()) * static_cast<double>(_config.mean_ns);
+        const std::int64_t rare = random_fraction() < _config.spike_probability ? _config.spike_ns : 0;
         return _config.floor_ns + static_cast<std::int64_t>(exponential) + rare;
     }
 
     /// A random number in [0, 1).
-    [[nodiscard]] double unit() noexcept { return static_cast<double>(_rng.next() >> 11) * 0x1p-53; }
+    [[nodiscard]] double random_fraction() noexcept { return static_cast<double>(_rng.next() >> 11) * 0x1p-53; }
 
     Delay _config;
     std::vector<std::int64_t> _free_ns;  ///< when each worker is free again

@@ -77,10 +77,10 @@ class CannedResponses {
                 }
                 [[fallthrough]];
             case kvproto::Command::kv_scan:
-                add_scanned(request, body);
+                add_scan_result(request, body);
                 break;
             case kvproto::Command::kv_lock:
-                add_locked(request, body);
+                add_locked_values(request, body);
                 break;
             case kvproto::Command::raw_swap:
                 body += "\x18\x01";  // it has succeeded
@@ -126,7 +126,7 @@ class CannedResponses {
     }
 
     /// Append a fake scan result with the requested number of pairs. Each pair has the lowest key of the range.
-    void add_scanned(std::string_view request, std::string& body) const {
+    void add_scan_result(std::string_view request, std::string& body) const {
         const std::uint32_t lowest =
             read_number_field(request, 6) != 0 ? 7 : 2;  // the end of a reverse scan, or the start
         std::string_view key;
@@ -142,7 +142,7 @@ class CannedResponses {
     }
 
     /// Append the value of each locked key, if the request asks for them.
-    void add_locked(std::string_view request, std::string& body) const {
+    void add_locked_values(std::string_view request, std::string& body) const {
         constexpr std::uint32_t kReturnValues = 10;
         constexpr std::string_view kExists("\x30\x00", 2);
         kvproto::Reader reader(read_number_field(request, kReturnValues) != 0 ? request : std::string_view());

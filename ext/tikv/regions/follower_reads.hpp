@@ -39,7 +39,7 @@ class FollowerReads {
         _chosen.store_id = replica.store_id;
         _chosen.replicas = 0;
         _chosen.context_size = static_cast<std::uint16_t>(context.size());
-        _chosen.set_text(_text.assign(region.start()).append(region.end()).append(context).data());
+        _chosen.set_key_storage(_text.assign(region.start()).append(region.end()).append(context).data());
         return _chosen;
     }
 

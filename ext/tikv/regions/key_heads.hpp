@@ -54,8 +54,8 @@ class CommonPrefix {
 /// Count the sorted keys that are less than or equal to `key`. `start` is their common prefix, `heads` has each key's
 /// next eight bytes, and `keys.key_at(i)` returns the complete key `i`.
 template <class Keys>
-[[nodiscard]] std::size_t count_up_to(std::string_view key, const CommonPrefix& start,
-                                      std::span<const std::uint64_t> heads, const Keys& keys) {
+[[nodiscard]] std::size_t count_keys_up_to(std::string_view key, const CommonPrefix& start,
+                                           std::span<const std::uint64_t> heads, const Keys& keys) {
     if (heads.empty()) {
         return 0;
     }

@@ -13,14 +13,14 @@
 
 namespace ycsbpy::tikv {
 
-inline constexpr std::size_t kGroup = 8;
+inline constexpr std::size_t kGroupBytes = 8;
 
 [[nodiscard]] inline std::string memcomparable(std::string_view key) {
     std::string encoded;
-    encoded.reserve((key.size() / kGroup + 1) * (kGroup + 1));
-    for (std::size_t at = 0; at <= key.size(); at += kGroup) {
-        const std::string_view part = key.substr(at, kGroup);
-        const std::size_t zeros = kGroup - part.size();
+    encoded.reserve((key.size() / kGroupBytes + 1) * (kGroupBytes + 1));
+    for (std::size_t at = 0; at <= key.size(); at += kGroupBytes) {
+        const std::string_view part = key.substr(at, kGroupBytes);
+        const std::size_t zeros = kGroupBytes - part.size();
         encoded.append(part).append(zeros, '\0').push_back(static_cast<char>(0xFF - zeros));
     }
     return encoded;
@@ -29,18 +29,19 @@ inline constexpr std::size_t kGroup = 8;
 /// Decode a key. Returns false if the encoding is invalid; the content of `key` is then undefined.
 [[nodiscard]] inline bool from_memcomparable(std::string_view encoded, std::string& key) {
     key.clear();
-    for (;; encoded.remove_prefix(kGroup + 1)) {
-        if (encoded.size() < kGroup + 1) {
+    for (;; encoded.remove_prefix(kGroupBytes + 1)) {
+        if (encoded.size() < kGroupBytes + 1) {
             return false;
         }
-        const std::string_view group = encoded.substr(0, kGroup);
-        const std::size_t zeros = 0xFF - static_cast<std::size_t>(static_cast<unsigned char>(encoded[kGroup]));
-        if (zeros > kGroup || !std::ranges::all_of(group.substr(kGroup - zeros), [](char c) { return c == '\0'; })) {
+        const std::string_view group = encoded.substr(0, kGroupBytes);
+        const std::size_t zeros = 0xFF - static_cast<std::size_t>(static_cast<unsigned char>(encoded[kGroupBytes]));
+        if (zeros > kGroupBytes ||
+            !std::ranges::all_of(group.substr(kGroupBytes - zeros), [](char c) { return c == '\0'; })) {
             return false;
         }
-        key.append(group.substr(0, kGroup - zeros));
+        key.append(group.substr(0, kGroupBytes - zeros));
         if (zeros != 0) {
-            return encoded.size() == kGroup + 1;
+            return encoded.size() == kGroupBytes + 1;
         }
     }
 }

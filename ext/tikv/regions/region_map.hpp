@@ -59,7 +59,7 @@ struct alignas(64) CachedRegion {
     std::uint32_t replicas = 0;  ///< number of replicas, including the leader; 0 unless the map keeps replicas
 
     /// Point this Region at the buffer with its boundary keys and encoded context. Their sizes must be set already.
-    void set_text(const char* from) noexcept {
+    void set_key_storage(const char* from) noexcept {
         text = from;
         if (context_size <= short_context.size()) {
             std::memcpy(short_context.data(), text + start_size + end_size, context_size);
@@ -81,7 +81,7 @@ struct alignas(64) CachedRegion {
         std::memcpy(&one, packed_replicas().data() + i * sizeof one, sizeof one);
         return one;
     }
-    [[nodiscard]] std::size_t text_size() const noexcept {
+    [[nodiscard]] std::size_t key_storage_size() const noexcept {
         return std::size_t{start_size} + end_size + context_size + replicas * sizeof(Replica);
     }
     [[nodiscard]] bool contains(std::string_view key) const noexcept {
@@ -96,21 +96,21 @@ class RegionLeaf {
     static constexpr std::size_t kMaxRegions = 64;
 
     explicit RegionLeaf(std::span<const CachedRegion> regions)
-        : _common(regions[regions.size() > 1 ? 1 : 0].start(), regions.back().start()),
+        : _common_prefix(regions[regions.size() > 1 ? 1 : 0].start(), regions.back().start()),
           _regions(regions.begin(), regions.end()) {
         std::size_t size = 0;
         for (const CachedRegion& region : regions) {
-            size += region.text_size();
+            size += region.key_storage_size();
         }
         _texts = std::make_unique_for_overwrite<char[]>(size);
         char* out = _texts.get();
         for (std::size_t i = 0; i != _regions.size(); ++i) {
             if (i != 0) {
-                _heads[i - 1] = _common.head_of(_regions[i].start());
+                _heads[i - 1] = _common_prefix.head_of(_regions[i].start());
             }
-            std::memcpy(out, _regions[i].text, _regions[i].text_size());
-            _regions[i].set_text(out);
-            out += _regions[i].text_size();
+            std::memcpy(out, _regions[i].text, _regions[i].key_storage_size());
+            _regions[i].set_key_storage(out);
+            out += _regions[i].key_storage_size();
             _regions[i].adjoins_next = i + 1 != _regions.size() && regions[i].end() == regions[i + 1].start();
         }
     }
@@ -121,7 +121,7 @@ class RegionLeaf {
 
     /// Index of the last Region that starts at or before the key. The key must not be less than `start()`.
     [[nodiscard]] std::size_t index_of(std::string_view key) const {
-        return count_up_to(key, _common, std::span(_heads).first(_regions.size() - 1), *this);
+        return count_keys_up_to(key, _common_prefix, std::span(_heads).first(_regions.size() - 1), *this);
     }
     /// The start key of Region `i + 1`.
     [[nodiscard]] std::string_view key_at(std::size_t i) const noexcept { return _regions[i + 1].start(); }
@@ -135,7 +135,7 @@ class RegionLeaf {
     }
 
   private:
-    CommonPrefix _common;  ///< common prefix of all start keys but the first, which is often empty
+    CommonPrefix _common_prefix;  ///< common prefix of all start keys but the first, which is often empty
     std::vector<CachedRegion> _regions;
     alignas(64) std::array<std::uint64_t, kMaxRegions> _heads{};
     std::unique_ptr<char[]> _texts;
@@ -151,11 +151,11 @@ class RegionSnapshot {
     RegionSnapshot(Leaves leaves, std::shared_ptr<const Addresses> addresses)
         : _leaves(std::move(leaves)), _addresses(std::move(addresses)) {
         if (_leaves.size() > 1) {
-            _common = CommonPrefix(key_at(0), key_at(_leaves.size() - 2));
+            _common_prefix = CommonPrefix(key_at(0), key_at(_leaves.size() - 2));
         }
         _heads.reserve(_leaves.size());
         for (std::size_t i = 1; i < _leaves.size(); ++i) {
-            _heads.push_back(_common.head_of(key_at(i - 1)));
+            _heads.push_back(_common_prefix.head_of(key_at(i - 1)));
         }
     }
 
@@ -183,7 +183,7 @@ class RegionSnapshot {
         }
         const std::size_t position = leaf_of(key);
         const RegionLeaf& leaf = *_leaves[position];
-        const std::size_t count = count_in(position, key);
+        const std::size_t count = count_regions_up_to(position, key);
         if (count != 0) {
             gap.start = leaf.regions()[count - 1].end();
         }
@@ -226,7 +226,9 @@ class RegionSnapshot {
     }
 
     /// Index of the only leaf that can hold a key.
-    [[nodiscard]] std::size_t leaf_of(std::string_view key) const { return count_up_to(key, _common, _heads, *this); }
+    [[nodiscard]] std::size_t leaf_of(std::string_view key) const {
+        return count_keys_up_to(key, _common_prefix, _heads, *this);
+    }
     [[nodiscard]] const Leaves& leaves() const noexcept { return _leaves; }
     /// The addresses of all stores that lead Regions; empty strings for unknown addresses.
     [[nodiscard]] const std::shared_ptr<const Addresses>& addresses() const noexcept { return _addresses; }
@@ -238,7 +240,7 @@ class RegionSnapshot {
     static constexpr std::size_t kLookupBatchSize = 16;
 
     /// How many Regions of a leaf start at or before a key. `leaf` must be `leaf_of(key)`.
-    [[nodiscard]] std::size_t count_in(std::size_t leaf, std::string_view key) const {
+    [[nodiscard]] std::size_t count_regions_up_to(std::size_t leaf, std::string_view key) const {
         return leaf == 0 && key < _leaves[0]->start() ? 0 : _leaves[leaf]->index_of(key) + 1;
     }
 
@@ -250,7 +252,7 @@ class RegionSnapshot {
             _leaves[leaf_indexes[i]]->prefetch();
         }
         for (std::size_t i = 0; i != keys.size(); ++i) {
-            if (const std::size_t count = count_in(leaf_indexes[i], keys[i]); count != 0) {
+            if (const std::size_t count = count_regions_up_to(leaf_indexes[i], keys[i]); count != 0) {
                 regions[i] = &_leaves[leaf_indexes[i]]->regions()[count - 1];
                 __builtin_prefetch(regions[i]);
             }
@@ -265,7 +267,7 @@ class RegionSnapshot {
 
     Leaves _leaves;
     std::shared_ptr<const Addresses> _addresses;
-    CommonPrefix _common;  ///< common prefix of the start keys of all leaves but the first
+    CommonPrefix _common_prefix;  ///< common prefix of the start keys of all leaves but the first
     std::vector<std::uint64_t> _heads;
 };
 
@@ -287,7 +289,7 @@ class RegionMap {
         std::erase_if(reported, [&](RegionWithLeader& one) {
             return one.leader.id == 0 || !decode_and_check_bounds(one.region);
         });
-        keep_newest(reported);
+        drop_stale_overlaps(reported);
         const auto before = latest().first;
         std::erase_if(reported, [&](const RegionWithLeader& one) { return is_known(*before, one); });
         bool has_changed = false;
@@ -304,12 +306,12 @@ class RegionMap {
     /// this revision.
     bool set_leader(std::string_view key, std::uint64_t revision, const kvproto::Peer& leader) {
         std::string text;
-        return edit(key, revision, [&](std::vector<CachedRegion>& regions, std::size_t position) {
+        return edit_region(key, revision, [&](std::vector<CachedRegion>& regions, std::size_t position) {
             CachedRegion& region = regions[position];
             const std::string context = context_of(region.id, {region.conf_ver, region.version}, leader);
             text.append(region.start()).append(region.end()).append(context).append(region.packed_replicas());
             region.context_size = static_cast<std::uint16_t>(context.size());
-            region.set_text(text.data());
+            region.set_key_storage(text.data());
             region.store_id = leader.store_id;
             region.revision = ++_revisions;
         });
@@ -317,7 +319,7 @@ class RegionMap {
 
     /// Remove the Region that holds a key, if the cached Region still has this revision.
     bool forget(std::string_view key, std::uint64_t revision) {
-        return edit(key, revision, [this](std::vector<CachedRegion>& regions, std::size_t position) {
+        return edit_region(key, revision, [this](std::vector<CachedRegion>& regions, std::size_t position) {
             _invalidated.push_back({std::string(regions[position].start()), std::string(regions[position].end())});
             regions.erase(regions.begin() + static_cast<std::ptrdiff_t>(position));
         });
@@ -391,7 +393,7 @@ class RegionMap {
     }
 
     /// Sort the Regions, and keep only the newest of those that overlap.
-    static void keep_newest(std::vector<RegionWithLeader>& reported) {
+    static void drop_stale_overlaps(std::vector<RegionWithLeader>& reported) {
         std::ranges::sort(reported, {},
                           [](const RegionWithLeader& one) -> const std::string& { return one.region.start; });
         std::vector<RegionWithLeader> kept;
@@ -481,14 +483,14 @@ class RegionMap {
             made.end_size = static_cast<std::uint32_t>(region.end.size());
             made.context_size = static_cast<std::uint16_t>(context.size());
             made.replicas = static_cast<std::uint32_t>(replicas.size() / sizeof(Replica));
-            made.set_text(text.data());
-            bool is_refused = false;
+            made.set_key_storage(text.data());
+            bool is_rejected = false;
             auto next = old;
             for (; next != known.end() && (region.end.empty() || next->start() < region.end); ++next) {
-                is_refused =
-                    is_refused || is_newer(next->id, {next->conf_ver, next->version}, region) || is_same(*next, made);
+                is_rejected =
+                    is_rejected || is_newer(next->id, {next->conf_ver, next->version}, region) || is_same(*next, made);
             }
-            if (!is_refused) {
+            if (!is_rejected) {
                 merged.push_back(made);
                 ++_revisions;
                 old = next;
@@ -497,7 +499,7 @@ class RegionMap {
         }
         merged.insert(merged.end(), old, known.end());
         if (has_changed) {
-            replace(first, end_leaf, merged);
+            replace_leaves(first, end_leaf, merged);
         }
         return has_changed;
     }
@@ -505,7 +507,7 @@ class RegionMap {
     /// Modify the cached Region that holds a key: call `change(regions, index)` on a copy of its leaf, and publish the
     /// copy. Does nothing and returns false if the Region no longer has this revision.
     template <class Change>
-    bool edit(std::string_view key, std::uint64_t revision, Change&& change) {
+    bool edit_region(std::string_view key, std::uint64_t revision, Change&& change) {
         const std::lock_guard lock(_write_mutex);
         const CachedRegion* const known = _latest->find(key);
         if (known == nullptr || known->revision != revision) {
@@ -515,12 +517,12 @@ class RegionMap {
         const auto present = _latest->leaves()[leaf]->regions();
         std::vector<CachedRegion> regions(present.begin(), present.end());
         change(regions, static_cast<std::size_t>(known - present.data()));
-        replace(leaf, leaf + 1, regions);
+        replace_leaves(leaf, leaf + 1, regions);
         return true;
     }
 
     /// Publish a snapshot in which these Regions replace the leaves from `first` to `end_leaf` (exclusive).
-    void replace(std::size_t first, std::size_t end_leaf, std::span<const CachedRegion> regions) {
+    void replace_leaves(std::size_t first, std::size_t end_leaf, std::span<const CachedRegion> regions) {
         const auto& present = _latest->leaves();
         const std::size_t pieces = (regions.size() + RegionLeaf::kMaxRegions - 1) / RegionLeaf::kMaxRegions;
         RegionSnapshot::Leaves leaves;
@@ -532,12 +534,12 @@ class RegionMap {
             leaves.push_back(std::make_shared<const RegionLeaf>(regions.subspan(from, to - from)));
         }
         leaves.insert(leaves.end(), present.begin() + static_cast<std::ptrdiff_t>(end_leaf), present.end());
-        publish(std::make_shared<RegionSnapshot>(std::move(leaves), addresses_including(regions)));
+        publish(std::make_shared<RegionSnapshot>(std::move(leaves), addresses_with_new_stores(regions)));
     }
 
     /// Return the map of store addresses, with an empty address added for each new store that has a leader or a cached
     /// replica of these Regions.
-    [[nodiscard]] std::shared_ptr<const RegionSnapshot::Addresses> addresses_including(
+    [[nodiscard]] std::shared_ptr<const RegionSnapshot::Addresses> addresses_with_new_stores(
         std::span<const CachedRegion> regions) const {
         std::shared_ptr<const RegionSnapshot::Addresses> all = _latest->addresses();
         const auto add = [&all](std::uint64_t store_id) {
@@ -594,10 +596,10 @@ class RegionReader {
         if (_map.version() != _version) [[unlikely]] {
             refresh();
         }
-        if (_group != _snapshot) [[unlikely]] {
-            _group = _snapshot;
+        if (_pinned_snapshot != _snapshot) [[unlikely]] {
+            _pinned_snapshot = _snapshot;
         }
-        _group->find(keys, regions);
+        _pinned_snapshot->find(keys, regions);
     }
 
     /// The latest snapshot. It stays valid while the caller keeps a copy of the pointer.
@@ -614,7 +616,7 @@ class RegionReader {
 
     const RegionMap& _map;
     std::shared_ptr<const RegionSnapshot> _snapshot;
-    std::shared_ptr<const RegionSnapshot> _group;  ///< keeps the Regions of the last group valid
+    std::shared_ptr<const RegionSnapshot> _pinned_snapshot;  ///< keeps the Regions of the last group valid
     std::uint64_t _version = 0;
 };
 

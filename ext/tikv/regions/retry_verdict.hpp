@@ -85,21 +85,22 @@ namespace detail {
     return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
 }
 
-/// Whether `text` contains `part`, ignoring case. `part` must be in lower case.
-[[nodiscard]] inline bool contains(std::string_view text, std::string_view part) noexcept {
-    return std::search(text.begin(), text.end(), part.begin(), part.end(),
+/// Whether `text` contains `substring`, ignoring case. `substring` must be in lower case.
+[[nodiscard]] inline bool contains(std::string_view text, std::string_view substring) noexcept {
+    return std::search(text.begin(), text.end(), substring.begin(), substring.end(),
                        [](char a, char b) { return lower(a) == b; }) != text.end();
 }
 
 struct ErrorPattern {
-    std::string_view part;  ///< substring of the message, in lower case
+    std::string_view substring;  ///< substring of the message, in lower case
     ClassifiedError classified;
 };
 
 /// Classify an error message by the first pattern that it contains; null if there is none.
 [[nodiscard]] inline const ClassifiedError* match_error_text(std::string_view text,
                                                              std::span<const ErrorPattern> texts) noexcept {
-    const auto known = std::ranges::find_if(texts, [&](const ErrorPattern& one) { return contains(text, one.part); });
+    const auto known =
+        std::ranges::find_if(texts, [&](const ErrorPattern& one) { return contains(text, one.substring); });
     return known == texts.end() ? nullptr : &known->classified;
 }
 
@@ -130,20 +131,20 @@ struct ErrorPattern {
 /// Classify the `error` text of a response. The texts listed here reject an invalid request. After any other, the
 /// request may have been applied.
 [[nodiscard]] inline ClassifiedError store_error(std::string_view text) noexcept {
-    static constexpr RetryVerdict kRefused{ApplyGuarantee::always_rejected, RetryAction::give_up};
+    static constexpr RetryVerdict kRejected{ApplyGuarantee::always_rejected, RetryAction::give_up};
     static constexpr std::array<detail::ErrorPattern, 12> kTexts{{
-        {"max key size exceeded", {"key_too_large", kRefused}},
-        {"keytoolarge", {"key_too_large", kRefused}},
-        {"invalid cf name", {"invalid_cf", kRefused}},
-        {"invalidcf", {"invalid_cf", kRefused}},
-        {"cf is deprecated", {"invalid_cf", kRefused}},
-        {"ttl is not enabled", {"ttl_not_enabled", kRefused}},
-        {"ttlnotenabled", {"ttl_not_enabled", kRefused}},
-        {"api version in request does not match", {"api_version_not_matched", kRefused}},
-        {"apiversionnotmatched", {"api_version_not_matched", kRefused}},
-        {"key mode mismatched", {"invalid_key_mode", kRefused}},
-        {"invalidkeymode", {"invalid_key_mode", kRefused}},
-        {"invalidkeyrangemode", {"invalid_key_mode", kRefused}},
+        {"max key size exceeded", {"key_too_large", kRejected}},
+        {"keytoolarge", {"key_too_large", kRejected}},
+        {"invalid cf name", {"invalid_cf", kRejected}},
+        {"invalidcf", {"invalid_cf", kRejected}},
+        {"cf is deprecated", {"invalid_cf", kRejected}},
+        {"ttl is not enabled", {"ttl_not_enabled", kRejected}},
+        {"ttlnotenabled", {"ttl_not_enabled", kRejected}},
+        {"api version in request does not match", {"api_version_not_matched", kRejected}},
+        {"apiversionnotmatched", {"api_version_not_matched", kRejected}},
+        {"key mode mismatched", {"invalid_key_mode", kRejected}},
+        {"invalidkeymode", {"invalid_key_mode", kRejected}},
+        {"invalidkeyrangemode", {"invalid_key_mode", kRejected}},
     }};
     const ClassifiedError* const known = detail::match_error_text(text, kTexts);
     return known != nullptr ? *known : ClassifiedError{"store_error", {ApplyGuarantee::nothing, RetryAction::give_up}};

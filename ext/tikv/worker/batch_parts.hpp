@@ -29,31 +29,31 @@ class BatchParts {
     [[nodiscard]] Batch& batch_of(const Client& part) { return *self()._clients[part.owner].batch; }
 
     /// Queue a request for all rows of a batch. The request is split by Region when it is sent.
-    void begin_parts(Client& client, std::uint32_t index) {
+    void begin_batch_requests(Client& client, std::uint32_t index) {
         _all_rows.resize(client.batch->count);
         std::iota(_all_rows.begin(), _all_rows.end(), 0U);
-        begin_part(client, index, self().first_stage(client.op.kind), _all_rows);
+        begin_sub_batch(client, index, self().first_stage(client.op.kind), _all_rows);
     }
 
     /// Queue a request for the given rows of a batch. The request is split by Region when it is sent.
-    void begin_part(Client& client, std::uint32_t index, Stage stage, const std::vector<std::uint32_t>& rows) {
+    void begin_sub_batch(Client& client, std::uint32_t index, Stage stage, const std::vector<std::uint32_t>& rows) {
         client.wait = Wait::parts;
         ++client.turn;
-        const std::uint32_t number = new_part(client, index);
+        const std::uint32_t number = new_sub_batch(client, index);
         Client& part = self()._clients[number];
         part.stage = stage;
         part.rows = rows;
         part.key = client.batch->rows[part.rows.front()].key;
-        self().issue(number);
+        self().queue_request(number);
     }
 
-    [[nodiscard]] std::uint32_t new_part(const Client& owner, std::uint32_t index) {
+    [[nodiscard]] std::uint32_t new_sub_batch(const Client& owner, std::uint32_t index) {
         std::uint32_t number = static_cast<std::uint32_t>(self()._clients.size());
-        if (_free_parts.empty()) {
+        if (_free_sub_batches.empty()) {
             self()._clients.add();
         } else {
-            number = _free_parts.back();
-            _free_parts.pop_back();
+            number = _free_sub_batches.back();
+            _free_sub_batches.pop_back();
         }
         Client& part = self()._clients[number];
         self().reset_client(part);
@@ -70,7 +70,7 @@ class BatchParts {
 
     /// Split off the rows of a batch part that do not fit in one request to the Region. Returns the index of the new
     /// part, or `kNoClient` if all rows fit.
-    [[nodiscard]] std::uint32_t split_batch_part(Client& part, const tikv::CachedRegion& region) {
+    [[nodiscard]] std::uint32_t split_sub_batch(Client& part, const tikv::CachedRegion& region) {
         const Batch& batch = batch_of(part);
         const std::size_t stay =
             rows_that_fit(batch, part.rows, self()._plan.key_prefix, region, [&](std::uint32_t row) {
@@ -80,7 +80,7 @@ class BatchParts {
         if (stay == part.rows.size()) {
             return kNoClient;
         }
-        const std::uint32_t number = new_part(self()._clients[part.owner], part.owner);
+        const std::uint32_t number = new_sub_batch(self()._clients[part.owner], part.owner);
         Client& rest = self()._clients[number];
         rest.stage = part.stage;
         rest.uncertain = part.uncertain;
@@ -91,7 +91,7 @@ class BatchParts {
     }
 
     /// Process the response to a batch get for one Region. For an update, the rows that exist go on to be written.
-    void on_part_read(Client& part, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
+    void on_sub_batch_read(Client& part, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Batch& batch = batch_of(part);
         BatchGetValues found;
         if (!found.read(response)) {
@@ -107,7 +107,7 @@ class BatchParts {
             return self().finish(part, index, Outcome::ok, {}, {}, now);
         }
         part.key = batch.rows[part.rows.front()].key;
-        if (is_last_read(part)) {
+        if (is_read_for_update(part)) {
             chain_same_key_updates(part, batch);
         }
         if (self()._plan.transactions.enabled) {  // all rows are written together when all parts have read
@@ -117,7 +117,7 @@ class BatchParts {
     }
 
     /// Whether this read fetches the values that the update will modify. A transaction reads them only once.
-    [[nodiscard]] bool is_last_read(const Client& part) {
+    [[nodiscard]] bool is_read_for_update(const Client& part) {
         return part.stage == Stage::read_for_update ||
                (self()._plan.transactions.enabled && part.op.kind != OpKind::read);
     }
@@ -128,7 +128,7 @@ class BatchParts {
             BatchRow& row = batch.rows[part.rows[i]];
             const BatchRow& before = batch.rows[part.rows[i - 1]];
             if (row.key == before.key) {
-                row.value = self()._writer.changed(before);
+                row.value = self()._writer.updated_value(before);
             }
         }
     }
@@ -144,23 +144,23 @@ class BatchParts {
             batch.settle({number}, is_absent(row.op.record) ? Outcome::ok : Outcome::not_found, {}, {});
             return false;
         }
-        if (is_last_read(part)) {
+        if (is_read_for_update(part)) {
             row.value = *value;
         }
         return true;
     }
 
-    void finish_batch_part(Client& part, std::uint32_t index, Outcome outcome, std::string_view error,
-                           std::string_view detail, std::int64_t now) {
+    void finish_sub_batch(Client& part, std::uint32_t index, Outcome outcome, std::string_view error,
+                          std::string_view detail, std::int64_t now) {
         Client& owner = self()._clients[part.owner];
         Batch& batch = *owner.batch;
         batch.settle(part.rows, outcome, error, detail);
         batch.uncertain = batch.uncertain || part.uncertain;
-        self()._times.end_delay(part.times, now);
+        self()._times.record_retry_delay(part.times, now);
         owner.sent_ns = now;
         part.wait = Wait::nothing;
         ++part.turn;
-        _free_parts.push_back(index);
+        _free_sub_batches.push_back(index);
         std::erase(batch.parts, index);
         if (batch.parts.empty()) {
             if (self()._plan.transactions.enabled && self().continue_batch(owner, part.owner)) {
@@ -174,7 +174,7 @@ class BatchParts {
   private:
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
-    std::vector<std::uint32_t> _free_parts;
+    std::vector<std::uint32_t> _free_sub_batches;
     std::vector<std::uint32_t> _all_rows;  ///< scratch space, kept to avoid allocations
 };
 

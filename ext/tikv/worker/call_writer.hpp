@@ -31,7 +31,7 @@ inline void write_raw_call(const Client& client, http2::Buffer& out, std::string
     const Call& call = *client.call;
     const kvproto::RawOptions options{cf, call.ttl, call.is_atomic && client.writes()};
     const auto row = [&](std::size_t i) -> const CallRow& {
-        return call.row_buffer[client.is_part() ? client.rows[i] : 0];
+        return call.row_buffer[client.is_sub_batch() ? client.rows[i] : 0];
     };
     const auto key = [&](std::size_t i) { return kvproto::SplitKey{row(i).key, {}}; };
     const auto size = [&](std::size_t i) { return row(i).value.size(); };
@@ -44,11 +44,11 @@ inline void write_raw_call(const Client& client, http2::Buffer& out, std::string
                            {call.is_reverse, call.is_keys_only});
     } else if (call.kind == CallKind::swap) {
         kvproto::write_swap(out, context, key(0), call.expects_value ? &call.expected : nullptr, row(0).value, options);
-    } else if (client.stage == Stage::write && client.is_part()) {
+    } else if (client.stage == Stage::write && client.is_sub_batch()) {
         commands::raw_batch_put(out, context, client.rows.size(), key, size, value, options);
     } else if (client.stage == Stage::write) {
         value(0, commands::raw_put(out, context, key(0), size(0), options));
-    } else if (client.is_part()) {
+    } else if (client.is_sub_batch()) {
         const Command command = is_read ? Command::raw_batch_get : Command::raw_batch_delete;
         commands::raw_batch_get_or_delete(out, command, context, client.rows.size(), key, options);
     } else {

@@ -171,14 +171,14 @@ class CallQueue {
         for (const CallRow& row : call->row_buffer) {
             bytes += sizeof row + row.value.capacity();
         }
-        if (bytes > kKeptBytes) {
+        if (bytes > kMaxRetainedRowBytes) {
             std::vector<CallRow>().swap(call->row_buffer);
         }
         _free.push_back(call);
     }
 
   private:
-    static constexpr std::size_t kKeptBytes = std::size_t{16} << 10;
+    static constexpr std::size_t kMaxRetainedRowBytes = std::size_t{16} << 10;
 
     std::deque<Call> _all;
     std::vector<Call*> _free;

@@ -66,8 +66,10 @@ struct Client : PhaseClient {
     ClientTiming times;
 
     /// The row limit for the next request of a scan.
-    [[nodiscard]] std::uint64_t page() const noexcept { return std::min(op.scan_length - scanned, kMaxScanPageRows); }
-    [[nodiscard]] bool is_part() const noexcept { return owner != kNoClient; }
+    [[nodiscard]] std::uint64_t scan_request_limit() const noexcept {
+        return std::min(op.scan_length - scanned, kMaxScanPageRows);
+    }
+    [[nodiscard]] bool is_sub_batch() const noexcept { return owner != kNoClient; }
     [[nodiscard]] bool writes() const noexcept {
         return stage == Stage::write || stage == Stage::remove || stage == Stage::commit;
     }

@@ -41,7 +41,8 @@ class CommandWriter {
                 commands::raw_get_or_delete(out, kvproto::Command::raw_delete, context, key, _options);
                 break;
             case Stage::scan:
-                commands::raw_scan(out, context, {client.key, {}}, client.page(), _plan.key_end, _options);
+                commands::raw_scan(out, context, {client.key, {}}, client.scan_request_limit(), _plan.key_end,
+                                   _options);
                 break;
             case Stage::commit:  // only in transactions
             case Stage::lock:
@@ -50,7 +51,7 @@ class CommandWriter {
     }
 
     /// Encode a raw batch get, put or delete for the rows of a batch that are in one Region.
-    void write_part(const Client& part, const Batch& batch, http2::Buffer& out, std::string_view context) const {
+    void write_sub_batch(const Client& part, const Batch& batch, http2::Buffer& out, std::string_view context) const {
         const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };
         const auto key = [&](std::size_t i) { return kvproto::SplitKey{_plan.key_prefix, row(i).key}; };
         const std::size_t count = part.rows.size();
@@ -86,19 +87,19 @@ class CommandWriter {
                   [&](std::size_t i, char* destination) { return write_row(row(i).op, row(i).key, destination); });
             return;
         }
-        std::vector<RowUpdate> changed;
-        changed.reserve(part.rows.size());
+        std::vector<RowUpdate> updated_value;
+        updated_value.reserve(part.rows.size());
         for (std::size_t i = 0; i < part.rows.size(); ++i) {
-            changed.emplace_back(row(i).value, _layout, row(i).op.values, row(i).op.external_bytes);
+            updated_value.emplace_back(row(i).value, _layout, row(i).op.values, row(i).op.external_bytes);
         }
-        write([&](std::size_t i) { return changed[i].size(); },
+        write([&](std::size_t i) { return updated_value[i].size(); },
               [&](std::size_t i, char* destination) {
-                  return write_updated_row(changed[i], row(i).op, row(i).key, destination);
+                  return write_updated_row(updated_value[i], row(i).op, row(i).key, destination);
               });
     }
 
     /// The new content of a row after its update is applied.
-    [[nodiscard]] std::string changed(const BatchRow& row) const {
+    [[nodiscard]] std::string updated_value(const BatchRow& row) const {
         const RowUpdate update(row.value, _layout, row.op.values, row.op.external_bytes);
         std::string made(update.size(), '\0');
         write_updated_row(update, row.op, row.key, made.data());

@@ -51,7 +51,7 @@ class Connections {
     [[nodiscard, gnu::flatten]] std::uint32_t connection_to(std::uint64_t store_id, const std::string& address) {
         Pool& pool = _pools[store_id];
         if (pool.numbers.empty()) {
-            pool.numbers.resize(_pool_size, kNone);
+            pool.numbers.resize(_pool_size, kNoConnection);
         }
         if (const std::uint32_t present = pool.numbers[pool.next];
             is_usable_for(present, store_id, address) &&
@@ -67,16 +67,16 @@ class Connections {
     }
 
     /// Start to reconnect to a store that was unreachable, unless a connection is already open or being opened.
-    void probe(std::uint64_t store_id, const std::string& address) {
+    void try_reconnect(std::uint64_t store_id, const std::string& address) {
         Pool& pool = _pools[store_id];
-        pool.numbers.resize(_pool_size, kNone);
+        pool.numbers.resize(_pool_size, kNoConnection);
         if (std::ranges::none_of(pool.numbers, [&](auto number) { return is_usable_for(number, store_id, address); })) {
             pool.numbers[pool.next] = connect(store_id, address);
         }
     }
 
     /// Open all connections to a store in advance.
-    void prepare(std::uint64_t store_id, const std::string& address) {
+    void preconnect(std::uint64_t store_id, const std::string& address) {
         for (std::size_t i = 0; i < _pool_size; ++i) {
             static_cast<void>(connection_to(store_id, address));
         }
@@ -98,14 +98,15 @@ class Connections {
 
     void socket_event(std::uint32_t number, std::uint32_t events) {
         if (number == kDnsEventId) {
-            take_lookups();
+            connect_resolved_hosts();
             return;
         }
         if (number >= _by_number.size() || _by_number[number] == nullptr) {
             return;
         }
-        _by_number[number]->event((events & (loop::kWritable | loop::kFailed)) != 0,
-                                  (events & (loop::kReadable | loop::kFailed)) != 0, _read_buffer, loop::now_ns());
+        _by_number[number]->on_socket_event((events & (loop::kWritable | loop::kFailed)) != 0,
+                                            (events & (loop::kReadable | loop::kFailed)) != 0, _read_buffer,
+                                            loop::now_ns());
         mark_dirty(number);
     }
 
@@ -142,7 +143,7 @@ class Connections {
                 _reactor.remove(_by_number[number]->fd());
             }
             _free.push_back(number);
-            std::ranges::replace(_pools[_by_number[number]->store_id()].numbers, number, kNone);
+            std::ranges::replace(_pools[_by_number[number]->store_id()].numbers, number, kNoConnection);
             _lookups.erase(number);
             return std::move(_by_number[number]);
         }
@@ -151,10 +152,10 @@ class Connections {
 
     /// Check for each connection whether its store still responds, then call `visit(connection)`.
     template <class Visit>
-    void check_responses(std::int64_t now, Visit&& visit) {
+    void check_for_stalls(std::int64_t now, Visit&& visit) {
         for (std::uint32_t number = 0; number < _by_number.size(); ++number) {
             if (_by_number[number] != nullptr) {
-                _by_number[number]->check_responses(now);
+                _by_number[number]->check_for_stalls(now);
                 visit(*_by_number[number]);
                 mark_dirty(number);
             }
@@ -172,7 +173,7 @@ class Connections {
 
   private:
     static constexpr std::size_t kReadBufferBytes = std::size_t{256} << 10;
-    static constexpr std::uint32_t kNone = 0xFFFFFFFF;
+    static constexpr std::uint32_t kNoConnection = 0xFFFFFFFF;
     static constexpr std::uint64_t kMinCommandsPerMessage =
         64;  ///< minimum commands per message; longer messages save little
 
@@ -183,7 +184,7 @@ class Connections {
 
     /// A connection's registration in the event loop.
     struct PollState {
-        std::uint32_t watched = 0;  ///< the connection's `sockets()` when its socket was registered
+        std::uint32_t registered_socket = 0;  ///< the connection's `sockets_opened()` when its socket was registered
         bool watches_write = false;
         bool is_dirty = false;
     };
@@ -195,7 +196,7 @@ class Connections {
     }
 
     [[nodiscard]] bool is_usable_for(std::uint32_t number, std::uint64_t store_id, const std::string& address) const {
-        return number != kNone && _by_number[number] != nullptr && _by_number[number]->is_usable() &&
+        return number != kNoConnection && _by_number[number] != nullptr && _by_number[number]->is_usable() &&
                _by_number[number]->store_id() == store_id && _by_number[number]->address() == address;
     }
 
@@ -210,7 +211,7 @@ class Connections {
             _free.pop_back();
         }
         _by_number[number] = std::make_unique<Connection>(_owner, store_id, address, _tls);
-        _states[number].watched = 0;
+        _states[number].registered_socket = 0;
         if (auto endpoints = loop::resolve_endpoints(address, AI_NUMERICHOST); !endpoints.empty()) {
             _by_number[number]->dial(std::move(endpoints));
         } else {
@@ -221,7 +222,7 @@ class Connections {
     }
 
     /// Connect to the hosts whose DNS lookup has finished.
-    void take_lookups() {
+    void connect_resolved_hosts() {
         _dns_waker->take();
         std::erase_if(_lookups, [this](const auto& one) {
             std::vector<loop::Endpoint> endpoints;
@@ -246,8 +247,8 @@ class Connections {
         }
         const bool wants = connection.wants_write() || connection.is_connecting();
         PollState& state = _states[number];
-        if (state.watched != connection.sockets()) {  // the old socket, if any, is closed
-            state.watched = connection.sockets();
+        if (state.registered_socket != connection.sockets_opened()) {  // the old socket, if any, is closed
+            state.registered_socket = connection.sockets_opened();
             state.watches_write = wants;
             _reactor.add(connection.fd(), loop::kReadable | (wants ? loop::kWritable : 0U), _first_id + number);
         }

@@ -32,7 +32,8 @@ class DataChecks {
                                         const std::string_view* value) {
         if (is_absent(op.record)) [[unlikely]] {
             const bool is_checked = self()._plan.strict != nullptr || self()._source.spec().dataintegrity;
-            return make_wrong_data_error(record_violation(key, is_checked && value != nullptr ? kNeverWritten : ""));
+            return make_wrong_data_error(
+                record_violation(key, is_checked && value != nullptr ? kNeverWrittenMessage : ""));
         }
         if (stage == Stage::read && self()._plan.strict != nullptr) {
             return make_wrong_data_error(verify_strictly(op, key, value));  // also finds values that cannot be decoded

@@ -50,9 +50,9 @@ struct Engine::Impl {
         }
         p.connections = static_cast<std::uint32_t>(std::min<std::uint64_t>(p.connections, sockets));
         for (std::uint32_t i = 0; i < p.threads; ++i) {
-            const std::uint64_t clients = share(p.clients, p.threads, i);
+            const std::uint64_t clients = even_split_size(p.clients, p.threads, i);
             const auto connections =
-                static_cast<std::uint32_t>(std::max<std::uint64_t>(1, share(p.connections, p.threads, i)));
+                static_cast<std::uint32_t>(std::max<std::uint64_t>(1, even_split_size(p.connections, p.threads, i)));
             workers.push_back(std::make_unique<Worker>(shared, i, source, clients, connections));
         }
     }
@@ -178,13 +178,13 @@ std::vector<StoreStatsRow> Engine::take_store_counts() {
     return all.rows();
 }
 
-std::vector<TimeBreakdownRow> Engine::take_times() {
+std::vector<TimeBreakdownRow> Engine::take_latency_breakdown() {
     std::vector<TimeBreakdownRow> rows;
     _impl->for_each([&](Worker& one) { one.times().move_to(rows); });
     return rows;
 }
 
-std::vector<SampledRequest> Engine::take_keys() {
+std::vector<SampledRequest> Engine::take_key_sample() {
     KeySample all(static_cast<std::uint64_t>(loop::now_ns()));
     _impl->for_each([&](Worker& one) { one.key_sample().move_to(all); });
     return all.take();

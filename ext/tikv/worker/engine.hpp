@@ -73,10 +73,10 @@ class Engine final : public PhaseEngine {
     [[nodiscard]] std::vector<StoreStatsRow> take_store_counts();
 
     /// Return and reset the latency breakdown. Rows with the same kind and name must be added.
-    [[nodiscard]] std::vector<TimeBreakdownRow> take_times();
+    [[nodiscard]] std::vector<TimeBreakdownRow> take_latency_breakdown();
 
     /// A uniform sample of the requests since the last call.
-    [[nodiscard]] std::vector<SampledRequest> take_keys();
+    [[nodiscard]] std::vector<SampledRequest> take_key_sample();
 
   private:
     [[nodiscard]] PhasePlan& plan() noexcept override;

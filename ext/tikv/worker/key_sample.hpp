@@ -21,7 +21,7 @@ class KeySample {
   public:
     explicit KeySample(std::uint64_t seed) noexcept : _rng(mix64(seed), kGoldenGamma) {}
 
-    void sent(std::string_view key, const tikv::CachedRegion& region) {
+    void record_request(std::string_view key, const tikv::CachedRegion& region) {
         if (--_until_next == 0) [[unlikely]] {
             _keys.push_back({std::string(key), region.id, region.store_id});
             downsample(_sampling_interval);

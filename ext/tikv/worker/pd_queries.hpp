@@ -38,11 +38,11 @@ class PdQueryQueue {
     }
 
     /// Poll PD about a store that may be down, for its address and the current leaders of its Regions. PD sees new
-    /// leaders with a delay, so polling continues until the store responds or `kSuspectStoreQueryNs` has passed.
-    void suspect_store(std::uint64_t store_id) {
+    /// leaders with a delay, so polling continues until the store responds or `kMaxStorePollNs` has passed.
+    void query_unresponsive_store(std::uint64_t store_id) {
         const std::lock_guard lock(_mutex);
         QueryState& query = _stores[store_id];
-        query.repeat_until_ns = loop::now_ns() + kSuspectStoreQueryNs;
+        query.repeat_until_ns = loop::now_ns() + kMaxStorePollNs;
         query.enqueue(loop::now_ns());
         _not_empty.notify_one();
     }
@@ -53,10 +53,10 @@ class PdQueryQueue {
         _not_empty.notify_one();
     }
     /// Stop querying PD about a store, because the store sent data at `received_ns`.
-    void store_responded(std::uint64_t store_id, std::int64_t received_ns) {
+    void on_store_responded(std::uint64_t store_id, std::int64_t received_ns) {
         const std::lock_guard lock(_mutex);
         const auto found = _stores.find(store_id);
-        if (found != _stores.end() && received_ns > found->second.repeat_until_ns - kSuspectStoreQueryNs) {
+        if (found != _stores.end() && received_ns > found->second.repeat_until_ns - kMaxStorePollNs) {
             found->second.repeat_until_ns = 0;
         }
     }
@@ -113,7 +113,7 @@ class PdQueryQueue {
     }
 
   private:
-    static constexpr std::int64_t kSuspectStoreQueryNs = 20'000'000'000;
+    static constexpr std::int64_t kMaxStorePollNs = 20'000'000'000;
     static constexpr std::int64_t kBackoffResetNs = 1'000'000'000;  ///< idle time after which the backoff is reset
 
     struct QueryState {

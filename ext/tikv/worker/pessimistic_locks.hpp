@@ -32,7 +32,7 @@ namespace ycsbpy::engine {
 template <class Worker>
 class PessimisticLocks {
   protected:
-    void begin_locks(Client& client, std::uint32_t index, std::int64_t now) {
+    void begin_locking_keys(Client& client, std::uint32_t index, std::int64_t now) {
         Call& call = *client.call;
         Transaction& txn = *client.transaction;
         txn.for_update_ts = std::max(txn.start_ts, call.transaction.for_update_ts);
@@ -50,7 +50,7 @@ class PessimisticLocks {
         lock_remaining_keys(client, index, now);
     }
 
-    void write_lock(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
+    void write_lock_request(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
         const Call& call = *client.call;
         Transaction& txn = *client.transaction;
         txn.locking =
@@ -99,7 +99,7 @@ class PessimisticLocks {
     void renew_locks(const CallTransaction& given, std::int64_t now) {
         Transaction beat;
         beat.start_ts = given.start_ts;
-        beat.renewal_ms = lock_ttl_for_age_ms(now - given.began_ns);
+        beat.heartbeat_ttl_ms = lock_ttl_for_age_ms(now - given.began_ns);
         self().start_background_client(beat, {given.primary});
     }
 
@@ -124,7 +124,7 @@ class PessimisticLocks {
             self().finish(client, index, Outcome::ok, {}, {}, now);
         } else {
             client.stage = Stage::write;
-            self().begin_part(client, index, Stage::write, client.transaction->rows);
+            self().begin_sub_batch(client, index, Stage::write, client.transaction->rows);
         }
     }
 };

@@ -37,7 +37,7 @@ class PythonCallHandler {
         }
     }
 
-    void return_calls() {
+    void return_finished_calls() {
         if (!_ended.empty()) {
             const std::int64_t now = loop::now_ns();
             for (Call* const call : _ended) {
@@ -51,13 +51,13 @@ class PythonCallHandler {
     void begin_requests(Client& client, std::uint32_t index) {
         const Call& call = *client.call;
         if (client.batch != nullptr) {
-            return self().begin_parts(client, index);
+            return self().begin_batch_requests(client, index);
         }
         if (call.kind == CallKind::scan) {
             return continue_scan(client, index);
         }
         client.key = call.row_buffer.front().key;
-        self().issue(index);
+        self().queue_request(index);
     }
 
     /// Limit the next scan request to a Region. If a reverse scan must start in a later Region, move the client's key
@@ -80,7 +80,7 @@ class PythonCallHandler {
     void on_call_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Call& call = *client.call;
         if (client.writes()) {
-            self()._connections.at(client.connection).write_succeeded(now);
+            self()._connections.at(client.connection).record_write_success(now);
             if (call.kind == CallKind::swap) {
                 const kvproto::CasResult swapped = kvproto::read_cas_result(response.body);
                 call.has_swapped = swapped.has_swapped;
@@ -88,7 +88,7 @@ class PythonCallHandler {
             }
         } else if (call.kind == CallKind::scan) {
             return on_scan_response(client, index, response, now);
-        } else if (!client.is_part()) {
+        } else if (!client.is_sub_batch()) {
             set_row_value(call.row_buffer.front(), response.not_found ? nullptr : &response.value);
         } else if (_values.read(response)) {
             for (const std::uint32_t row : client.rows) {
@@ -100,8 +100,8 @@ class PythonCallHandler {
         self().finish(client, index, Outcome::ok, {}, {}, now);
     }
 
-    void call_ended(Client& client, std::uint32_t index, Outcome outcome, std::string_view error,
-                    std::string_view detail) {
+    void on_call_ended(Client& client, std::uint32_t index, Outcome outcome, std::string_view error,
+                       std::string_view detail) {
         Call& call = *std::exchange(client.call, nullptr);
         if (outcome != Outcome::ok) {
             call.error = error;

@@ -40,7 +40,7 @@ class RegionLookup {
         }
     }
 
-    void take_inbox() {
+    void process_pd_results() {
         const std::int64_t now = loop::now_ns();
         const auto responses = self()._shared.inboxes[self()._number].take();
         for (std::uint32_t index = 0; !responses.empty() && index < self()._clients.size(); ++index) {
@@ -53,26 +53,26 @@ class RegionLookup {
                 std::ranges::find_if(responses, [&](const auto& one) { return one->has_no_leader_for(key); });
             if (response == responses.end() || self()._regions.snapshot()->can_route(key)) {
                 client.sent_ns = now;
-                self().issue(index);
+                self().queue_request(index);
                 continue;
             }
             ++client.attempts;  // makes the next pause longer
             const std::string_view problem = (*response)->problem;
-            self().attempt_failed(client, index, "no_region",
-                                  problem.empty() ? "PD knows no leader of the Region" : problem,
-                                  {tikv::ApplyGuarantee::not_applied, tikv::RetryAction::pause}, now);
+            self().on_attempt_failed(client, index, "no_region",
+                                     problem.empty() ? "PD knows no leader of the Region" : problem,
+                                     {tikv::ApplyGuarantee::not_applied, tikv::RetryAction::pause}, now);
         }
     }
 
     void region_error(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         kvproto::RegionError error;
         if (!kvproto::read_region_error(response.region_error, error)) {
-            self().attempt_failed(client, index, "region_error", "it cannot be read",
-                                  {tikv::ApplyGuarantee::nothing, tikv::RetryAction::relocate}, now);
+            self().on_attempt_failed(client, index, "region_error", "it cannot be read",
+                                     {tikv::ApplyGuarantee::nothing, tikv::RetryAction::relocate}, now);
             return;
         }
         if (error.kind == kvproto::RegionErrorKind::store_not_match) {  // another store has this address by now
-            self()._shared.pd_queries.suspect_store(client.store_id);
+            self()._shared.pd_queries.query_unresponsive_store(client.store_id);
             self()._connections.at(client.connection).close_when_idle();
         }
         auto [name, verdict] = tikv::region_error(error);
@@ -84,7 +84,7 @@ class RegionLookup {
                 verdict.next = tikv::RetryAction::pause;
             }
         }
-        self().attempt_failed(client, index, name, error.message, verdict, now, error.backoff_ms);
+        self().on_attempt_failed(client, index, name, error.message, verdict, now, error.backoff_ms);
     }
 
     /// Update the Region map from an error. Returns true if the request can be retried without a pause, because the map

@@ -25,7 +25,7 @@ template <class Worker>
 class RequestQueue {
   protected:
     /// Queue the client's current request.
-    void issue(std::uint32_t index) {
+    void queue_request(std::uint32_t index) {
         Client& client = self()._clients[index];
         client.wait = Wait::sending;
         _queue.push_back({index, ++client.turn});
@@ -95,12 +95,12 @@ class RequestQueue {
             if (region == nullptr) {
                 self().query_regions_around(key);
             } else {
-                self()._shared.pd_queries.suspect_store(region->store_id);
+                self()._shared.pd_queries.query_unresponsive_store(region->store_id);
             }
             return;
         }
         if (client.call != nullptr && client.stage == Stage::scan && !self().clamp_scan_to_region(client, *region)) {
-            return issue(index);
+            return queue_request(index);
         }
         client.revision = region->revision;
         client.store_id = region->store_id;
@@ -110,33 +110,33 @@ class RequestQueue {
         }
         const bool is_transactional = self()._plan.transactions.enabled;
         std::uint32_t rest = kNoClient;
-        if (client.is_part()) {
-            rest = self().split_batch_part(client, *region);
+        if (client.is_sub_batch()) {
+            rest = self().split_sub_batch(client, *region);
         } else if (is_transactional) {
             self().split_commit_keys(client, *region);
         }
         client.connection = self()._connections.connection_to(client.store_id, *address);
         ++client.attempts;
         ++self()._requests;
-        self()._key_sample.sent(key, *region);
+        self()._key_sample.record_request(key, *region);
         client.wait = Wait::response;
         ++client.turn;
         auto& connection = self()._connections.at(client.connection);
         http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::swap
                                       ? connection.swap(index, client.slot)
-                                      : connection.command(index, client.slot, self()._plan.batch_limit);
+                                      : connection.reserve_command(index, client.slot, self()._plan.batch_limit);
         self()._connections.mark_dirty(client.connection);
         if (is_transactional) {
             self().write_transactional(client, commands, *region);
         } else if (client.call != nullptr) {
             write_raw_call(client, commands, region->context(), self()._plan.column_family);
-        } else if (client.is_part()) {
-            self()._writer.write_part(client, self().batch_of(client), commands, region->context());
+        } else if (client.is_sub_batch()) {
+            self()._writer.write_sub_batch(client, self().batch_of(client), commands, region->context());
         } else {
             self()._writer.write(client, commands, region->context());
         }
         if (rest != kNoClient) {
-            issue(rest);  // the rows that did not fit in this request
+            queue_request(rest);  // the rows that did not fit in this request
         }
     }
 

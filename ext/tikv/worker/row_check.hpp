@@ -29,7 +29,7 @@ namespace ycsbpy::engine {
 [[nodiscard]] inline std::string difference(const WorkloadSpec& spec, std::string_view key, std::int32_t read_field,
                                             std::string_view value) {
     std::map<std::int64_t, std::string_view> fields;
-    row::Reader reader(as_row(value));
+    row::Reader reader(as_byte_span(value));
     while (!reader.done()) {
         const row::Field field = reader.next();
         fields[field.column] = {reinterpret_cast<const char*>(field.value.data()), field.value.size()};

@@ -16,7 +16,7 @@
 
 namespace ycsbpy::engine {
 
-[[nodiscard]] inline std::span<const unsigned char> as_row(std::string_view value) noexcept {
+[[nodiscard]] inline std::span<const unsigned char> as_byte_span(std::string_view value) noexcept {
     return {reinterpret_cast<const unsigned char*>(value.data()), value.size()};
 }
 
@@ -52,7 +52,7 @@ class RowLayout {
     }
 
   private:
-    static constexpr std::size_t kWord = sizeof(std::uint64_t);
+    static constexpr std::size_t kWordBytes = sizeof(std::uint64_t);
     static constexpr std::size_t kNoSize = ~std::size_t{0};
 
     [[nodiscard]] bool matches(std::string_view row) const noexcept {
@@ -70,14 +70,14 @@ class RowLayout {
         _size = kNoSize;
         _locations.clear();
         _is_in_order = true;
-        row::Reader reader(as_row(row));
+        row::Reader reader(as_byte_span(row));
         bool is_comparable = !reader.done();
         for (std::int64_t last_column = -1; !reader.done();) {
             const std::size_t begin = reader.position();
             const row::Field field = reader.next();
             FieldLocation location{field.column, begin, reader.position(), 0, 0};
             const std::size_t header_size = location.end - begin - field.value.size();
-            if (header_size < kWord && begin + kWord <= row.size()) {
+            if (header_size < kWordBytes && begin + kWordBytes <= row.size()) {
                 location.header_mask = (std::uint64_t{1} << 8 * header_size) - 1;
                 location.header = bytes::load64(row.data() + begin) & location.header_mask;
             } else {

@@ -17,7 +17,7 @@ namespace ycsbpy::engine {
 template <class Worker>
 class RowReads {
   protected:
-    void read_done(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
+    void on_read_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         const auto problem =
             self().verify_read(client.op, client.stage, client.key, response.not_found ? nullptr : &response.value);
         if (!problem.error.empty()) {
@@ -40,7 +40,7 @@ class RowReads {
         self().next_stage(client, index, Stage::write);
     }
 
-    void scan_done(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
+    void on_scan_page(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         std::string problem;
         std::uint64_t rows = 0;
         std::string_view last;
@@ -72,7 +72,7 @@ class RowReads {
             client.scanned = 0;
             client.key.assign(self()._plan.key_prefix);
             client.key.append(self()._source.key_of(client.op, self()._key_buffer.data()));
-            return self().issue(index);
+            return self().queue_request(index);
         }
         const std::string_view end = region->end();
         if (end.empty() || end >= self()._plan.key_end) {  // a scan should find at least the record that it starts at

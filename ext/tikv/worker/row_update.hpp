@@ -42,16 +42,16 @@ class RowUpdate {
             _after.copy(write_value(*_single_change, out), _after.size());
             return;
         }
-        if (_parts.empty()) {
+        if (_output_fields.empty()) {
             *out = row::kEmptyRow;
         }
-        for (const OutputField& part : _parts) {
-            out = row::write_header(part.column, part.length(), out);
-            if (part.change != nullptr) {
-                out = write_value(*part.change, out);
-            } else if (!part.value.empty()) {
-                std::memcpy(out, part.value.data(), part.value.size());
-                out += part.value.size();
+        for (const OutputField& output : _output_fields) {
+            out = row::write_header(output.column, output.length(), out);
+            if (output.change != nullptr) {
+                out = write_value(*output.change, out);
+            } else if (!output.value.empty()) {
+                std::memcpy(out, output.value.data(), output.value.size());
+                out += output.value.size();
             }
         }
     }
@@ -85,27 +85,27 @@ class RowUpdate {
     void update_named_field(const ValuePlan& change, std::span<const char> external_bytes) {
         const std::string_view value(external_bytes.data() + change.state, change.length);
         const std::string_view name = value.substr(0, value.find(row::kEndOfName) + 1);
-        std::int64_t column = row::kFirstNamedColumn + static_cast<std::int64_t>(_parts.size());
-        for (OutputField& part : _parts) {
-            const std::string_view stored(reinterpret_cast<const char*>(part.value.data()), part.value.size());
-            if (part.column >= row::kFirstNamedColumn && stored.starts_with(name)) {
-                part.change = &change;
+        std::int64_t column = row::kFirstNamedColumn + static_cast<std::int64_t>(_output_fields.size());
+        for (OutputField& output : _output_fields) {
+            const std::string_view stored(reinterpret_cast<const char*>(output.value.data()), output.value.size());
+            if (output.column >= row::kFirstNamedColumn && stored.starts_with(name)) {
+                output.change = &change;
                 return;
             }
-            if (part.column >= column && part.column < std::numeric_limits<std::int64_t>::max()) {
-                column = part.column + 1;
+            if (output.column >= column && output.column < std::numeric_limits<std::int64_t>::max()) {
+                column = output.column + 1;
             }
         }
-        _parts.push_back({column, {}, &change});
+        _output_fields.push_back({column, {}, &change});
     }
 
     void decode_and_merge(std::string_view row, const std::vector<ValuePlan>& changes,
                           std::span<const char> external_bytes) {
-        _parts.reserve(kTypicalFieldCount);
-        row::Reader reader(as_row(row));
+        _output_fields.reserve(kTypicalFieldCount);
+        row::Reader reader(as_byte_span(row));
         while (!reader.done()) {
             const row::Field field = reader.next();
-            _parts.push_back({field.column, field.value, nullptr});
+            _output_fields.push_back({field.column, field.value, nullptr});
         }
         for (const ValuePlan& change : changes) {
             if (change.field >= row::kFirstNamedColumn) {
@@ -113,30 +113,31 @@ class RowUpdate {
                 continue;
             }
             const auto column = static_cast<std::int64_t>(change.field);
-            const auto location =
-                std::find_if(_parts.begin(), _parts.end(), [&](const OutputField& p) { return p.column == column; });
-            if (location != _parts.end()) {
+            const auto location = std::find_if(_output_fields.begin(), _output_fields.end(),
+                                               [&](const OutputField& p) { return p.column == column; });
+            if (location != _output_fields.end()) {
                 location->change = &change;
             } else {
-                _parts.push_back({column, {}, &change});
+                _output_fields.push_back({column, {}, &change});
             }
         }
         const auto before = [](const OutputField& a, const OutputField& b) { return a.column < b.column; };
-        if (!std::is_sorted(_parts.begin(), _parts.end(), before)) {  // std::stable_sort always allocates
-            std::stable_sort(_parts.begin(), _parts.end(), before);
+        if (!std::is_sorted(_output_fields.begin(), _output_fields.end(),
+                            before)) {  // std::stable_sort always allocates
+            std::stable_sort(_output_fields.begin(), _output_fields.end(), before);
         }
-        for (const OutputField& part : _parts) {
-            _size += row::header_size(part.column, part.length()) + part.length();
+        for (const OutputField& output : _output_fields) {
+            _size += row::header_size(output.column, output.length()) + output.length();
         }
-        if (_parts.empty()) {
+        if (_output_fields.empty()) {
             _size = 1;
         }
     }
 
     std::string_view _before;
-    const ValuePlan* _single_change = nullptr;  ///< the only changed field; null if the row is in `_parts`
+    const ValuePlan* _single_change = nullptr;  ///< the only changed field; null if the row is in `_output_fields`
     std::string_view _after;
-    std::vector<OutputField> _parts;
+    std::vector<OutputField> _output_fields;
     std::size_t _size = 0;
 };
 

@@ -49,7 +49,7 @@ class ServerStream {
     /// Whether the connection failed or was closed because the server did not respond.
     [[nodiscard]] bool is_unresponsive() const noexcept { return !_is_ready || _is_stalled; }
     /// How many sockets were opened so far. Each new socket must be registered with the reactor.
-    [[nodiscard]] std::uint32_t sockets() const noexcept { return _sockets; }
+    [[nodiscard]] std::uint32_t sockets_opened() const noexcept { return _sockets_opened; }
     [[nodiscard]] bool is_usable() const noexcept { return _state != State::lost && !_is_draining; }
     [[nodiscard]] const std::string& address() const noexcept { return _address; }
     /// Why the connection was lost: the name of an error.
@@ -59,26 +59,26 @@ class ServerStream {
     /// When data was last received; 0 if never.
     [[nodiscard]] std::int64_t received_ns() const noexcept { return _received_ns; }
     /// Since when requests have been in flight without any data received; 0 if that is not the case. Updated by
-    /// `check_responses`.
+    /// `check_for_stalls`.
     [[nodiscard]] std::int64_t stalled_since_ns() const noexcept { return _stalled_since_ns; }
 
     /// Whether the connection is stalled: requests have been in flight for a second without any data received. An
     /// established connection gets another half second to respond to a PING.
-    [[nodiscard]] bool is_late(std::int64_t now) const noexcept {
+    [[nodiscard]] bool has_stalled(std::int64_t now) const noexcept {
         return _stalled_since_ns != 0 && now - _stalled_since_ns >= (_is_ready ? kStallNs : kBusyPingAfterNs);
     }
 
     // ---- time
 
     /// Check whether the server still responds. Call this a few times per second.
-    void check_responses(std::int64_t now) {
+    void check_for_stalls(std::int64_t now) {
         if (in_flight() == 0) {
             _stalled_since_ns = 0;
         } else if (_stalled_since_ns == 0 || _received_ns >= _stalled_since_ns) {
             _stalled_since_ns = now;
         }
         if (_is_ready) {
-            ping_if_silent(now);
+            check_keepalive(now);
         } else if (_state == State::connecting && now - _dialled_ns >= kConnectTimeoutNs) {
             dial_next("it did not accept the connection in time");
         } else if (_state > State::connecting && now - _dialled_ns >= kHandshakeTimeoutNs) {
@@ -95,7 +95,7 @@ class ServerStream {
     }
 
     /// Handle an event of the socket.
-    void event(bool writable, bool readable_now, std::span<std::byte> buffer, std::int64_t now_ns) {
+    void on_socket_event(bool writable, bool readable_now, std::span<std::byte> buffer, std::int64_t now_ns) {
         if (_state == State::connecting && writable) {
             on_connect_result();
         } else if (_state == State::handshaking) {
@@ -111,7 +111,7 @@ class ServerStream {
         if (_state == State::lost) {
             return;
         }
-        prepare();
+        send_pending();
         if (_state != State::open) {
             return;
         }
@@ -160,7 +160,7 @@ class ServerStream {
 
     void on_settings(const http2::PeerSettings&) {
         if (!std::exchange(_is_ready, true)) {
-            ready();
+            on_ready();
         }
     }
     void on_head(http2::StreamRef stream, http2::Fields fields, bool end) {
@@ -170,8 +170,8 @@ class ServerStream {
         const auto on_message = [&](http2::Bytes message) {
             if (stream.id != _stream) {
                 _unary[stream.id].response = http2::as_text(message);
-            } else if (!received(http2::as_text(message))) {
-                _broken = true;
+            } else if (!handle_message(http2::as_text(message))) {
+                _is_broken = true;
             }
         };
         on_call_progress(stream, call_of(stream).on_data(data, end, on_message));
@@ -182,7 +182,7 @@ class ServerStream {
     void on_closed(http2::StreamRef stream, const http2::Closed& closed) {
         on_call_progress(stream, call_of(stream).on_closed(closed));
     }
-    void on_released(std::uint64_t tag, http2::Sent sent) { released(tag, sent); }
+    void on_released(std::uint64_t tag, http2::Sent sent) { on_buffer_released(tag, sent); }
     void on_pong(std::uint64_t) noexcept {}
     void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) noexcept { _is_draining = true; }
 
@@ -192,30 +192,31 @@ class ServerStream {
     ServerStream(const std::string& address, const loop::TlsContext* tls, std::string_view path)
         : _http2(http2::Role::client, config(), *this), _address(address), _tls(tls) {
         _call.start(grpc::CallKind::streaming);
-        _stream = _http2.open(head_of(path), 0);
+        _stream = _http2.open(request_headers_for(path), 0);
     }
 
-    /// Send a message on the gRPC stream. Its buffer must stay unchanged until `released` is called with this tag.
+    /// Send a message on the gRPC stream. Its buffer must stay unchanged until `on_buffer_released` is called with this
+    /// tag.
     void send(http2::Bytes message, std::uint64_t tag) {
         if (!_http2.send(_stream, message, tag)) {
-            released(tag, http2::Sent::nothing);
-            _broken = true;  // the stream has ended; the next read of the socket tells why
+            on_buffer_released(tag, http2::Sent::nothing);
+            _is_broken = true;  // the stream has ended; the next read of the socket tells why
         }
     }
 
-    /// Send a message as a unary call. `unary_ended` receives the `id`, unless the connection is lost first.
+    /// Send a message as a unary call. `on_unary_ended` receives the `id`, unless the connection is lost first.
     void send_unary(std::string_view path, http2::Bytes message, std::uint64_t tag, std::uint64_t id) {
-        const std::uint32_t stream = _http2.open(head_of(path), id);
+        const std::uint32_t stream = _http2.open(request_headers_for(path), id);
         if (stream != 0 && _http2.send(stream, message, tag, true)) {
             _unary[stream].call.start(grpc::CallKind::unary);
             return;
         }
-        released(tag, http2::Sent::nothing);
+        on_buffer_released(tag, http2::Sent::nothing);
         grpc::Status refused;
         refused.code = grpc::StatusCode::resource_exhausted;
         refused.message = "the connection takes no more calls; increase tikv.conncount";
         refused.unprocessed = true;
-        unary_ended(id, refused, {});
+        on_unary_ended(id, refused, {});
     }
 
     /// Close the socket after the connection was lost.
@@ -234,25 +235,25 @@ class ServerStream {
     static constexpr std::int64_t kPingTimeoutNs = 3 * kSecond;  ///< timeout for the response to a PING
 
     /// Called when the server has sent its first HTTP/2 settings.
-    virtual void ready() = 0;
+    virtual void on_ready() = 0;
     /// Pass the pending requests to `send`. Called just before the socket is written.
-    virtual void prepare() = 0;
+    virtual void send_pending() = 0;
     /// Called for each gRPC message from the server. Returns false if the message is invalid.
-    [[nodiscard]] virtual bool received(std::string_view message) = 0;
+    [[nodiscard]] virtual bool handle_message(std::string_view message) = 0;
     /// Called when the buffer of a message passed to `send` can be reused.
-    virtual void released(std::uint64_t tag, http2::Sent sent) = 0;
+    virtual void on_buffer_released(std::uint64_t tag, http2::Sent sent) = 0;
     /// Whether no client is waiting for a response on this connection.
     [[nodiscard]] virtual bool is_idle() const noexcept = 0;
 
     /// Called when a unary call has ended. The response is valid only if the status is OK.
-    virtual void unary_ended(std::uint64_t, const grpc::Status&, std::string_view) {}
+    virtual void on_unary_ended(std::uint64_t, const grpc::Status&, std::string_view) {}
 
-    struct Unary {
+    struct UnaryCall {
         grpc::Call call{std::numeric_limits<std::uint32_t>::max()};
         std::string response;
     };
 
-    [[nodiscard]] http2::hpack::Block head_of(std::string_view path) const {
+    [[nodiscard]] http2::hpack::Block request_headers_for(std::string_view path) const {
         return grpc::request_head({path, _address, "ycsbpy-native", _tls != nullptr});
     }
 
@@ -264,7 +265,7 @@ class ServerStream {
         if (stream.id != _stream && progress == grpc::Progress::finished && _state != State::lost) {
             const auto unary = _unary.extract(stream.id);
             _http2.reset(stream.id, unary.mapped().call.reset_code());
-            unary_ended(stream.context, unary.mapped().call.status(), unary.mapped().response);
+            on_unary_ended(stream.context, unary.mapped().call.status(), unary.mapped().response);
         }
     }
 
@@ -319,8 +320,8 @@ class ServerStream {
                 mark_lost("connection_lost", _http2.failure().reason);
                 return;
             }
-            if (_call.progress() == grpc::Progress::finished || _broken) {
-                mark_lost("connection_lost", _broken ? std::string("a response cannot be read") : format_status());
+            if (_call.progress() == grpc::Progress::finished || _is_broken) {
+                mark_lost("connection_lost", _is_broken ? std::string("a response cannot be read") : format_status());
                 return;
             }
             if (static_cast<std::size_t>(count) < buffer.size()) {
@@ -336,7 +337,7 @@ class ServerStream {
             loop::Fd fd = loop::connect_to(_endpoints[_tried++]);
             if (fd) {
                 _wire = loop::Wire(std::move(fd), _tls, loop::split_address(_address).host);
-                ++_sockets;
+                ++_sockets_opened;
                 _dialled_ns = loop::now_ns();
                 _state = State::connecting;
                 return;
@@ -351,7 +352,7 @@ class ServerStream {
         _wants_write = true;
     }
 
-    void ping_if_silent(std::int64_t now) {
+    void check_keepalive(std::int64_t now) {
         if (_is_draining && is_idle()) {
             mark_lost("connection_lost", "it is no longer used");
         } else if (_pinged_ns > _received_ns) {
@@ -374,15 +375,15 @@ class ServerStream {
     const loop::TlsContext* _tls;
     grpc::Call _call{std::numeric_limits<std::uint32_t>::max()};  ///< no size limit: a message has up to 128 responses
     std::uint32_t _stream = 0;
-    std::unordered_map<std::uint32_t, Unary> _unary;  ///< pending unary calls by stream id
+    std::unordered_map<std::uint32_t, UnaryCall> _unary;  ///< pending unary calls by stream id
     std::vector<loop::Endpoint> _endpoints;
     std::size_t _tried = 0;  ///< number of endpoints tried
     loop::Wire _wire;
-    std::uint32_t _sockets = 0;
+    std::uint32_t _sockets_opened = 0;
     State _state = State::resolving;
     bool _is_ready = false;
     bool _is_draining = false;
-    bool _broken = false;
+    bool _is_broken = false;
     bool _wants_write = true;
     std::string_view _reason;
     std::string _detail;

@@ -25,7 +25,7 @@
 
 namespace ycsbpy::engine {
 
-/// A BatchCommands connection to one store. It calls `store_ready` and `on_response` of its `Owner`, the `Worker`. A
+/// A BatchCommands connection to one store. It calls `on_store_ready` and `on_response` of its `Owner`, the `Worker`. A
 /// template avoids a virtual call for each command.
 template <class Owner>
 class StoreConnection final : public ServerStream {
@@ -40,7 +40,7 @@ class StoreConnection final : public ServerStream {
     [[nodiscard]] std::size_t in_flight() const noexcept override { return _slots.size() - _free_slots.size(); }
 
     /// Record that a raw write succeeded at time `now`.
-    void write_succeeded(std::int64_t now) noexcept { _written_ns = now; }
+    void record_write_success(std::int64_t now) noexcept { _written_ns = now; }
     /// Whether a raw write has succeeded within `kWriteStallNs`, which shows that the store's disk is not hung.
     [[nodiscard]] bool has_recent_write(std::int64_t now) const noexcept { return now - _written_ns < kWriteStallNs; }
 
@@ -48,15 +48,15 @@ class StoreConnection final : public ServerStream {
 
     /// Whether the open batch has fewer than `fill` commands. False if there is no open batch.
     [[nodiscard]] bool has_underfull_batch(std::size_t fill) const noexcept {
-        return _open != nullptr && !_open->is_swap && _open->ids.size() < fill;
+        return _open_batch != nullptr && !_open_batch->is_swap && _open_batch->ids.size() < fill;
     }
 
     /// Reserve a slot for a command of `client` and return the buffer to write the command to. Starts a new batch if
     /// the open one has `limit` commands.
-    [[nodiscard]] http2::Buffer& command(std::uint32_t client, std::uint32_t& slot, std::uint32_t limit) {
-        if (_open == nullptr) {
+    [[nodiscard]] http2::Buffer& reserve_command(std::uint32_t client, std::uint32_t& slot, std::uint32_t limit) {
+        if (_open_batch == nullptr) {
             begin_batch();
-        } else if (_open->ids.size() >= limit || _open->is_swap) {
+        } else if (_open_batch->ids.size() >= limit || _open_batch->is_swap) {
             close_batch();
             begin_batch();
         }
@@ -69,15 +69,15 @@ class StoreConnection final : public ServerStream {
         }
         Slot& entry = _slots[slot];
         entry.client = client;
-        entry.batch = _open->number;
-        _open->ids.push_back(std::uint64_t{entry.generation} << kSlotBits | slot);
-        return _open->bytes;
+        entry.batch = _open_batch->number;
+        _open_batch->ids.push_back(std::uint64_t{entry.generation} << kSlotBits | slot);
+        return _open_batch->bytes;
     }
 
     /// Reserve a slot and a buffer for a compare-and-swap, which is sent alone as a unary call.
     [[nodiscard]] http2::Buffer& swap(std::uint32_t client, std::uint32_t& slot) {
-        http2::Buffer& bytes = command(client, slot, 1);
-        _open->is_swap = true;
+        http2::Buffer& bytes = reserve_command(client, slot, 1);
+        _open_batch->is_swap = true;
         return bytes;
     }
 
@@ -93,11 +93,11 @@ class StoreConnection final : public ServerStream {
     /// `unsent` is true if the store cannot have received the command.
     template <class OnLost>
     void drain(OnLost&& on_lost) {
-        if (_open != nullptr) {
-            _unsent.push_back(_open->number);
-            _open = nullptr;
+        if (_open_batch != nullptr) {
+            _unsent.push_back(_open_batch->number);
+            _open_batch = nullptr;
         }
-        for (const Batch* const batch : _held) {
+        for (const Batch* const batch : _held_batches) {
             _unsent.push_back(batch->number);
         }
         for (Slot& slot : _slots) {
@@ -133,8 +133,8 @@ class StoreConnection final : public ServerStream {
 
     // ---- called by the base class
 
-    void ready() override {
-        _owner.store_ready(_store_id, received_ns());
+    void on_ready() override {
+        _owner.on_store_ready(_store_id, received_ns());
         if (_has_abandoned) {
             discard_held_batches();
         }
@@ -144,23 +144,23 @@ class StoreConnection final : public ServerStream {
         return std::ranges::all_of(_slots, [](const Slot& one) { return one.client == kNoClient; });
     }
 
-    void prepare() override {
+    void send_pending() override {
         if (is_ready()) {
-            for (Batch* const batch : std::exchange(_held, {})) {
+            for (Batch* const batch : std::exchange(_held_batches, {})) {
                 send_batch(*batch);
             }
         }
-        if (_open != nullptr) {
+        if (_open_batch != nullptr) {
             close_batch();
         }
     }
 
-    [[nodiscard]] bool received(std::string_view message) override {
+    [[nodiscard]] bool handle_message(std::string_view message) override {
         return _reader.read(
             message, [this](std::uint64_t id, const kvproto::Response& response) { dispatch_response(id, response); });
     }
 
-    void released(std::uint64_t tag, http2::Sent sent) override {
+    void on_buffer_released(std::uint64_t tag, http2::Sent sent) override {
         Batch* const batch = _batches[tag].get();
         if (sent != http2::Sent::all) {  // a store processes only complete messages
             _unsent.push_back(batch->number);
@@ -171,7 +171,7 @@ class StoreConnection final : public ServerStream {
         _free_batches.push_back(tag);
     }
 
-    void unary_ended(std::uint64_t id, const grpc::Status& status, std::string_view message) override {
+    void on_unary_ended(std::uint64_t id, const grpc::Status& status, std::string_view message) override {
         constexpr auto kSwap = static_cast<std::uint32_t>(kvproto::Command::raw_swap);
         kvproto::Response response;
         const bool is_ok = status.code == grpc::StatusCode::ok;
@@ -201,15 +201,15 @@ class StoreConnection final : public ServerStream {
             _batches.push_back(std::make_unique<Batch>());
             _batches.back()->entry = _batches.size() - 1;
         }
-        _open = _batches[_free_batches.back()].get();
+        _open_batch = _batches[_free_batches.back()].get();
         _free_batches.pop_back();
-        _open->number = ++_last_batch;
-        _open->is_swap = false;
-        [[maybe_unused]] std::byte* const prefix = _open->bytes.extend(grpc::kPrefixSize);
+        _open_batch->number = ++_last_batch;
+        _open_batch->is_swap = false;
+        [[maybe_unused]] std::byte* const prefix = _open_batch->bytes.extend(grpc::kPrefixSize);
     }
 
     void close_batch() {
-        Batch* const batch = std::exchange(_open, nullptr);
+        Batch* const batch = std::exchange(_open_batch, nullptr);
         if (!batch->is_swap) {
             kvproto::commands::close(batch->bytes, batch->ids);
         }
@@ -217,19 +217,19 @@ class StoreConnection final : public ServerStream {
         if (is_ready()) {
             send_batch(*batch);
         } else {
-            _held.push_back(batch);
+            _held_batches.push_back(batch);
         }
     }
 
     /// Discard the unsent batches, because they contain abandoned commands. The owner resends the other commands.
     void discard_held_batches() {
-        for (const Batch* const batch : std::exchange(_held, {})) {
-            released(batch->entry, http2::Sent::nothing);
+        for (const Batch* const batch : std::exchange(_held_batches, {})) {
+            on_buffer_released(batch->entry, http2::Sent::nothing);
         }
         _free_slots.clear();
         for (const Slot& slot : std::exchange(_slots, {})) {
             if (slot.client != kNoClient) {
-                _owner.not_sent(slot.client, received_ns());
+                _owner.requeue_unsent(slot.client, received_ns());
             }
         }
     }
@@ -259,11 +259,11 @@ class StoreConnection final : public ServerStream {
     std::uint64_t _store_id;
     std::int64_t _written_ns = 0;  ///< when a raw write last succeeded; 0 if none has
     std::uint64_t _last_batch = 0;
-    Batch* _open = nullptr;
+    Batch* _open_batch = nullptr;
     std::vector<std::unique_ptr<Batch>> _batches;
     std::vector<std::uint64_t> _free_batches;
-    std::vector<Batch*> _held;    ///< closed batches that wait for the store's settings
-    bool _has_abandoned = false;  ///< whether commands were abandoned before the store was ready
+    std::vector<Batch*> _held_batches;  ///< closed batches that wait for the store's settings
+    bool _has_abandoned = false;        ///< whether commands were abandoned before the store was ready
     std::vector<std::uint64_t> _unsent;
     std::vector<Slot> _slots;
     std::vector<std::uint32_t> _free_slots;

@@ -22,12 +22,12 @@ namespace ycsbpy::engine {
 class StoreHealthTracker {
   public:
     /// Record that a store sent data at time `at`.
-    void data_received(std::uint64_t store_id, std::int64_t at) {
+    void on_data_received(std::uint64_t store_id, std::int64_t at) {
         StoreHealth& health = _health[store_id];
         health.received_ns = std::max(health.received_ns, at);
         if (health.stalled_since_ns != 0 && health.received_ns > health.stalled_since_ns) {
             health.stalled_since_ns = 0;
-            health.affected = health.waiting = health.counted = 0;
+            health.affected_operations = health.waiting = health.previously_waiting = 0;
             health.failures = 0;
             _unreachable_stores -= std::exchange(health.is_unreachable, false) ? 1 : 0;
         }
@@ -36,18 +36,19 @@ class StoreHealthTracker {
     /// Count operations that have been waiting for a store since `since`.
     void waiting(std::uint64_t store_id, const std::string& address, std::int64_t since, std::uint64_t operations) {
         StoreHealth& health = mark_stalled(store_id, address, since);
-        health.affected += operations - subtract_up_to(health.counted, operations);
+        health.affected_operations += operations - subtract_up_to(health.previously_waiting, operations);
         health.waiting += operations;
     }
 
     /// Count operations that were waiting on a connection that was lost.
     void lost(std::uint64_t store_id, const std::string& address, std::int64_t at, std::uint64_t operations) {
         StoreHealth& health = mark_stalled(store_id, address, at);
-        health.affected += operations - subtract_up_to(health.waiting, operations);
+        health.affected_operations += operations - subtract_up_to(health.waiting, operations);
     }
 
     /// Record that a connection was lost because the store did not respond. `error` must be a string literal.
-    void unreachable(std::uint64_t store_id, std::int64_t at, std::string_view error, const std::string& detail) {
+    void record_connection_failure(std::uint64_t store_id, std::int64_t at, std::string_view error,
+                                   const std::string& detail) {
         StoreHealth& health = _health.at(store_id);
         health.error = error;
         health.detail = detail;
@@ -67,12 +68,12 @@ class StoreHealthTracker {
     }
 
     /// Whether it is time to reconnect to a store that is unreachable.
-    [[nodiscard]] bool may_retry(std::uint64_t store_id, std::int64_t now) const {
+    [[nodiscard]] bool may_reconnect(std::uint64_t store_id, std::int64_t now) const {
         return now >= _health.at(store_id).retry_ns;
     }
 
     /// The unreachable or stalled stores whose reconnect backoff has expired.
-    [[nodiscard]] std::vector<std::uint64_t> to_retry(std::int64_t now) const {
+    [[nodiscard]] std::vector<std::uint64_t> stores_to_reconnect(std::int64_t now) const {
         std::vector<std::uint64_t> due;
         for (const auto& [store_id, health] : _health) {
             if ((health.is_unreachable || health.is_lost(now)) && now >= health.retry_ns) {
@@ -95,13 +96,13 @@ class StoreHealthTracker {
     }
 
     /// Count one more operation that waits for a store that is unreachable.
-    void count_waiting(std::uint64_t store_id) { ++_health.at(store_id).affected; }
+    void count_waiting(std::uint64_t store_id) { ++_health.at(store_id).affected_operations; }
 
     /// Reset each store's count of waiting operations before the connections are polled again. Operations that moved to
     /// another leader still count as affected by the stall.
     void reset_waiting_counts() {
         for (auto& [store_id, health] : _health) {
-            health.counted = std::exchange(health.waiting, 0);
+            health.previously_waiting = std::exchange(health.waiting, 0);
         }
     }
 
@@ -109,7 +110,8 @@ class StoreHealthTracker {
     void add(const StoreHealthTracker& other) {
         for (const auto& [store_id, theirs] : other._health) {
             if (theirs.stalled_since_ns != 0) {
-                mark_stalled(store_id, theirs.address, theirs.stalled_since_ns).affected += theirs.affected;
+                mark_stalled(store_id, theirs.address, theirs.stalled_since_ns).affected_operations +=
+                    theirs.affected_operations;
             }
             _health[store_id].received_ns = std::max(_health[store_id].received_ns, theirs.received_ns);
         }
@@ -120,7 +122,7 @@ class StoreHealthTracker {
         std::vector<LostStore> all;
         for (const auto& [store_id, health] : _health) {
             if (health.is_lost(now)) {
-                all.push_back({store_id, health.address, health.stalled_since_ns, health.affected});
+                all.push_back({store_id, health.address, health.stalled_since_ns, health.affected_operations});
             }
         }
         return all;
@@ -137,10 +139,11 @@ class StoreHealthTracker {
         std::string detail;
         std::int64_t received_ns = 0;
         std::int64_t stalled_since_ns =
-            0;                       ///< since when the thread has waited without a response; 0: it does not wait
-        std::uint64_t affected = 0;  ///< operations that have waited for it since `stalled_since_ns`
-        std::uint64_t waiting = 0;   ///< operations on connections that are still open
-        std::uint64_t counted = 0;   ///< the previous value of `waiting`, which `affected` already includes
+            0;  ///< since when the thread has waited without a response; 0: it does not wait
+        std::uint64_t affected_operations = 0;  ///< operations that have waited for it since `stalled_since_ns`
+        std::uint64_t waiting = 0;              ///< operations on connections that are still open
+        std::uint64_t previously_waiting =
+            0;  ///< the previous value of `waiting`, which `affected_operations` already includes
         bool is_unreachable = false;
         std::uint32_t failures = 0;  ///< failed connections since the store became unreachable
         std::int64_t retry_ns = 0;   ///< when to try the next connection

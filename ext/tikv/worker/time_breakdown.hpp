@@ -32,7 +32,7 @@ class TimeBreakdown {
   public:
     /// Record a failed attempt. Its duration and the backoff after it count as retry or lock time.
     void failed(ClientTiming& timing, std::int64_t sent_ns, bool is_locked = false) {
-        end_delay(timing, sent_ns);
+        record_retry_delay(timing, sent_ns);
         timing.delayed_ns = sent_ns;
         timing.is_locked = is_locked;
     }
@@ -45,7 +45,7 @@ class TimeBreakdown {
         if (response.has_region_error || !response.error.empty() || response.command == 0) [[unlikely]] {
             return failed(timing, sent_ns, !response.has_region_error && kCommandTypes[type].name.starts_with("kv_"));
         }
-        end_delay(timing, sent_ns);
+        record_retry_delay(timing, sent_ns);
         RequestSums& requests = sums_of(timing).requests[type];
         ++requests.count;
         requests.ns += elapsed_ns(sent_ns, now);
@@ -55,15 +55,15 @@ class TimeBreakdown {
         }
     }
 
-    void waited_for_timestamp(ClientTiming& timing, std::int64_t requested_ns, std::int64_t now) {
-        end_delay(timing, requested_ns);
+    void record_timestamp_wait(ClientTiming& timing, std::int64_t requested_ns, std::int64_t now) {
+        record_retry_delay(timing, requested_ns);
         if (timing.kind != ClientTiming::kNone) {
             sums_of(timing).timestamps_ns += elapsed_ns(requested_ns, now);
         }
     }
 
     /// Add the time since the last failed attempt, if any, to the retry or lock time.
-    void end_delay(ClientTiming& timing, std::int64_t now) {
+    void record_retry_delay(ClientTiming& timing, std::int64_t now) {
         if (timing.delayed_ns != 0 && timing.kind != ClientTiming::kNone) [[unlikely]] {
             Sums& sums = sums_of(timing);
             (timing.is_locked ? sums.locks_ns : sums.retries_ns) +=
@@ -133,7 +133,7 @@ class TimeBreakdown {
 
     struct StoreStage {
         std::string_view name;  ///< stages with the same name are added
-        Details::Part part;
+        Details::Submessage submessage;
         std::uint32_t field;
         bool only_reads;  ///< counted only for reads, because it overlaps other stages in a write
     };
@@ -190,7 +190,7 @@ class TimeBreakdown {
         requests.store_ns += details.total_rpc_ns();
         for (std::size_t i = 0; i != kStages.size(); ++i) {
             if (!type.writes || !kStages[i].only_reads) {
-                requests.stages[i] += details.stage_ns(kStages[i].part, kStages[i].field);
+                requests.stages[i] += details.stage_ns(kStages[i].submessage, kStages[i].field);
             }
         }
     }

@@ -37,20 +37,20 @@ class TimestampStream final : public ServerStream {
   private:
     // ---- called by the base class
 
-    void ready() noexcept override {}
+    void on_ready() noexcept override {}
     [[nodiscard]] bool is_idle() const noexcept override { return !_is_in_flight; }
-    void prepare() override {
+    void send_pending() override {
         if (_is_unsent) {
             _is_unsent = false;
             send(_request.view(), 0);
         }
     }
-    [[nodiscard]] bool received(std::string_view message) override {
-        const bool is_answered = _owner.received(message, received_ns());
-        _is_in_flight = _is_in_flight && !is_answered;  // otherwise, the request is repeated on another connection
-        return is_answered;
+    [[nodiscard]] bool handle_message(std::string_view message) override {
+        const bool is_valid = _owner.handle_message(message, received_ns());
+        _is_in_flight = _is_in_flight && !is_valid;  // otherwise, the request is repeated on another connection
+        return is_valid;
     }
-    void released(std::uint64_t, http2::Sent) noexcept override {}
+    void on_buffer_released(std::uint64_t, http2::Sent) noexcept override {}
 
     Owner& _owner;
     std::uint64_t _id;

@@ -24,17 +24,17 @@
 
 namespace ycsbpy::engine {
 
-/// Fetches timestamps from PD in batches. Calls `timestamp_arrived` of its `Owner`, the `Worker`, for each client.
+/// Fetches timestamps from PD in batches. Calls `on_timestamp` of its `Owner`, the `Worker`, for each client.
 template <class Owner>
 class Timestamps {
   public:
     /// Ids of PD's connections in the reactor start here.
-    static constexpr std::uint64_t kFirstId = std::uint64_t{1} << 32;
+    static constexpr std::uint64_t kFirstEventId = std::uint64_t{1} << 32;
 
     Timestamps(Owner& owner, Shared& shared, loop::Reactor& reactor)
         : _owner(owner),
           _shared(shared),
-          _connections(*this, reactor, shared.resolver, 1, 1, shared.tls.get(), kFirstId),
+          _connections(*this, reactor, shared.resolver, 1, 1, shared.tls.get(), kFirstEventId),
           _rng(SplitMix64{kGoldenGamma, kGoldenGamma}) {}
 
     /// Queue a client's request for a timestamp. `turn` is the version of the client's state; the result is ignored if
@@ -42,23 +42,23 @@ class Timestamps {
     void enqueue(std::uint32_t client, std::uint64_t turn) { _waiting.push_back({client, turn}); }
 
     /// Connect to PD before the first timestamp is needed.
-    void prepare() {
+    void preconnect() {
         if (const auto pd = _shared.pd_leader(); pd != nullptr) {
-            _connections.prepare(kPdPoolId, pd->address);
+            _connections.preconnect(kPdPoolId, pd->address);
         }
         static_cast<void>(_connections.flush());
     }
     [[nodiscard]] bool is_opening() const { return _connections.is_any_opening(); }
 
     void socket_event(std::uint64_t id, std::uint32_t events) {
-        _connections.socket_event(static_cast<std::uint32_t>(id - kFirstId), events);
+        _connections.socket_event(static_cast<std::uint32_t>(id - kFirstEventId), events);
     }
 
     /// Send a timestamp request to PD, if clients are waiting and no request is in flight.
     void flush(std::int64_t now) {
-        request(now);
+        send_request_if_due(now);
         while (_connections.flush()) {
-            drain_lost(now);
+            handle_lost_connections(now);
         }
     }
 
@@ -68,9 +68,9 @@ class Timestamps {
     }
 
     /// Check whether PD still responds. Call this a few times per second.
-    void check_responses(std::int64_t now) {
+    void check_for_stalls(std::int64_t now) {
         if (_in_flight.empty()) {
-            _connections.check_responses(now, [](const auto&) {});
+            _connections.check_for_stalls(now, [](const auto&) {});
             return;
         }
         const std::int64_t waited_ns = now - _sent_ns;
@@ -78,7 +78,7 @@ class Timestamps {
             _shared.pd_queries.query_pd_leader();
         }
         const auto pd = _shared.pd_leader();
-        _connections.check_responses(now, [&](auto& connection) {
+        _connections.check_for_stalls(now, [&](auto& connection) {
             const bool is_replaced = connection.address() != pd->address;
             if (connection.in_flight() != 0 && (is_replaced || waited_ns >= kRequestTimeoutNs)) {
                 connection.mark_lost("no_timestamp", is_replaced ? "PD has another leader" : "no response in time");
@@ -93,7 +93,7 @@ class Timestamps {
 
     // ---- called by connections
 
-    [[nodiscard]] bool received(std::string_view message, std::int64_t now) {
+    [[nodiscard]] bool handle_message(std::string_view message, std::int64_t now) {
         kvproto::Timestamps reported;
         if (!kvproto::read_tso_response(message, reported) || reported.has_error ||
             reported.count != _in_flight.size() || reported.last < _last + reported.count) {
@@ -105,7 +105,7 @@ class Timestamps {
         std::swap(_in_flight, _served);
         std::uint64_t timestamp = reported.last - reported.count;
         for (const WaitingClient& one : _served) {
-            _owner.timestamp_arrived(one.client, one.turn, ++timestamp, now);
+            _owner.on_timestamp(one.client, one.turn, ++timestamp, now);
         }
         _served.clear();
         return true;
@@ -123,13 +123,13 @@ class Timestamps {
         std::uint64_t turn;
     };
 
-    void request(std::int64_t now) {
+    void send_request_if_due(std::int64_t now) {
         if (_waiting.empty() || !_in_flight.empty() || now < _next_try_ns) {
             return;
         }
         const auto pd = _shared.pd_leader();
         if (pd == nullptr) {
-            failed("the leader of PD is not known", now);
+            on_request_failed("the leader of PD is not known", now);
             return;
         }
         const auto first = _waiting.begin();
@@ -142,17 +142,17 @@ class Timestamps {
         _connections.mark_dirty(number);
     }
 
-    void drain_lost(std::int64_t now) {
+    void handle_lost_connections(std::int64_t now) {
         while (const auto connection = _connections.take_lost()) {
             if (connection->in_flight() != 0) {
                 _waiting.insert(_waiting.begin(), _in_flight.begin(), _in_flight.end());
                 _in_flight.clear();
             }
-            failed(connection->address() + ": " + connection->detail(), now);
+            on_request_failed(connection->address() + ": " + connection->detail(), now);
         }
     }
 
-    void failed(std::string problem, std::int64_t now) {
+    void on_request_failed(std::string problem, std::int64_t now) {
         _problem = std::move(problem);
         _next_try_ns = now + tikv::pause_ns(tikv::BackoffKind::region, ++_failures, _rng.next());
         _shared.pd_queries.query_pd_leader();

@@ -25,14 +25,14 @@ namespace ycsbpy::engine {
 struct Transaction {
     std::uint64_t start_ts = 0;
     std::uint64_t commit_ts = 0;
-    std::uint64_t for_update_ts = 0;  ///< timestamp of the latest pessimistic lock; 0: there is none
-    std::uint64_t latest_ts = 0;      ///< taken before the prewrite, with `txn.timestamps=2`
-    std::uint64_t renewal_ms = 0;     ///< if not 0, only send a heartbeat with this TTL for the primary lock
-    std::string seen_locks;           ///< `resolved_locks` and `committed_locks`, encoded as fields of a Context
-    std::vector<std::uint32_t> rows;  ///< for a batch: the rows to write, one for each key
-    std::size_t primary = 0;          ///< index of the primary key in `rows`
-    std::size_t locking = 0;          ///< number of keys in the current request for pessimistic locks
-    std::vector<std::string> keys;    ///< the keys to commit, or to roll back
+    std::uint64_t for_update_ts = 0;     ///< timestamp of the latest pessimistic lock; 0: there is none
+    std::uint64_t latest_ts = 0;         ///< taken before the prewrite, with `txn.timestamps=2`
+    std::uint64_t heartbeat_ttl_ms = 0;  ///< if not 0, only send a heartbeat with this TTL for the primary lock
+    std::string resolved_lock_fields;    ///< `resolved_locks` and `committed_locks`, encoded as fields of a Context
+    std::vector<std::uint32_t> rows;     ///< for a batch: the rows to write, one for each key
+    std::size_t primary = 0;             ///< index of the primary key in `rows`
+    std::size_t locking = 0;             ///< number of keys in the current request for pessimistic locks
+    std::vector<std::string> keys;       ///< the keys to commit, or to roll back
     std::vector<std::string> secondary_keys;  ///< secondary keys to commit after `keys`, which include the primary
     std::uint32_t retry_count = 0;            ///< retries of the whole transaction
     bool has_locks = false;                   ///< a prewrite has succeeded
@@ -64,7 +64,8 @@ class TransactionWriter {
                                       txn.start_ts, {call->is_reverse, call->is_keys_only});
                     break;
                 }
-                commands::kv_scan(out, context, {client.key, {}}, client.page(), end_of_scan(region), txn.start_ts);
+                commands::kv_scan(out, context, {client.key, {}}, client.scan_request_limit(), end_of_scan(region),
+                                  txn.start_ts);
                 break;
             case Stage::write:
                 _rows.write_value(client, [&](std::size_t size) {
@@ -82,8 +83,8 @@ class TransactionWriter {
 
     /// Encode a batch get or a prewrite for the rows of a batch that are in one Region. `start_ns` is when the batch
     /// began.
-    void write_part(const Client& part, const Batch& batch, Transaction& txn, std::int64_t start_ns, http2::Buffer& out,
-                    std::string_view region_context) {
+    void write_sub_batch(const Client& part, const Batch& batch, Transaction& txn, std::int64_t start_ns,
+                         http2::Buffer& out, std::string_view region_context) {
         const std::string_view context = context_with_resolved_locks(region_context, txn);
         const auto key_of = [&](std::uint32_t row) { return kvproto::SplitKey{_plan.key_prefix, batch.rows[row].key}; };
         const auto key = [&](std::size_t i) { return key_of(part.rows[i]); };
@@ -117,8 +118,8 @@ class TransactionWriter {
 
     /// Write a commit, a rollback or a heartbeat.
     static void write_commit_stage(const Transaction& txn, http2::Buffer& out, std::string_view context) {
-        if (txn.renewal_ms != 0) {
-            return kvproto::commands::kv_heart_beat(out, context, txn.keys.front(), txn.start_ts, txn.renewal_ms);
+        if (txn.heartbeat_ttl_ms != 0) {
+            return kvproto::commands::kv_heart_beat(out, context, txn.keys.front(), txn.start_ts, txn.heartbeat_ttl_ms);
         }
         if (txn.commit_ts == 0 && txn.for_update_ts != 0) {
             return kvproto::commands::kv_unlock(out, context, txn.start_ts, txn.for_update_ts, txn.keys);
@@ -190,7 +191,7 @@ class TransactionWriter {
 
     /// The Region's context, with the locks that the transaction may ignore.
     [[nodiscard]] std::string_view context_with_resolved_locks(std::string_view context, const Transaction& txn) {
-        return txn.seen_locks.empty() ? context : _context.assign(context).append(txn.seen_locks);
+        return txn.resolved_lock_fields.empty() ? context : _context.assign(context).append(txn.resolved_lock_fields);
     }
 
     const Plan& _plan;

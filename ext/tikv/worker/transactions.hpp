@@ -63,20 +63,20 @@ class Transactions {
         client.sent_ns = now;
         if (client.stage == Stage::commit || client.stage == Stage::lock) {
             (client.stage == Stage::commit ? txn.commit_ts : txn.for_update_ts) = timestamp;
-            self().issue(index);
+            self().queue_request(index);
             return;
         }
         if (txn.start_ts != 0) {
             txn.latest_ts = timestamp;
-            return self().issue(index);
+            return self().queue_request(index);
         }
         txn.start_ts = timestamp;
         if (client.batch != nullptr && client.writes()) {
-            choose_rows(*client.batch, txn);
+            select_rows_to_write(*client.batch, txn);
             if (client.call != nullptr && client.call->transaction.is_pessimistic) {
-                return self().begin_locks(client, index, now);
+                return self().begin_locking_keys(client, index, now);
             }
-            self().begin_part(client, index, client.stage, txn.rows);
+            self().begin_sub_batch(client, index, client.stage, txn.rows);
         } else if (client.call != nullptr) {
             self().begin_requests(client, index);
         } else {
@@ -102,10 +102,10 @@ class Transactions {
         if (client.stage == Stage::commit) {
             TransactionWriter::write_commit_stage(txn, out, region.context());
         } else if (client.stage == Stage::lock) {
-            self().write_lock(client, out, region);
-        } else if (client.is_part()) {
-            self()._transaction_writer.write_part(client, self().batch_of(client), txn,
-                                                  self()._clients[client.owner].start_ns, out, region.context());
+            self().write_lock_request(client, out, region);
+        } else if (client.is_sub_batch()) {
+            self()._transaction_writer.write_sub_batch(client, self().batch_of(client), txn,
+                                                       self()._clients[client.owner].start_ns, out, region.context());
         } else {
             self()._transaction_writer.write(client, txn, out, region);
         }
@@ -132,7 +132,7 @@ class Transactions {
     void on_transaction_response(Client& client, std::uint32_t index, const kvproto::Response& response,
                                  std::int64_t now) {
         std::string_view error = response.error;
-        if (!client.writes() && (client.stage == Stage::scan || client.is_part())) {
+        if (!client.writes() && (client.stage == Stage::scan || client.is_sub_batch())) {
             const bool good = kvproto::for_each_pair(
                 response, [&](const kvproto::Pair& pair) { error = error.empty() ? pair.error : error; });
             if (!good) {
@@ -140,13 +140,13 @@ class Transactions {
             }
         }
         if (!error.empty()) {
-            key_error(client, index, error, now);
+            on_key_error(client, index, error, now);
             return;
         }
         if (client.stage == Stage::lock) {
             self().locked(client, index, response, now);
         } else if (!client.writes()) {
-            self().succeeded(client, index, response, now);
+            self().on_request_succeeded(client, index, response, now);
         } else if (client.stage != Stage::commit) {
             on_prewritten(client, index, kvproto::read_prewrite_result(response.body), now);
         } else {
@@ -167,18 +167,18 @@ class Transactions {
         }
         if (batch.error_outcome >= Outcome::failed) {  // a transaction is written completely or not at all
             client.uncertain = batch.error_outcome == Outcome::unknown;
-            batch.settle_all(batch.error_outcome);
+            batch.set_all_outcomes(batch.error_outcome);
             return false;
         }
         if (client.writes()) {
             return commit(client, index);
         }
-        choose_rows(batch, txn);
+        select_rows_to_write(batch, txn);
         if (txn.rows.empty()) {
             return false;
         }
         client.stage = Stage::write;
-        self().begin_part(client, index, Stage::write, txn.rows);
+        self().begin_sub_batch(client, index, Stage::write, txn.rows);
         return true;
     }
 
@@ -219,7 +219,7 @@ class Transactions {
             remove_locks(client);
         }
         if (client.batch != nullptr && client.op.kind != OpKind::read && outcome >= Outcome::failed) {
-            client.batch->settle_all(outcome);
+            client.batch->set_all_outcomes(outcome);
         }
         return true;
     }
@@ -247,12 +247,12 @@ class Transactions {
         helper.start_ts = txn.start_ts;
         helper.commit_ts = txn.commit_ts;
         helper.for_update_ts = txn.for_update_ts;
-        helper.renewal_ms = txn.renewal_ms;
+        helper.heartbeat_ttl_ms = txn.heartbeat_ttl_ms;
         helper.keys = std::move(keys);
         helper.is_background = true;
         self()._operations.add(index);
         ++_background_count;
-        self().issue(index);
+        self().queue_request(index);
     }
 
     [[nodiscard]] std::uint64_t background_count() const noexcept { return _background_count; }
@@ -293,14 +293,14 @@ class Transactions {
 
     /// The transaction that the client's request belongs to.
     [[nodiscard]] Transaction& transaction_of(const Client& client) {
-        return *(client.is_part() ? self()._clients[client.owner] : client).transaction;
+        return *(client.is_sub_batch() ? self()._clients[client.owner] : client).transaction;
     }
 
     static void reset(Transaction& txn) noexcept {
         txn.start_ts = txn.commit_ts = txn.for_update_ts = txn.latest_ts = 0;
         txn.primary = 0;
         txn.has_locks = false;
-        txn.seen_locks.clear();
+        txn.resolved_lock_fields.clear();
         txn.needs_two_phase_commit = txn.prewrite_may_commit = txn.is_committed = txn.may_be_committed =
             txn.is_resolving_status = false;
     }
@@ -317,7 +317,7 @@ class Transactions {
 
     /// Select the rows that the batch writes. Of several rows with the same key, only the last is kept, because it
     /// includes the earlier changes.
-    static void choose_rows(const Batch& batch, Transaction& txn) {
+    static void select_rows_to_write(const Batch& batch, Transaction& txn) {
         txn.rows.clear();
         for (std::uint32_t i = 0; i < batch.count; ++i) {
             if (batch.rows[i].outcome != Outcome::ok) {
@@ -342,7 +342,7 @@ class Transactions {
         txn.commit_ts = std::max(txn.commit_ts, reported.min_commit_ts);
         txn.may_be_committed = txn.may_be_committed || (client.uncertain && txn.prewrite_may_commit);
         client.uncertain = false;
-        if (client.is_part() || !commit(client, index)) {
+        if (client.is_sub_batch() || !commit(client, index)) {
             self().finish(client, index, Outcome::ok, {}, {}, now);
         }
     }
@@ -354,12 +354,12 @@ class Transactions {
             return false;
         }
         if (!txn.needs_two_phase_commit) {
-            start_background_client(txn, keys_of(client));
+            start_background_client(txn, written_keys(client));
             return false;
         }
         client.stage = Stage::commit;
         client.attempts = 0;
-        txn.keys = keys_of(client);
+        txn.keys = written_keys(client);
         const auto primary = txn.keys.begin() + static_cast<std::ptrdiff_t>(txn.primary);
         txn.secondary_keys.assign(txn.keys.begin(), primary);
         txn.keys.erase(txn.keys.begin(), primary);
@@ -395,14 +395,14 @@ class Transactions {
         client.uncertain = false;  // no earlier attempt can change the data any more
         if (client.batch != nullptr) {
             client.batch->uncertain = false;
-            client.batch->settle_all(Outcome::ok);
+            client.batch->set_all_outcomes(Outcome::ok);
             outcome = client.batch->outcome(true);
         }
         self().finish(client, index, outcome, {}, {}, now);
     }
 
     /// All keys that the transaction writes, sorted, with the table's prefix.
-    [[nodiscard]] std::vector<std::string> keys_of(const Client& client) {
+    [[nodiscard]] std::vector<std::string> written_keys(const Client& client) {
         if (client.batch == nullptr) {
             return {self()._plan.key_prefix + client.key};
         }
@@ -422,7 +422,7 @@ class Transactions {
         if (may_have_locks && (client.writes() || client.stage == Stage::lock) && !txn.is_resolving_status) {
             Transaction end;
             end.start_ts = txn.start_ts;
-            start_background_client(end, keys_of(client));
+            start_background_client(end, written_keys(client));
         }
     }
 
@@ -438,7 +438,7 @@ class Transactions {
 
     // ---- errors and locks
 
-    void key_error(Client& client, std::uint32_t index, std::string_view bytes, std::int64_t now) {
+    void on_key_error(Client& client, std::uint32_t index, std::string_view bytes, std::int64_t now) {
         kvproto::KeyError error;
         if (!kvproto::read_key_error(bytes, error)) {
             error.kind = kvproto::KeyErrorKind::unknown;
@@ -529,7 +529,7 @@ class Transactions {
         constexpr std::uint32_t kCommittedLocks = 22;
         if (response.state == LockState::ignored || response.state == LockState::committed) {
             const std::uint32_t field = response.state == LockState::ignored ? kResolvedLocks : kCommittedLocks;
-            std::string& locks = transaction_of(client).seen_locks;
+            std::string& locks = transaction_of(client).resolved_lock_fields;
             const std::size_t size = locks.size();
             locks.resize(size + kvproto::number_field_size(field, response.lock_ticket.lock_ts));
             kvproto::write_number_field(locks.data() + size, field, response.lock_ticket.lock_ts);
@@ -545,7 +545,7 @@ class Transactions {
         client.sent_ns = now;
         client.attempts =
             kLockRetriesBeforeResolve;  // a further lock would be a new one, probably from the same client
-        self().issue(index);
+        self().queue_request(index);
     }
 
     /// Have the Python lock resolver determine whether the transaction was committed. The operation gets a full new
@@ -562,7 +562,7 @@ class Transactions {
         self()._operations.add(index);
         LockQuery query;
         query.start_ts = txn.start_ts;
-        query.keys = keys_of(client);
+        query.keys = written_keys(client);
         query.primary = query.keys[txn.primary];
         submit_lock_query(client, index, std::move(query), txn.start_ts);
     }

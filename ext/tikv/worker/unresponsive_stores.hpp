@@ -25,13 +25,13 @@ class UnresponsiveStores {
     [[nodiscard]] const StoreHealthTracker& stores() const noexcept { return _stores; }
 
     /// Record that a store has sent its HTTP/2 settings on a new connection.
-    void store_ready(std::uint64_t store_id, std::int64_t now) { data_received(store_id, now); }
+    void on_store_ready(std::uint64_t store_id, std::int64_t now) { on_data_received(store_id, now); }
 
-    /// When `check_responses` should be called next.
+    /// When `check_for_stalls` should be called next.
     [[nodiscard]] std::int64_t next_check_ns() const noexcept { return _next_check_ns; }
 
     /// Check which stores do not respond. Does nothing unless `next_check_ns` has passed.
-    void check_responses(std::int64_t now) {
+    void check_for_stalls(std::int64_t now) {
         if (now < _next_check_ns) {
             return;
         }
@@ -40,15 +40,15 @@ class UnresponsiveStores {
         if (was_delayed) {
             return;  // this thread was delayed: read waiting responses before judging the stores
         }
-        self()._timestamps.check_responses(now);
+        self()._timestamps.check_for_stalls(now);
         _stores.reset_waiting_counts();
         const std::uint32_t oldest = self()._operations.oldest();
         bool some_are_late =
             oldest != kNoClient && self()._clients[oldest].deadline_ns - self()._plan.timeout_ns <= now - kOverdueNs;
-        self()._connections.check_responses(now, [&](const auto& connection) {
-            some_are_late = some_are_late || connection.is_late(now);
-            data_received(connection.store_id(), connection.received_ns());
-            if (connection.is_late(now) && !connection.is_lost()) {
+        self()._connections.check_for_stalls(now, [&](const auto& connection) {
+            some_are_late = some_are_late || connection.has_stalled(now);
+            on_data_received(connection.store_id(), connection.received_ns());
+            if (connection.has_stalled(now) && !connection.is_lost()) {
                 _stores.waiting(connection.store_id(), connection.address(), connection.stalled_since_ns(),
                                 connection.in_flight());
             }
@@ -56,9 +56,10 @@ class UnresponsiveStores {
         if (some_are_late) {
             redirect_to_new_leaders(now);
         }
-        for (const std::uint64_t store_id : _stores.to_retry(now)) {  // also if no operation waits for the store
+        for (const std::uint64_t store_id :
+             _stores.stores_to_reconnect(now)) {  // also if no operation waits for the store
             if (const std::string* const address = self()._regions.snapshot()->address(store_id); address != nullptr) {
-                self()._connections.probe(store_id, *address);
+                self()._connections.try_reconnect(store_id, *address);
             } else {
                 _stores.forget(store_id);  // it was removed from the cluster
             }
@@ -66,11 +67,11 @@ class UnresponsiveStores {
     }
 
     /// Remove lost connections, and retry or fail the requests that were in flight on them.
-    void drain_lost(std::int64_t now) {
+    void handle_lost_connections(std::int64_t now) {
         while (const auto connection = self()._connections.take_lost()) {
             std::vector<std::pair<std::uint32_t, bool>> waiting;
             connection->drain([&](std::uint32_t client, bool unsent) { waiting.emplace_back(client, unsent); });
-            _stores.data_received(connection->store_id(), connection->received_ns());
+            _stores.on_data_received(connection->store_id(), connection->received_ns());
             const std::string_view name = connection->is_ready() ? "connection_lost" : connection->reason();
             if (!waiting.empty() || connection->is_unresponsive()) {
                 const auto first_attempts = std::ranges::count_if(  // an operation is affected only once
@@ -79,15 +80,16 @@ class UnresponsiveStores {
                              static_cast<std::uint64_t>(first_attempts));
             }
             if (connection->is_unresponsive()) {  // otherwise, the next connection shows whether the store is reachable
-                self()._shared.pd_queries.suspect_store(connection->store_id());
-                _stores.unreachable(connection->store_id(), now, name, connection->detail());
+                self()._shared.pd_queries.query_unresponsive_store(connection->store_id());
+                _stores.record_connection_failure(connection->store_id(), now, name, connection->detail());
             }
             for (const auto& [index, unsent] : waiting) {
-                const bool is_dead = unsent || !connection->is_ready();
-                self().attempt_failed(self()._clients[index], index, name, connection->detail(),
-                                      {is_dead ? tikv::ApplyGuarantee::not_applied : tikv::ApplyGuarantee::nothing,
-                                       tikv::RetryAction::pause},
-                                      now);
+                const bool is_unapplied = unsent || !connection->is_ready();
+                self().on_attempt_failed(
+                    self()._clients[index], index, name, connection->detail(),
+                    {is_unapplied ? tikv::ApplyGuarantee::not_applied : tikv::ApplyGuarantee::nothing,
+                     tikv::RetryAction::pause},
+                    now);
             }
         }
     }
@@ -98,23 +100,23 @@ class UnresponsiveStores {
         if (client.last_error.empty()) {
             _stores.count_waiting(client.store_id);
         }
-        if (_stores.may_retry(client.store_id, now)) {
-            self()._connections.probe(client.store_id, address);
+        if (_stores.may_reconnect(client.store_id, now)) {
+            self()._connections.try_reconnect(client.store_id, address);
         }
-        self()._shared.pd_queries.suspect_store(client.store_id);
+        self()._shared.pd_queries.query_unresponsive_store(client.store_id);
         ++client.attempts;
         const auto [name, detail] = _stores.reason(client.store_id);
-        self().attempt_failed(client, index, name, detail,
-                              {tikv::ApplyGuarantee::not_applied, tikv::RetryAction::pause}, now);
+        self().on_attempt_failed(client, index, name, detail,
+                                 {tikv::ApplyGuarantee::not_applied, tikv::RetryAction::pause}, now);
     }
 
   private:
     static constexpr std::int64_t kCheckIntervalNs = 250'000'000;
     static constexpr std::int64_t kOverdueNs = 1'000'000'000;  ///< a request is late after this time without a response
 
-    void data_received(std::uint64_t store_id, std::int64_t at) {
-        _stores.data_received(store_id, at);
-        self()._shared.pd_queries.store_responded(store_id, at);
+    void on_data_received(std::uint64_t store_id, std::int64_t at) {
+        _stores.on_data_received(store_id, at);
+        self()._shared.pd_queries.on_store_responded(store_id, at);
     }
 
     /// Query PD for the current leaders of overdue requests, and redirect the requests whose leader has moved. A store
@@ -126,9 +128,9 @@ class UnresponsiveStores {
                 continue;
             }
             auto& connection = self()._connections.at(client.connection);
-            const bool is_stalled = connection.is_late(now);
+            const bool is_stalled = connection.has_stalled(now);
             if (connection.is_lost() || (!is_stalled && now - client.sent_ns < kOverdueNs)) {
-                continue;  // `drain_lost` handles the requests of lost connections
+                continue;  // `handle_lost_connections` handles the requests of lost connections
             }
             const std::string_view key = self().full_key(client);
             const tikv::CachedRegion* const region = self()._regions.find(key);
@@ -138,7 +140,7 @@ class UnresponsiveStores {
                 continue;  // a store still responds to the writes that it proposed before it lost the leadership
             }
             if (is_stalled || has_moved) {  // all Regions of the store may have new leaders
-                self()._shared.pd_queries.suspect_store(client.store_id);
+                self()._shared.pd_queries.query_unresponsive_store(client.store_id);
             } else {
                 self().refresh_region(key);
             }
@@ -146,11 +148,11 @@ class UnresponsiveStores {
                 continue;
             }
             const bool may_be_sent = connection.abandon(client.slot);
-            self().attempt_failed(client, index, "store_silent",
-                                  "the store did not respond, and another one is now the leader",
-                                  {may_be_sent ? tikv::ApplyGuarantee::nothing : tikv::ApplyGuarantee::not_applied,
-                                   tikv::RetryAction::at_once},
-                                  now);
+            self().on_attempt_failed(client, index, "store_silent",
+                                     "the store did not respond, and another one is now the leader",
+                                     {may_be_sent ? tikv::ApplyGuarantee::nothing : tikv::ApplyGuarantee::not_applied,
+                                      tikv::RetryAction::at_once},
+                                     now);
         }
     }
 

@@ -83,10 +83,10 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         const auto known = _regions.snapshot();
         for (const auto& [store_id, address] : *known->addresses()) {
             if (!address.empty()) {
-                _connections.prepare(store_id, address);
+                _connections.preconnect(store_id, address);
             }
         }
-        _timestamps.prepare();
+        _timestamps.preconnect();
         for (;;) {
             flush_all(loop::now_ns());
             const bool is_opening = _connections.is_any_opening() || _timestamps.is_opening();
@@ -106,20 +106,20 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     // ---- called by connections
 
-    using UnresponsiveStores<Worker>::store_ready;
+    using UnresponsiveStores<Worker>::on_store_ready;
 
     /// Queue a client's command again, because the connection discarded it unsent.
-    void not_sent(std::uint32_t index, std::int64_t now) {
+    void requeue_unsent(std::uint32_t index, std::int64_t now) {
         _clients[index].sent_ns = now;
-        issue(index);
+        queue_request(index);
     }
 
     /// Handle a unary call that failed although its connection is still open.
-    void on_unary_failed(std::uint32_t index, std::string_view detail, bool is_dead) {
-        attempt_failed(
-            _clients[index], index, "call_failed", detail,
-            {is_dead ? tikv::ApplyGuarantee::not_applied : tikv::ApplyGuarantee::nothing, tikv::RetryAction::pause},
-            loop::now_ns());
+    void on_unary_failed(std::uint32_t index, std::string_view detail, bool is_unapplied) {
+        on_attempt_failed(_clients[index], index, "call_failed", detail,
+                          {is_unapplied ? tikv::ApplyGuarantee::not_applied : tikv::ApplyGuarantee::nothing,
+                           tikv::RetryAction::pause},
+                          loop::now_ns());
     }
 
     void on_response(std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
@@ -127,8 +127,8 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         const std::int64_t sent_ns = std::exchange(client.sent_ns, now);  // the next request is usually sent at once
         _times.on_response(client.times, response, sent_ns, now);
         if (response.command == 0) {
-            attempt_failed(client, index, "not_supported", "the store does not know this command",
-                           {tikv::ApplyGuarantee::not_applied, tikv::RetryAction::give_up}, now);
+            on_attempt_failed(client, index, "not_supported", "the store does not know this command",
+                              {tikv::ApplyGuarantee::not_applied, tikv::RetryAction::give_up}, now);
         } else if (response.has_region_error) {
             region_error(client, index, response, now);
         } else if (_plan.transactions.enabled) {
@@ -136,16 +136,16 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             on_transaction_response(client, index, response, now);
         } else if (!response.error.empty()) {
             const tikv::ClassifiedError error = tikv::store_error(response.error);
-            attempt_failed(client, index, error.name, response.error, error.verdict, now);
+            on_attempt_failed(client, index, error.name, response.error, error.verdict, now);
         } else {
             _store_counts.on_response(client.store_id, now - sent_ns);
-            succeeded(client, index, response, now);
+            on_request_succeeded(client, index, response, now);
         }
     }
 
-    void timestamp_arrived(std::uint32_t index, std::uint64_t turn, std::uint64_t timestamp, std::int64_t now) {
+    void on_timestamp(std::uint32_t index, std::uint64_t turn, std::uint64_t timestamp, std::int64_t now) {
         if (Client& client = _clients[index]; client.turn == turn) {
-            _times.waited_for_timestamp(client.times, client.sent_ns, now);
+            _times.record_timestamp_wait(client.times, client.sent_ns, now);
             continue_with_timestamp(client, index, timestamp, now);
         }
     }
@@ -169,7 +169,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     // ---- the loop
 
-    void starting() {
+    void on_phase_start() {
         if (_plan.calls != nullptr) {
             _reactor.add(_plan.calls->sent.fd(), loop::kReadable, kCallsEventId);
         }
@@ -180,11 +180,11 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     void serve(std::span<const loop::Event> events) {
         handle_events(events);
         const std::int64_t now = loop::now_ns();
-        drain_lost(now);
+        handle_lost_connections(now);
         run_timers(now);
-        check_responses(now);
+        check_for_stalls(now);
         flush_all(now);
-        return_calls();
+        return_finished_calls();
     }
 
     void shut_down() {
@@ -209,7 +209,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     void flush_all(std::int64_t now) {
         send_queued();
         while (_connections.flush()) {
-            drain_lost(now);  // this may queue requests again
+            handle_lost_connections(now);  // this may queue requests again
             send_queued();
         }
         if (_plan.transactions.enabled) {
@@ -220,13 +220,13 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     void handle_events(std::span<const loop::Event> events) {
         for (const loop::Event& event : events) {
             if (event.data.u64 == kInboxEventId) {
-                take_inbox();
+                process_pd_results();
                 take_lock_resolutions();
             } else if (event.data.u64 == kCallsEventId) {
                 take_calls();
             } else if (event.data.u64 == kQueueEventId) {
                 drain_queue_waker();
-            } else if (event.data.u64 >= Timestamps<Worker>::kFirstId) {
+            } else if (event.data.u64 >= Timestamps<Worker>::kFirstEventId) {
                 _timestamps.socket_event(event.data.u64, event.events);
             } else {
                 _connections.socket_event(static_cast<std::uint32_t>(event.data.u64), event.events);
@@ -241,7 +241,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     // ---- time
 
-    void stopping() {
+    void on_phase_stop() {
         if (_plan.calls != nullptr) {
             take_calls();  // the last rollbacks
         }
@@ -250,7 +250,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     void on_timer(Client& client, std::uint32_t index, std::int64_t now) {
         if (client.wait == Wait::pause && client.deadline_ns > now) {  // otherwise it times out
             client.sent_ns = now;
-            issue(index);
+            queue_request(index);
         }
     }
 
@@ -276,7 +276,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             refresh_region(full_key(client));  // the Region may have a new leader
         }
         if (client.wait == Wait::timestamp) {
-            _times.waited_for_timestamp(client.times, client.sent_ns, now);
+            _times.record_timestamp_wait(client.times, client.sent_ns, now);
         } else if (client.times.delayed_ns == 0) {
             _times.failed(client.times, client.sent_ns);
         }
@@ -300,7 +300,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     // ---- beginning operations
 
-    static void drawn(Batch& batch) { batch.sort(); }
+    static void on_batch_generated(Batch& batch) { batch.sort(); }
 
     void begin_operation(Client& client, std::uint32_t index, std::int64_t now) {
         client.times = {_plan.recorded_kind(client.op)};
@@ -316,14 +316,14 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     /// Send the first requests of an operation.
     void send_first_requests(Client& client, std::uint32_t index) {
         if (client.batch != nullptr) {
-            begin_parts(client, index);
+            begin_batch_requests(client, index);
             return;
         }
         client.key = _source.key_of(client.op, _key_buffer.data());
         if (client.stage == Stage::scan) {
             client.key.insert(0, _plan.key_prefix);
         }
-        issue(index);
+        queue_request(index);
     }
 
     void reset_client(Client& client) const {
@@ -365,8 +365,8 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
                (_plan.retries_inserts && client.op.kind == OpKind::insert);
     }
 
-    void attempt_failed(Client& client, std::uint32_t index, std::string_view name, std::string_view detail,
-                        tikv::RetryVerdict verdict, std::int64_t now, std::uint64_t suggested_ms = 0) {
+    void on_attempt_failed(Client& client, std::uint32_t index, std::string_view name, std::string_view detail,
+                           tikv::RetryVerdict verdict, std::int64_t now, std::uint64_t suggested_ms = 0) {
         _attempts.add(name);
         if (client.wait != Wait::region) {  // otherwise PD does not know the store
             _store_counts.failed(client.store_id, client.wait == Wait::response ? now - client.sent_ns : 0);
@@ -385,7 +385,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         }
         if (verdict.next == tikv::RetryAction::at_once) {
             client.sent_ns = now;
-            issue(index);
+            queue_request(index);
             return;
         }
         if (verdict.next == tikv::RetryAction::relocate) {
@@ -398,21 +398,22 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         set_timer(client, index, std::min(now + pause, client.deadline_ns), Wait::pause);
     }
 
-    void succeeded(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
+    void on_request_succeeded(Client& client, std::uint32_t index, const kvproto::Response& response,
+                              std::int64_t now) {
         if (client.call != nullptr) {
             return on_call_response(client, index, response, now);
         }
-        if (client.is_part() && !client.writes()) {
-            return on_part_read(client, index, response, now);
+        if (client.is_sub_batch() && !client.writes()) {
+            return on_sub_batch_read(client, index, response, now);
         }
         switch (client.stage) {
             case Stage::read:
             case Stage::read_for_update:
-                return read_done(client, index, response, now);
+                return on_read_response(client, index, response, now);
             case Stage::scan:
-                return scan_done(client, index, response, now);
+                return on_scan_page(client, index, response, now);
             default:  // a raw write
-                _connections.at(client.connection).write_succeeded(now);
+                _connections.at(client.connection).record_write_success(now);
                 return finish(client, index, Outcome::ok, {}, {}, now);
         }
     }
@@ -420,21 +421,21 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     void next_stage(Client& client, std::uint32_t index, Stage stage) {
         client.stage = stage;
         client.attempts = 0;
-        issue(index);
+        queue_request(index);
     }
 
     void finish(Client& client, std::uint32_t index, Outcome outcome, std::string_view error, std::string_view detail,
                 std::int64_t now) {
-        if (client.is_part()) {
-            finish_batch_part(client, index, outcome, error, detail, now);
+        if (client.is_sub_batch()) {
+            finish_sub_batch(client, index, outcome, error, detail, now);
             return;
         }
         if (_plan.transactions.enabled && !try_end_transaction(client, index, outcome, error, detail, now)) {
             return;
         }
-        _times.end_delay(client.times, now);
+        _times.record_retry_delay(client.times, now);
         if (client.call != nullptr) {
-            return call_ended(client, index, outcome, error, detail);
+            return on_call_ended(client, index, outcome, error, detail);
         }
         log_writes(client, outcome);
         end_operation(client, index, outcome, error, detail, now);

@@ -86,7 +86,7 @@ class FailoverWatch:
         edges = [0, workload.loaded_operations()]
         if _tracks_each_insert(workload):
             ended = workload.source.finished_load_inserts
-            failed = workload.source.failed_loads(0, ended)
+            failed = workload.source.failed_load_inserts(0, ended)
             edges = [0, *(edge for run in failed for edge in (run.start, run.stop)), ended]
         records = [min(part.end, part.record_at(edge)) for edge in edges]
         return [range(start, stop) for start, stop in zip(records[::2], records[1::2], strict=True)]

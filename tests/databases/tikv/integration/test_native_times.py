@@ -29,10 +29,10 @@ def one_operation(cluster, kind, **arguments):
             ended.append(await asyncio.to_thread(run_engine, cluster.pd, source, **arguments))
 
     run(test())
-    for of_kind, name, value in ended[0].engine.take_times():
+    for of_kind, name, value in ended[0].engine.take_latency_breakdown():
         assert of_kind == kind
         sums[name] += value
-    assert ended[0].engine.take_times() == []
+    assert ended[0].engine.take_latency_breakdown() == []
     return ended[0], sums
 
 
@@ -91,10 +91,10 @@ def test_the_sample_of_keys_is_small_and_covers_the_whole_time():
     source = source_of(recordcount=40_000, insertorder="ordered", readproportion=1)
     with NullCluster() as cluster:
         engine = run_engine(cluster.endpoint, source, count=40_000, threads=2, clients=64).engine
-    quarters = Counter(int(key.removeprefix(b"usertable:user")) // 10_000 for key, _, _ in engine.take_keys())
+    quarters = Counter(int(key.removeprefix(b"usertable:user")) // 10_000 for key, _, _ in engine.take_key_sample())
     assert 64 <= quarters.total() <= 256
     assert all(0.05 < quarters[part] / quarters.total() < 0.5 for part in range(4))
-    assert engine.take_keys() == []
+    assert engine.take_key_sample() == []
 
 
 @pytest.mark.parametrize("compression", [grpc.Compression.Gzip, grpc.Compression.Deflate])
