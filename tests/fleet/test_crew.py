@@ -323,7 +323,7 @@ def test_auto_takes_the_processes_that_help(files, properties, processes, monkey
     monkeypatch.setattr("ycsbpy.runner.process_count.usable_cores", lambda: 8)
     monkeypatch.setattr("ycsbpy.runner.process_count.memory_limit", lambda: 2**40)
     job = job_of(files, **{"database": "tikv", "tikv.pd": "pd.invalid:1", **properties})
-    assert workers._useful_worker_count(job, make_database(job.database, job.config)) == processes
+    assert workers._max_useful_workers(job, make_database(job.database, job.config)) == processes
 
 
 def addresses_of_each_database(host):
@@ -343,7 +343,7 @@ def automatic_count(address, monkeypatch, cores=8, usable=8):
     monkeypatch.setattr("os.cpu_count", lambda: cores)
     monkeypatch.setattr("ycsbpy.runner.process_count.max_processes", lambda: usable)
     job = job_of(**address, **LONG, engine="python")
-    return workers._useful_worker_count(job, make_database(job.database, job.config))
+    return workers._max_useful_workers(job, make_database(job.database, job.config))
 
 
 @pytest.mark.parametrize(
@@ -373,12 +373,12 @@ def test_cores_outside_the_clients_quota_count_for_the_local_server(cores, usabl
     ],
 )
 def test_a_scenario_opts_in(properties, arguments, processes, monkeypatch):
-    monkeypatch.setattr(workers, "_useful_worker_count", lambda *_: 3)
+    monkeypatch.setattr(workers, "_max_useful_workers", lambda *_: 3)
     assert (len(run(scenario(**properties), **arguments).load_generators) or 1) == processes
 
 
 def test_a_scenario_that_cannot_be_sent_has_one_process_or_an_error(monkeypatch):
-    monkeypatch.setattr(workers, "_useful_worker_count", lambda *_: 3)
+    monkeypatch.setattr(workers, "_max_useful_workers", lambda *_: 3)
     shop = scenario(workers="auto")
     shop.numbers = (number for number in range(3))
     assert not run(shop).load_generators
@@ -387,7 +387,7 @@ def test_a_scenario_that_cannot_be_sent_has_one_process_or_an_error(monkeypatch)
 
 
 def test_a_copy_of_a_built_in_scenario_uses_workers_too(monkeypatch, tmp_path):
-    monkeypatch.setattr(workers, "_useful_worker_count", lambda *_: 2)
+    monkeypatch.setattr(workers, "_max_useful_workers", lambda *_: 2)
     (tmp_path / "economy.py").write_text(builtin_scenario_paths()["economy"].read_text())
     assert [len(run(file).load_generators) for file in ("economy", tmp_path / "economy.py")] == [2, 2]
 
@@ -426,7 +426,7 @@ def test_auto_takes_one_process_if_the_server_refuses_several(monkeypatch):
     async def refuse(_order):
         raise ClusterError("too many clients")
 
-    monkeypatch.setattr(workers, "_useful_worker_count", lambda *_: 2)
+    monkeypatch.setattr(workers, "_max_useful_workers", lambda *_: 2)
     monkeypatch.setattr(worker, "run_in_process", refuse)
     summary = run(scenario(), workers="auto")
     assert summary.accounting.ok == 60

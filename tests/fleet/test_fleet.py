@@ -98,7 +98,7 @@ def test_packed_histograms_add_up_exactly():
 def lost(member, plan, *, after_s=1.0):
     """The result of a worker that is lost at this time of a phase of 4 seconds."""
     member.lost_at_s = 100 + after_s
-    return member.lost_worker_summary(plan, started_wall_ns=0, started_s=100, others_ns=4 * SECOND)
+    return member.lost_worker_summary(plan, started_wall_ns=0, started_s=100, others_elapsed_ns=4 * SECOND)
 
 
 @pytest.mark.parametrize(
@@ -260,7 +260,7 @@ def test_a_silent_worker_is_lost(steps_s, state, is_lost):
     now_s = 0
     crew, [member], _ = crew_of(1, lambda: now_s)
     crew.has_started = state != "prepares"
-    member.metrics = replace(member.metrics, are_complete=state == "builds its report")
+    member.metrics = replace(member.metrics, has_final_window=state == "builds its report")
 
     def pass_time():
         nonlocal now_s

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.merge import problem_group_key
-from ycsbpy.fleet.packed_histograms import SeriesSum, with_total
+from ycsbpy.fleet.packed_histograms import SeriesSum, with_total_series
 from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.load_steps import RecordDeltaCounter, mean_batch_sizes
 from ycsbpy.measure.merge_rules import merge_fields
@@ -42,16 +42,16 @@ class CombinedProgress:
     """
 
     def __init__(self, request: PhaseRequest, workers: Sequence[WorkerState]) -> None:
-        self.slos = SloMonitor(request.plan, request.stop, lambda _: self._target)
+        self.slos = SloMonitor(request.plan, request.stop, lambda _: self._target_rate)
         self.windows = WindowLog()
         """The per-second timeline of the measured phase. Workers omit their timelines from their reports."""
         self._request = request
         self._workers = workers
-        self._target: float | None = None
+        self._target_rate: float | None = None
         self._reported_problems: set[str] = set()
         self._unmeasured_progress: dict[WorkerState, Progress] = {}
         self._window, self._window_inner = SeriesSum(), SeriesSum()
-        self._stores: list[dict[int, StoreWindow]] = []
+        self._store_windows: list[dict[int, StoreWindow]] = []
         self._published_until_ns = 0
         self._interval = Interval(0, 0, {}, {})
         self._window_records, self._interval_records = RecordDeltaCounter(), RecordDeltaCounter()
@@ -65,15 +65,15 @@ class CombinedProgress:
     def add(self, worker: WorkerState, tick: Tick) -> None:
         """Add one second of measurements from a worker."""
         if tick.histograms is None:
-            self._add_unmeasured(worker, tick.progress)
+            self._add_unmeasured_progress(worker, tick.progress)
             return
         worker.metrics.add(tick.progress, tick.histograms)
         self._window.add(tick.histograms.series)
-        self._window_inner.add(tick.histograms.inner)
+        self._window_inner.add(tick.histograms.inner_series)
         if tick.progress.window is not None:
-            self._stores.append(dict(tick.progress.window.stores))
+            self._store_windows.append(dict(tick.progress.window.stores))
 
-    def _add_unmeasured(self, worker: WorkerState, progress: Progress) -> None:
+    def _add_unmeasured_progress(self, worker: WorkerState, progress: Progress) -> None:
         """Collect a worker's progress in a warm-up or unmeasured load, and show the total once all workers have
         reported."""
         is_ahead = worker in self._unmeasured_progress  # another worker lags, or has no such phase
@@ -98,7 +98,7 @@ class CombinedProgress:
         waited = 0.0
         while True:
             await asyncio.sleep(_POLL_INTERVAL_S)
-            ends = [one.metrics.end_ns for one in self._workers if one.is_busy and not one.metrics.are_complete]
+            ends = [one.metrics.end_ns for one in self._workers if one.is_busy and not one.metrics.has_final_window]
             # The worker with the latest window may have ended since, so the others may be behind what was shown.
             is_new = bool(ends) and max(ends) > self._published_until_ns + NS_PER_SECOND // 2
             waited = waited + _POLL_INTERVAL_S if is_new else 0.0
@@ -108,20 +108,20 @@ class CombinedProgress:
 
     def end(self) -> None:
         """Publish the measurements of the final, partial second."""
-        if self._stores:
+        if self._store_windows:
             self._publish_window(
                 max(self._published_until_ns + 1, *(worker.metrics.end_ns for worker in self._workers))
             )
 
     def _publish_window(self, end_ns: int) -> None:
         start_ns, self._published_until_ns = self._published_until_ns, end_ns
-        series, inner, stores = self._window.series(), self._window_inner.series(), added(self._stores)
-        self._window, self._window_inner, self._stores = SeriesSum(), SeriesSum(), []
+        series, inner, stores = self._window.series(), self._window_inner.series(), added(self._store_windows)
+        self._window, self._window_inner, self._store_windows = SeriesSum(), SeriesSum(), []
         progress = reduce(merge_fields, filter(None, (worker.metrics.progress for worker in self._workers)))
         records_by_kind = progress.counts.records_by_kind
         progress = replace(progress, records_in_window=self._window_records.take_delta(records_by_kind))
-        self._target = progress.target
-        with_sum = with_total(series)
+        self._target_rate = progress.target
+        with_sum = with_total_series(series)
         for sink in (*self._request.sinks.windows, self.slos):
             sink.window(start_ns, end_ns, with_sum, inner)
         window, verdicts = make_window(start_ns, end_ns, series, stores), self.slos.verdicts

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["dask_workers"]
 
-_TOPIC = "ycsbpy"
+_DASK_EVENT_TOPIC = "ycsbpy"
 _CONNECT_TIMEOUT_S = 10
 _POLL_INTERVAL_S = 0.25
 _MIN_CLOCK_PROBES = 20
@@ -56,19 +56,19 @@ async def dask_workers(address: str) -> AsyncIterator[Sequence[WorkerLink]]:
     except (OSError, ValueError, TypeError) as error:
         raise ClusterError(f"--workers {address}: no scheduler responds: {error}") from error
     async with AsyncExitStack() as stack:
-        stack.push_async_callback(_close, client)
+        stack.push_async_callback(_close_client, client)
         links = [
             _DaskLink(client, worker, host)
             for worker, host in sorted((await _fetch_hostnames(client, address)).items())
         ]
         for link in links:
             stack.callback(link.abort)
-        client.subscribe_topic(_TOPIC, partial(_on_task_message, {link.key: link for link in links}))
+        client.subscribe_topic(_DASK_EVENT_TOPIC, partial(_on_task_message, {link.key: link for link in links}))
         client.subscribe_topic("all", partial(_on_scheduler_event, {link.address: link for link in links}))
         yield links
 
 
-async def _close(client: Any) -> None:
+async def _close_client(client: Any) -> None:
     with suppress(TimeoutError, OSError):
         await asyncio.wait_for(client.close(), _CONNECT_TIMEOUT_S)
 
@@ -187,27 +187,27 @@ class _DaskLink(WorkerLink):
 
 # ---- on a worker
 
-_RECEIVERS: dict[str, Callable[[bytes], object]] = {}
+_MESSAGE_HANDLERS: dict[str, Callable[[bytes], object]] = {}
 """The message handler of each task in this process, by Dask task key."""
 
 
 def _deliver(key: str, data: bytes) -> None:
     with suppress(KeyError, RuntimeError):  # the task has ended
-        _RECEIVERS[key](data)
+        _MESSAGE_HANDLERS[key](data)
 
 
 def _serve(key: str) -> None:
     from distributed import get_worker
 
     dask_worker, loop = get_worker(), JobLoop()
-    worker = Worker(lambda data: dask_worker.log_event(_TOPIC, {"key": key, "data": data}))
+    worker = Worker(lambda data: dask_worker.log_event(_DASK_EVENT_TOPIC, {"key": key, "data": data}))
 
-    _RECEIVERS[key] = partial(loop.call_soon_threadsafe, worker.receive)
+    _MESSAGE_HANDLERS[key] = partial(loop.call_soon_threadsafe, worker.receive)
     watching = loop.create_task(_stop_when_orphaned(worker, dask_worker, key))
     try:
         run_and_close(loop, worker.serve())
     finally:
-        del _RECEIVERS[key], watching
+        del _MESSAGE_HANDLERS[key], watching
 
 
 async def _stop_when_orphaned(worker: Worker, dask_worker: Any, key: str) -> None:

@@ -158,7 +158,7 @@ class _WorkerLauncher:
 def _auto_worker_count(running: RunningJob, database: Database) -> int:
     """Choose the number of processes for ``--workers auto``."""
     job = running.job
-    if workers_unsupported_error(job) is not None or (count := _useful_worker_count(job, database)) == 1:
+    if workers_unsupported_error(job) is not None or (count := _max_useful_workers(job, database)) == 1:
         return 1
     try:
         _pack_job(job)
@@ -169,7 +169,7 @@ def _auto_worker_count(running: RunningJob, database: Database) -> int:
     return count
 
 
-def _useful_worker_count(job: Job, database: Database) -> int:
+def _max_useful_workers(job: Job, database: Database) -> int:
     if not sys.executable or not database.capabilities.keeps_data:  # each process would have a database of its own
         return 1
     plan, driver = phase_plans(job, load_first=False)[-1], database.driver()

@@ -118,7 +118,8 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     begun = [part.started_wall_ns for part in parts.values()]
     first, *others = (
         replace(
-            counts_of(_with_load_generator(shard, documents[shard], part)), windows=_shift_windows(part, min(begun))
+            counts_of(_with_load_generator_info(shard, documents[shard], part)),
+            windows=_shift_windows(part, min(begun)),
         )
         for shard, part in parts.items()
     )
@@ -165,18 +166,18 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     return replace(merged, problems=tuple(gave_up.get(one.kind, one) for one in find_problems(plan, merged, seen)))
 
 
-def _shift_windows(part: Summary, origin_ns: int) -> Sequence[Window]:
+def _shift_windows(summary: Summary, origin_ns: int) -> Sequence[Window]:
     """Shift a phase's time windows to an earlier origin, padding the start with empty windows."""
-    late_ns = part.started_wall_ns - origin_ns
+    late_ns = summary.started_wall_ns - origin_ns
     if late_ns < MAX_START_SKEW_NS:
-        return part.windows
+        return summary.windows
     seconds = late_ns // NS_PER_SECOND
     ends = [late_ns * second // seconds for second in range(seconds + 1)]
     empty = (Window(start, end) for start, end in pairwise(ends))
     return WindowLog(
         chain(
             empty,
-            (replace(one, start_ns=one.start_ns + late_ns, end_ns=one.end_ns + late_ns) for one in part.windows),
+            (replace(one, start_ns=one.start_ns + late_ns, end_ns=one.end_ns + late_ns) for one in summary.windows),
         )
     )
 
@@ -185,14 +186,14 @@ def _parse_slos(document: Document) -> Iterable[Objective]:
     return map(Objective.parse, filter(None, document.everything.get("slo", "").split(",")))
 
 
-def _with_load_generator(shard: Shard, document: Document, part: Summary) -> Summary:
+def _with_load_generator_info(shard: Shard, document: Document, summary: Summary) -> Summary:
     """Add the load generator's host, throughput and CPU use to a shard's summary, if they are missing."""
-    if part.load_generators:
-        return part
+    if summary.load_generators:
+        return summary
     host = str(document.environment.get("hostname", ""))
-    cpus = part.cpu_ns / max(1, part.elapsed_ns)
-    generator = LoadGenerator(str(shard), host, part.throughput, cpus, part.client_load)
-    return replace(part, load_generators=(generator,))
+    cpus = summary.cpu_ns / max(1, summary.elapsed_ns)
+    generator = LoadGenerator(str(shard), host, summary.throughput, cpus, summary.client_load)
+    return replace(summary, load_generators=(generator,))
 
 
 def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:

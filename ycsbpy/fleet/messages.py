@@ -67,7 +67,7 @@ class JobSpec:
     """The user's workload object, or ``None`` if the workload is built from the configuration."""
     main_module_classes: Mapping[str, object]
     """The classes from the user's main script that the configuration refers to as ``__main__:NAME``."""
-    existing_data: bool
+    needs_existing_data: bool
     skipped_records: RecordGaps
     is_search: bool
 
@@ -113,7 +113,7 @@ class Stop:
 
     reason: str
     is_forced: bool
-    is_for_step: bool = False
+    is_for_search_step: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -162,7 +162,7 @@ class WindowHistograms:
     """A worker's latency histograms for one second. Times are relative to the start time that all workers share."""
 
     series: PackedSeries
-    inner: PackedSeries
+    inner_series: PackedSeries
     end_ns: int
     late_ns: int
     """How long after the common start the worker began to measure."""
@@ -188,7 +188,7 @@ class WorkerResult:
     """
 
     document: Document
-    is_for_step: bool = False
+    is_for_search_step: bool = False
     stop_reason: str = ""
     """The reason to end the whole job after this search step, such as a dropped table. Empty to continue."""
 
@@ -198,7 +198,7 @@ class Failed:
     """Signals that a worker's job failed, or that a step of a capacity search could not start."""
 
     error: YcsbpyError
-    is_for_step: bool = False
+    is_for_search_step: bool = False
 
 
 ToWorker: TypeAlias = AssignShard | Proceed | StartAt | RunStep | Stop | Finish

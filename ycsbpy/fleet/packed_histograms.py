@@ -17,17 +17,17 @@ from ycsbpy.measure.windows import added
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["PackedSeries", "SeriesSum", "pack_series", "with_total"]
+__all__ = ["PackedSeries", "SeriesSum", "pack_series", "with_total_series"]
 
 
-class _PackedCounts(NamedTuple):
+class _PackedHistogram(NamedTuple):
     sparse: bytes
     sum_ns: int
     min_ns: int
     max_ns: int
 
 
-PackedSeries: TypeAlias = dict[str, list[_PackedCounts]]
+PackedSeries: TypeAlias = dict[str, list[_PackedHistogram]]
 """Packed histograms by series name: the service times, then the response times if the phase has a target rate."""
 
 
@@ -35,7 +35,7 @@ def pack_series(series: Mapping[str, Series]) -> PackedSeries:
     """Pack latency histograms for transfer. The total is skipped, because the receiver can compute it."""
     return {
         name: [
-            _PackedCounts(counts.sparse(), counts.sum_ns, counts.min_ns, counts.max_ns)
+            _PackedHistogram(counts.sparse(), counts.sum_ns, counts.min_ns, counts.max_ns)
             for counts in (part.service, part.response)
             if counts is not None
         ]
@@ -44,7 +44,7 @@ def pack_series(series: Mapping[str, Series]) -> PackedSeries:
     }
 
 
-def with_total(series: Mapping[str, Series]) -> dict[str, Series]:
+def with_total_series(series: Mapping[str, Series]) -> dict[str, Series]:
     """Return the latency series plus a ``TOTAL`` series that sums all successful operations."""
     return {**series, **added({TOTAL: one} for name, one in series.items() if is_successful(name))}
 
@@ -53,7 +53,7 @@ class SeriesSum:
     """Accumulates the packed latency histograms that workers send."""
 
     def __init__(self) -> None:
-        self._sums: dict[str, dict[int, _CountsSum]] = defaultdict(lambda: defaultdict(_CountsSum))
+        self._sums: dict[str, dict[int, _HistogramSum]] = defaultdict(lambda: defaultdict(_HistogramSum))
 
     def add(self, series: PackedSeries) -> None:
         for name, parts in series.items():
@@ -64,13 +64,13 @@ class SeriesSum:
         return {name: Series(*(one.counts() for one in sums.values())) for name, sums in self._sums.items()}
 
 
-class _CountsSum:
+class _HistogramSum:
     def __init__(self) -> None:
         self._counters = mmap.mmap(-1, COUNTS_LEN * 8, mmap.MAP_PRIVATE)  # only the used pages take memory
         self._sum_ns = self._max_ns = 0
         self._min_ns: int | None = None
 
-    def add(self, packed: _PackedCounts) -> None:
+    def add(self, packed: _PackedHistogram) -> None:
         if packed.sparse:
             add_sparse(self._counters, packed.sparse)
             self._sum_ns += packed.sum_ns

@@ -61,8 +61,8 @@ class Worker:
         self._assignment: asyncio.Queue[messages.AssignShard | None] = asyncio.Queue()
         self._steps: asyncio.Queue[tuple[messages.RunStep, StopSignal] | None] = asyncio.Queue()
         self._step_stop = StopSignal()
-        self._start = _ParentBarrier(self._send_message)
-        self._reporter = _ProgressSender(self._send_message, self._start)
+        self._barrier = _ParentBarrier(self._send_message)
+        self._reporter = _ProgressSender(self._send_message, self._barrier)
 
     def receive(self, data: bytes) -> None:
         """Handle a message from the parent process."""
@@ -78,7 +78,7 @@ class Worker:
             case messages.Stop(reason, is_forced, is_for_step):
                 _request_stop(self._step_stop if is_for_step else self.stop, reason, is_forced=is_forced)
             case _:
-                self._start.handle_response(message)
+                self._barrier.handle_response(message)
 
     def abandon(self) -> None:
         """Stop the job as soon as possible, because the parent process is gone."""
@@ -115,15 +115,17 @@ class Worker:
         config = spec.config.with_value("shard", str(assignment.shard), Origin.WORKERS_FLAG)
         job = Job.from_config(spec.command, spec.database, config, workload=spec.workload, paced=spec.is_search)
         job = replace(job, settings=replace(job.settings, interval_seconds=0.0), phase_runner=self._reporter.run_phase)
-        job = replace(job, needs_existing_data=spec.existing_data, skipped_records=spec.skipped_records)
+        job = replace(job, needs_existing_data=spec.needs_existing_data, skipped_records=spec.skipped_records)
         if spec.is_search:
-            self._reporter.sends_statements = True
-            job = replace(job, search=partial(self._run_steps, job))
+            self._reporter.sends_statement_counts = True
+            job = replace(job, search=partial(self._run_search_steps, job))
         check_job(job, lambda _: None, is_worker=True)  # before the parent drops the table
-        await self.stop.unless_requested(self._start.all_gather(0))
-        return await run_job_async(job, observer=self._reporter, notify=self._notify, stop=self.stop, start=self._start)
+        await self.stop.unless_requested(self._barrier.all_gather(0))
+        return await run_job_async(
+            job, observer=self._reporter, notify=self._notify, stop=self.stop, start=self._barrier
+        )
 
-    async def _run_steps(self, job: Job, run: PhaseRunner, request: PhaseRequest) -> Summary:
+    async def _run_search_steps(self, job: Job, run: PhaseRunner, request: PhaseRequest) -> Summary:
         """Run the steps that the parent's capacity search requests. The driver stays open between steps."""
         summary, workload = None, request.workload
         while (received := await self._steps.get()) is not None:
@@ -131,19 +133,24 @@ class Worker:
             try:
                 with self.stop.listening(partial(_forward_stop, self.stop, stop)):
                     if summary is not None:
-                        workload = await stop.unless_requested(self._next_workload(request, workload, step)) or workload
-                    self._start.first_start_ns = None
+                        workload = (
+                            await stop.unless_requested(self._workload_for_next_step(request, workload, step))
+                            or workload
+                        )
+                    self._barrier.first_start_ns = None
                     summary = await run(replace(request, plan=step.plan, workload=workload, stop=stop))
             except YcsbpyError as error:
-                self._send_message(messages.Failed(_to_picklable_error(error), is_for_step=True))
+                self._send_message(messages.Failed(_to_picklable_error(error), is_for_search_step=True))
             else:
                 document = _without_sent_windows(job.build_report((summary,)))
-                self._send_message(messages.WorkerResult(document, is_for_step=True, stop_reason=self.stop.reason))
+                self._send_message(
+                    messages.WorkerResult(document, is_for_search_step=True, stop_reason=self.stop.reason)
+                )
         if summary is None:
             raise errors.Interrupted("the search has ended before its first step")
         return summary
 
-    async def _next_workload(self, request: PhaseRequest, last: Workload, step: messages.RunStep) -> Workload:
+    async def _workload_for_next_step(self, request: PhaseRequest, last: Workload, step: messages.RunStep) -> Workload:
         """Return the workload for the next step of a capacity search.
 
         The workload gets the step's seed, and its inserts start after the highest record that any worker has inserted.
@@ -152,7 +159,7 @@ class Worker:
         if workload.appends_from:
             assert request.driver is not None
             local_free = await first_unused_record(request.driver, last, workload.appends_from)
-            free = max(filter(None, await self._start.all_gather(local_free)))
+            free = max(filter(None, await self._barrier.all_gather(local_free)))
             if isinstance(last, CoreWorkload):
                 insert_tracker(last).mark_unsent_before(free)
         fresh = workload if step.seed is None else copy_table_override(workload, workload.with_seed(step.seed))
@@ -249,7 +256,7 @@ class _ProgressSender(NullObserver):
     def __init__(self, send: Callable[[messages.ToParent], None], start: _ParentBarrier) -> None:
         self._send = send
         self._start = start
-        self.sends_statements = False
+        self.sends_statement_counts = False
         """Whether progress messages include per-statement counts. These are large, and only a capacity search needs
         them, to exclude the first seconds of a step."""
         self._histograms: messages.WindowHistograms | None = None
@@ -284,10 +291,10 @@ class _ProgressSender(NullObserver):
 
     def progress(self, progress: Progress) -> None:
         calls = progress.counts.calls
-        if not self.sends_statements:
+        if not self.sends_statement_counts:
             calls = {name: replace(each, statements={}, key_calls={}) for name, each in calls.items()}
-        exact, self._histograms = self._histograms, None
-        self._send(messages.Tick(replace(progress, keys=(), counts=replace(progress.counts, calls=calls)), exact))
+        histograms, self._histograms = self._histograms, None
+        self._send(messages.Tick(replace(progress, keys=(), counts=replace(progress.counts, calls=calls)), histograms))
 
     def problem(self, problem: Problem) -> None:
         self._send(messages.ProblemDetected(problem))

@@ -95,7 +95,7 @@ class WorkerPool:
         is_step = self._running.job.search is not None
         self._is_measuring, self._progress = False, CombinedProgress(request, self._workers)
         if is_step:
-            self._request_step(request)
+            self._request_search_step(request)
         await self._wait_for_results(request, self._progress)
         document = self._merge_results(request.plan)
         if not is_step:
@@ -112,7 +112,7 @@ class WorkerPool:
         if self._result is not None:
             return self._result
         for worker in self._workers:
-            worker.metrics.are_complete = True
+            worker.metrics.has_final_window = True
             _send(worker, messages.Finish())
         with self._forward_stop_requests(self._running.stop):
             await self._wait_until(lambda: all(worker.has_ended for worker in self._workers))
@@ -132,7 +132,7 @@ class WorkerPool:
 
     # ---- running a phase
 
-    def _request_step(self, request: PhaseRequest) -> None:
+    def _request_search_step(self, request: PhaseRequest) -> None:
         for worker in self._workers:
             worker.metrics, worker.queued_response = WorkerMetrics(), None
             if worker.lost_reason:
@@ -141,7 +141,7 @@ class WorkerPool:
                 worker.document = worker.error = None
                 _send(worker, messages.RunStep(_plan_for_shard(request.plan, worker.shard), request.workload.seed))
 
-    async def _wait_for_results(self, request: PhaseRequest, live: CombinedProgress) -> None:
+    async def _wait_for_results(self, request: PhaseRequest, progress: CombinedProgress) -> None:
         """Wait until each worker has a result."""
 
         def have_results() -> bool:
@@ -150,7 +150,7 @@ class WorkerPool:
         def is_over() -> bool:
             return have_results() or showing.done()
 
-        showing = asyncio.create_task(live.run())
+        showing = asyncio.create_task(progress.run())
         with ExitStack() as stack:
             stack.callback(showing.cancel)
             stack.enter_context(self._forward_stop_requests(self._running.stop))
@@ -163,10 +163,10 @@ class WorkerPool:
             if failure := self._startup_error():
                 if any(worker.error is not None and not worker.has_ended for worker in self._workers):
                     for worker in self._workers:  # the search may go on with fewer clients
-                        _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_step=True))
+                        _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_search_step=True))
                     await self._wait_until(have_results)
                 raise failure
-        live.end()
+        progress.end()
 
     def _forward_stop_requests(self, stop: StopSignal) -> AbstractContextManager[None]:
         """Return a context manager that forwards stop requests to the workers."""
@@ -226,7 +226,7 @@ class WorkerPool:
                 _send(worker, worker.queued_response)
                 worker.queued_response, working = None, working + 1
 
-    def _send_start_time(self, workers: Sequence[WorkerState], live: CombinedProgress) -> None:
+    def _send_start_time(self, workers: Sequence[WorkerState], progress: CombinedProgress) -> None:
         """Send a common start time to the workers that are ready."""
         lead_ns = workers[0].link.start_delay_ns + _START_DELAY_PER_WORKER_NS * len(workers)
         if (start_at_ns := self._running.job.settings.start_at_ns) is not None:
@@ -237,7 +237,7 @@ class WorkerPool:
             self._started_s = self._now_s() + lead_ns / NS_PER_SECOND
             self._is_measuring = workers[0].pending_request != messages.Ready(Phase.WARMUP)
             if self._is_measuring:
-                live.begin(self._started_wall_ns)
+                progress.begin(self._started_wall_ns)
         for worker in workers:
             worker.pending_request = None
             _send(worker, messages.StartAt(start_ns + worker.link.clock_offset_ns))
@@ -260,7 +260,7 @@ class WorkerPool:
                 elif (
                     self._forced_stop_at_s
                     and now_s - self._forced_stop_at_s > _FORCED_STOP_TIMEOUT_S
-                    and not worker.metrics.are_complete
+                    and not worker.metrics.has_final_window
                 ):
                     self._mark_lost(worker, f"it has not stopped within {_FORCED_STOP_TIMEOUT_S:.0f} s")
 
@@ -337,10 +337,12 @@ class WorkerPool:
         if not self._is_measuring:  # the job was stopped before the measured phase
             return []
         phases = (phase for one in self._workers if one.document for phase in one.document.phases)
-        others_ns = max((phase.elapsed_ns for phase in phases), default=worker.metrics.end_ns)
+        others_elapsed_ns = max((phase.elapsed_ns for phase in phases), default=worker.metrics.end_ns)
         share, wall_ns = _plan_for_shard(plan, worker.shard), self._started_wall_ns
         return [
-            worker.lost_worker_summary(share, started_wall_ns=wall_ns, started_s=self._started_s, others_ns=others_ns)
+            worker.lost_worker_summary(
+                share, started_wall_ns=wall_ns, started_s=self._started_s, others_elapsed_ns=others_elapsed_ns
+            )
         ]
 
 

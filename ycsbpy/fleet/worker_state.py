@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.fleet.packed_histograms import SeriesSum, with_total
+from ycsbpy.fleet.packed_histograms import SeriesSum, with_total_series
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import LoadGenerator
@@ -69,19 +69,19 @@ class WorkerMetrics:
 
     progress: Progress | None = None
     series: SeriesSum = field(default_factory=SeriesSum)
-    inner: SeriesSum = field(default_factory=SeriesSum)
+    inner_series: SeriesSum = field(default_factory=SeriesSum)
     late_ns: int = 0
     """The delay between the common start time and the worker's actual start."""
     end_ns: int = 0
     """The end of the worker's latest measurement window, relative to the common start time."""
-    are_complete: bool = False
+    has_final_window: bool = False
     """Whether the final measurement window of the phase has arrived."""
 
-    def add(self, progress: Progress, exact: WindowHistograms) -> None:
-        self.series.add(exact.series)
-        self.inner.add(exact.inner)
-        self.progress, self.end_ns = progress, exact.end_ns
-        self.late_ns, self.are_complete = exact.late_ns, exact.is_last
+    def add(self, progress: Progress, histograms: WindowHistograms) -> None:
+        self.series.add(histograms.series)
+        self.inner_series.add(histograms.inner_series)
+        self.progress, self.end_ns = progress, histograms.end_ns
+        self.late_ns, self.has_final_window = histograms.late_ns, histograms.is_last
 
 
 @dataclass(eq=False, slots=True)
@@ -121,17 +121,17 @@ class WorkerState:
             return HEARTBEAT_TIMEOUT_S
         if not has_started:
             return STARTUP_TIMEOUT_S
-        return _FINAL_CHECKS_TIMEOUT_S if self.metrics.are_complete else HEARTBEAT_TIMEOUT_S
+        return _FINAL_CHECKS_TIMEOUT_S if self.metrics.has_final_window else HEARTBEAT_TIMEOUT_S
 
     def lost_worker_problem(self, details: str = "") -> Problem:
         text = f"{self.link.name}: {self.error or self.lost_reason}{details}"
         return make_problem(ProblemKind.WORKER_LOST, text, RunError.exit_code)
 
     def lost_worker_summary(
-        self, plan: PhasePlan, *, started_wall_ns: int, started_s: float, others_ns: int
+        self, plan: PhasePlan, *, started_wall_ns: int, started_s: float, others_elapsed_ns: int
     ) -> Summary:
         """Build the summary for a worker that was lost during the measured phase. The other workers ran for
-        ``others_ns``.
+        ``others_elapsed_ns``.
 
         Operations that the worker may have sent after its last report have an unknown outcome. Operations that were due
         after its loss count as dropped.
@@ -141,20 +141,20 @@ class WorkerState:
             metrics.progress.counts if metrics.progress else PhaseCounts(),
             started_wall_ns=started_wall_ns,
             elapsed_ns=metrics.end_ns,
-            series=with_total(metrics.series.series()),
-            inner=metrics.inner.series(),
+            series=with_total_series(metrics.series.series()),
+            inner=metrics.inner_series.series(),
         )
         lost_ns = round((self.lost_at_s - started_s) * NS_PER_SECOND)
-        if not metrics.are_complete and lost_ns > 0:
+        if not metrics.has_final_window and lost_ns > 0:
             counts = replace(counts, begun=max(counts.begun, _max_started_operations(plan, counts, lost_ns)))
         reported, counts = (
             counts.accounting,
-            counts.finalize_aborted(planned=plan.operations, due=_count_due_operations(plan, others_ns)),
+            counts.finalize_aborted(planned=plan.operations, due=_count_due_operations(plan, others_elapsed_ns)),
         )
         details = ""
         if unknown := counts.accounting.unknown - reported.unknown:
             details += f"; it may have sent {format_count(unknown, 'more operation')}, whose outcome is unknown"
-        if not metrics.are_complete and plan.operations is None and plan.shard_target is None:
+        if not metrics.has_final_window and plan.operations is None and plan.shard_target is None:
             details += "; the operations of its last second are missing"
         if dropped := counts.accounting.dropped:
             details += f"; {dropped:,} that were due later count as dropped"
