@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Row
 
-__all__ = ["HistoryCall", "hash_row", "read_history", "write_call", "write_end"]
+__all__ = ["HistoryCall", "hash_row", "read_history", "write_call", "write_end_marker"]
 
 
 _END_LINE = '{"kind": "end"}\n'
@@ -71,7 +71,7 @@ def write_call(
     file.write(json.dumps(line) + "\n")
 
 
-def write_end(file: TextIO) -> None:
+def write_end_marker(file: TextIO) -> None:
     """Write the final line, which marks a history file as complete."""
     file.write(_END_LINE)
 

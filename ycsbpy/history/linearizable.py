@@ -47,7 +47,7 @@ def find_violations(history: Iterable[HistoryCall]) -> tuple[list[Violation], in
     for call in history:
         records.setdefault(call.key, []).append(call)
         calls += 1
-    checked = (_check_record(key, records[key]) for key in sorted(records))
+    checked = (_find_record_violation(key, records[key]) for key in sorted(records))
     return [violation for violation in checked if violation is not None], calls, len(records)
 
 
@@ -67,7 +67,7 @@ class _ValueGroup(NamedTuple):
         return self.begins_last.began_ns
 
     @property
-    def spans_interval(self) -> bool:
+    def must_hold_over_interval(self) -> bool:
         """Whether the record must have had the value for some time, not only at one moment."""
         return self.first_end < self.last_begin
 
@@ -76,7 +76,7 @@ class _ValueGroup(NamedTuple):
         return tuple(sorted(calls, key=lambda call: (call.began_ns, call.ended_ns)))
 
 
-def _check_record(key: str, calls: list[HistoryCall]) -> Violation | None:
+def _find_record_violation(key: str, calls: list[HistoryCall]) -> Violation | None:
     writes: dict[str | None, HistoryCall] = {}
     for call in calls:
         if call.writes:
@@ -110,17 +110,19 @@ def _check_record(key: str, calls: list[HistoryCall]) -> Violation | None:
         if group.first_end < write.began_ns:
             return Violation(key, "a value was read before it was written", (group.ends_first, write))
         groups.append(group)
-    return _check_groups(key, groups)
+    return _find_overlap_violation(key, groups)
 
 
-def _check_groups(key: str, groups: list[_ValueGroup]) -> Violation | None:
+def _find_overlap_violation(key: str, groups: list[_ValueGroup]) -> Violation | None:
     """Return a violation if a record would need two values at once (rules 2 and 3 in the module docstring)."""
-    required = sorted((group for group in groups if group.spans_interval), key=lambda group: group.first_end)
+    required = sorted((group for group in groups if group.must_hold_over_interval), key=lambda group: group.first_end)
     for earlier, later in pairwise(required):
         if later.first_end < earlier.last_begin:  # in sorted order, any overlap shows between neighbours
             reason = "an old value was read after a newer one"
             return Violation(key, reason, earlier.sorted_calls_with(later))
-    moments = sorted((group for group in groups if not group.spans_interval), key=lambda group: group.last_begin)
+    moments = sorted(
+        (group for group in groups if not group.must_hold_over_interval), key=lambda group: group.last_begin
+    )
     index = 0
     for group in moments:
         while index < len(required) and required[index].last_begin <= group.last_begin:

@@ -9,7 +9,7 @@ from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.config.values import format_value
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.errors import NotSupportedError, RunError
-from ycsbpy.history.calls import hash_row, write_call, write_end
+from ycsbpy.history.calls import hash_row, write_call, write_end_marker
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.workload.registry import CLOSED_ECONOMY
 
@@ -72,7 +72,7 @@ class HistoryFile:
         """Return a driver that passes calls on to ``driver`` and records them."""
         return _RecordingDriver(check_recordable(driver), self)
 
-    def add(self, kind: str, key: bytes, value: str | None, began_ns: int, outcome: Outcome) -> None:
+    def record_call(self, kind: str, key: bytes, value: str | None, began_ns: int, outcome: Outcome) -> None:
         """Record a call that began at ``began_ns`` and has just ended."""
         if self._write_error is None:
             try:
@@ -85,7 +85,7 @@ class HistoryFile:
         try:
             with self._file:
                 if self._write_error is None:
-                    write_end(self._file)
+                    write_end_marker(self._file)
         except OSError as error:
             self._write_error = self._write_error or error
         if self._write_error is not None:
@@ -144,5 +144,5 @@ class _RecordingDriver(Driver):
             result = await call
         finally:
             value = hash_row(result.row if written is None else written)
-            self._history.add(kind, key, value, began, result.outcome)
+            self._history.record_call(kind, key, value, began, result.outcome)
         return result
