@@ -139,8 +139,8 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
         live.windows.append(window)
         index_windows(live.windows)
         job.journal.progress(Progress(Phase.RUN, elapsed_ns=window.end_ns, window=window))
-        if second % 1000 == 0 and job.journal._saving is not None:  # in a real run, its thread has time
-            job.journal._saving.result()
+        if second % 1000 == 0 and job.journal._pending_save is not None:  # in a real run, its thread has time
+            job.journal._pending_save.result()
     for member in crew._workers:
         summary = _plan_for_shard(plan, member.shard).summary(_counts_of_worker(seconds))
         member.document = job.build_report([summary], cluster={"pd": "simulated"})

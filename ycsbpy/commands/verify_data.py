@@ -12,7 +12,7 @@ from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interru
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.job import Job, Notify
-from ycsbpy.jobs.strict_checks import RecordMismatch, strict_result, workload_from_write_logs
+from ycsbpy.jobs.strict_checks import RecordMismatch, collect_verification_result, workload_from_write_logs
 from ycsbpy.jobs.table_queries import fetch_expected_records, fetch_table_config
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.storage.overwrite_checks import files_with_role
@@ -151,7 +151,7 @@ def _verify_range(
     if workload is None or workload.strict_data is None:
         text = _format_record_counts(document, count) if document.phases and not document.phases[-1].stopped_by else ""
         return Verification(text, count, _verification_error(check_all_records_read, document, count))
-    result, first = strict_result(workload.strict_data), config.integer("insertstart")
+    result, first = collect_verification_result(workload.strict_data), config.integer("insertstart")
     error, part = _verification_error(result.check, document, count), f", from record {first:,} on" if first else ""
     text = "" if error else f"no acknowledged write is lost; {format_count(count, 'record')} checked{part}"
     return Verification(text, count, error, result.wrong, result.uncertain)

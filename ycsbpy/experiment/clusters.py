@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import Rank
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.database import Database, make_database
-from ycsbpy.jobs.table_queries import is_empty
+from ycsbpy.jobs.table_queries import is_table_empty
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -45,7 +45,7 @@ class SweepClusters:
             try:
                 await self._stack.enter_async_context(database.find_or_start(self._notify))
                 if case.server and case.can_manage_tables:  # only checks that the server responds
-                    await asyncio.to_thread(is_empty, case.database, case.config)
+                    await asyncio.to_thread(is_table_empty, case.database, case.config)
             except ClusterError as error:
                 if not database.has_address:
                     raise

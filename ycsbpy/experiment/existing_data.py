@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.table_queries import fetch_manifest, fetch_table_config, is_empty, query_table
+from ycsbpy.jobs.table_queries import fetch_manifest, fetch_table_config, is_table_empty, query_table
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
@@ -46,10 +46,12 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Ex
     stored, properties = fetch_manifest(database, config), None
     if stored is not None and stored.applies_to(config):
         completed, fits = _apply_manifest(stored, config)
-        properties, fits = _changed_properties(config, completed), fits and not is_empty(database, completed)
+        properties, fits = _changed_properties(config, completed), fits and not is_table_empty(database, completed)
     else:
         fits = (
-            stored is None and _may_use_tables_without_manifest(case, config, state) and not is_empty(database, config)
+            stored is None
+            and _may_use_tables_without_manifest(case, config, state)
+            and not is_table_empty(database, config)
         )
         if fits and case.table_names:
             properties = _changed_properties(config, fetch_table_config(database, config))

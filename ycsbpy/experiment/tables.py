@@ -16,7 +16,7 @@ from ycsbpy.jobs.build import LoadComplete, build_resume_job
 from ycsbpy.jobs.execute import exit_error
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.jobs.table_queries import fetch_manifest, is_empty
+from ycsbpy.jobs.table_queries import fetch_manifest, is_table_empty
 from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep.state import OwnTable
@@ -91,7 +91,7 @@ class SweepTables:
         table = self._state.tables.get(key)
         if table and (
             table.state == "changed"
-            or await asyncio.to_thread(is_empty, database, self._config_with_table(config, table))
+            or await asyncio.to_thread(is_table_empty, database, self._config_with_table(config, table))
         ):
             await self.drop(case, config)
         if key not in self._state.tables:

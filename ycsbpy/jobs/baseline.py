@@ -32,7 +32,7 @@ class Baseline:
     """The earlier reports to compare a run with, and the regressions that make the run fail."""
 
     runs: tuple[NamedDocument, ...]
-    conditions: tuple[FailOn, ...] = ()
+    fail_conditions: tuple[FailOn, ...] = ()
     fail_inconclusive: bool = False
     files: tuple[NamedFile, ...] = ()
     """All report files that were read, including those excluded from the comparison."""
@@ -55,14 +55,16 @@ class Baseline:
         print."""
         new = [NamedDocument("this run", document)]
         try:
-            comparison = compare_documents(self.runs, new, self.conditions, fail_inconclusive=self.fail_inconclusive)
+            comparison = compare_documents(
+                self.runs, new, self.fail_conditions, fail_inconclusive=self.fail_inconclusive
+            )
         except UsageError as error:
             # A condition that cannot be evaluated counts as violated.
-            exit_code = ObjectiveMissed.exit_code if self.conditions else 0
+            exit_code = ObjectiveMissed.exit_code if self.fail_conditions else 0
             problems, lines = [make_problem(ProblemKind.NOT_COMPARED, str(error), exit_code)], []
         else:
-            problems, lines = condition_problems(comparison, self.conditions), comparison_lines(comparison)
-            document = self._without_client_advice(document, comparison)
+            problems, lines = condition_problems(comparison, self.fail_conditions), comparison_lines(comparison)
+            document = self._without_more_clients_advice(document, comparison)
         return replace(document, problems=(*document.problems, *problems)), lines
 
     def redirect_failed_run(self, document: Document, json_file: str) -> tuple[Document, str]:
@@ -79,7 +81,7 @@ class Baseline:
         )
         return replace(document, problems=(*document.problems, kept)), beside
 
-    def _without_client_advice(self, document: Document, comparison: Comparison) -> Document:
+    def _without_more_clients_advice(self, document: Document, comparison: Comparison) -> Document:
         """Remove the advice to add clients from the report if the baseline was faster with as many clients or fewer."""
         is_slower = comparison.behind or any(row.change.speed is Speed.SLOWER for row in comparison.rows)
         if not is_slower or any(each.run.clients > document.phases[-1].clients for each in self.runs):

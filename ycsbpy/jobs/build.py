@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
 __all__ = ["LoadComplete", "build_job", "build_resume_job", "build_run_job"]
 
-_RUN_PLACEHOLDERS = {"recordcount": "1000"}
-_LOAD_PLACEHOLDERS = {**_RUN_PLACEHOLDERS, "seed": "0"}
+_RUN_PLACEHOLDER_PROPERTIES = {"recordcount": "1000"}
+_LOAD_PLACEHOLDER_PROPERTIES = {**_RUN_PLACEHOLDER_PROPERTIES, "seed": "0"}
 """Placeholder values for required properties, used until the manifest has been read."""
 
 
@@ -51,12 +51,12 @@ def build_job(
     return build_run_job(make, database, config, driver) if command == "run" and workload is None else make(config)
 
 
-def build_run_job(make: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None) -> Job:
-    """Build a run job with ``make``. Properties that the user did not set are read from the table's manifest."""
+def build_run_job(make_job: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None) -> Job:
+    """Build a run job with ``make_job``. Properties that the user did not set are read from the table's manifest."""
     if not reads_table_properties(database, config, driver):
-        return make(config)
+        return make_job(config)
     return _build_provisional_job(
-        DeferredConfig(config, with_table_properties, make), _RUN_PLACEHOLDERS, database, driver
+        DeferredConfig(config, with_table_properties, make_job), _RUN_PLACEHOLDER_PROPERTIES, database, driver
     )
 
 
@@ -78,7 +78,10 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
         return job
 
     return _build_provisional_job(
-        DeferredConfig(config.without("dropdata"), _read_resume_config, make), _LOAD_PLACEHOLDERS, database, driver
+        DeferredConfig(config.without("dropdata"), _read_resume_config, make),
+        _LOAD_PLACEHOLDER_PROPERTIES,
+        database,
+        driver,
     )
 
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["with_conflicts_allowed"]
 
-_CONFLICTS = (WRITE_CONFLICT, "deadlock")
+_CONFLICT_ERRORS = (WRITE_CONFLICT, "deadlock")
 
 
 def with_conflicts_allowed(job: Job, document: Document) -> Document:
@@ -31,7 +31,7 @@ def with_conflicts_allowed(job: Job, document: Document) -> Document:
         return document
     *earlier, run = document.phases
     ended = run.accounting
-    conflicts = sum(count.count for count in run.errors if count.error in _CONFLICTS)
+    conflicts = sum(count.count for count in run.errors if count.error in _CONFLICT_ERRORS)
     if not conflicts or conflicts != ended.failed or ended.unknown or not ended.ok:
         return document
     advice = (

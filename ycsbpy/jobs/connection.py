@@ -26,7 +26,7 @@ async def connect_driver(
     notify: Notify,
     *,
     may_start: bool = True,
-    guarded: bool = True,
+    check_access: bool = True,
     existing_driver: DriverBase | None = None,
     on_open: Callable[[Database], None] = lambda _: None,
 ) -> AsyncIterator[Driver | SyncDriver]:
@@ -39,12 +39,12 @@ async def connect_driver(
     Raises ``YcsbpyError`` if the driver or the cluster is unavailable, and ``NoClusterError`` if there is no cluster
     and ``may_start`` is false.
     """
-    database = make_database(name, config, existing_driver).for_other_loop()
+    database = make_database(name, config, existing_driver).for_other_event_loop()
     database.driver_for_validation()
     async with database.find_or_start(notify, may_start=may_start):
         driver = database.driver()
         async with open_driver(driver, notify) if database.user_driver is None else nullcontext():
-            if guarded:
+            if check_access:
                 await database.check_access(notify)
             on_open(database)
             yield driver

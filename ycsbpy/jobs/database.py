@@ -82,7 +82,7 @@ class Database:
             self._driver = self._new_driver(replace(self.config, settings=self._driver_settings))
         return self._driver
 
-    def second_driver(self) -> Driver | SyncDriver:
+    def create_extra_driver(self) -> Driver | SyncDriver:
         """Create another driver with the job's settings and separate connections."""
         return self._new_driver(self.config)
 
@@ -123,7 +123,7 @@ class Database:
         """Return ``config`` with the address at which the database was discovered."""
         return config
 
-    def for_other_loop(self) -> Database:
+    def for_other_event_loop(self) -> Database:
         """Return an equivalent ``Database`` that can be used outside the job's event loop."""
         return self
 

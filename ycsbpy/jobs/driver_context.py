@@ -27,8 +27,8 @@ CLOSE_TIMEOUT_S = 5.0
 @asynccontextmanager
 async def open_driver(driver: Driver | SyncDriver, notify: Notify, warn: Notify | None = None) -> AsyncIterator[None]:
     """Open the driver for the duration of the context."""
-    if reports_waits_to := capabilities_of(driver).set_wait_notifier:
-        reports_waits_to(driver, notify)
+    if set_wait_notifier := capabilities_of(driver).set_wait_notifier:
+        set_wait_notifier(driver, notify)
     try:
         if isinstance(driver, SyncDriver):
             await run_to_completion(driver.open)
@@ -40,7 +40,7 @@ async def open_driver(driver: Driver | SyncDriver, notify: Notify, warn: Notify 
         try:
             await wait_for_cancellations(driver, lambda problem: warn(str(problem)))
         finally:
-            await _close(driver, warn)
+            await _close_driver(driver, warn)
 
 
 async def wait_for_cancellations(driver: Driver | SyncDriver, report: Callable[[Problem], object]) -> None:
@@ -51,7 +51,7 @@ async def wait_for_cancellations(driver: Driver | SyncDriver, report: Callable[[
         report(problem)
 
 
-async def _close(driver: Driver | SyncDriver, warn: Notify) -> None:
+async def _close_driver(driver: Driver | SyncDriver, warn: Notify) -> None:
     """Close a driver. If that hangs or fails, only warn, so that the results are not lost."""
     closing = (
         _run_on_daemon_thread(driver.close) if isinstance(driver, SyncDriver) else asyncio.ensure_future(driver.close())

@@ -22,7 +22,7 @@ from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.prepare_table import prepared_table
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.jobs.server_checks import JobResources, check_server, connect, find_or_start_database
-from ycsbpy.jobs.watchers import with_metrics, with_watcher
+from ycsbpy.jobs.watchers import with_metrics_endpoint, with_watcher
 from ycsbpy.jobs.worker_parent import WorkerLauncher, connect_if_possible, prepare_for_workers, run_on_workers
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
 from ycsbpy.processes.memory_limit import translate_memory_errors
@@ -92,7 +92,7 @@ async def _run_steps(running: RunningJob, workers: WorkerLauncher | None, stack:
     job, stop = running.job, running.stop
     is_remote = workers is not None and workers.are_remote
     database = check_job(job, running.warn_once, is_local=not is_remote, is_worker=running.is_worker)
-    running.observer = await stack.enter_async_context(with_metrics(running.observer, job, running.notify))
+    running.observer = await stack.enter_async_context(with_metrics_endpoint(running.observer, job, running.notify))
     needs_database = not (is_remote and database.has_address)
     if needs_database:
         await stack.enter_async_context(find_or_start_database(job, database, running.notify))

@@ -47,7 +47,7 @@ Notify = Callable[[str], None]
 JobExecutor = Callable[..., Coroutine[Any, Any, "Document"]]
 """A function that runs a job, in this process or on workers. It takes the arguments of ``run_job_async``."""
 
-_shape_of_records = attrgetter("table", "insertstart", "insertcount", "fieldnames", "fieldlength", "keyprefix",
+_get_record_layout = attrgetter("table", "insertstart", "insertcount", "fieldnames", "fieldlength", "keyprefix",
                                "zeropadding", "insertorder", "dataintegrity")  # fmt: skip
 _FIELDS_FROM_PROPERTIES = ("config", "settings", "seed", "workload", "outputs", "warnings")
 _SEED_BITS = 53
@@ -220,7 +220,7 @@ class Job:
         workload passed as an object may have other settings."""
         if self.has_workload_object and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
-            return self.workload.describes_table and _shape_of_records(own) == _shape_of_records(named)
+            return self.workload.describes_table and _get_record_layout(own) == _get_record_layout(named)
         return self.workload.describes_table and self.workload.table == self.config.text("table")
 
     def non_default_properties(self) -> dict[str, str]:

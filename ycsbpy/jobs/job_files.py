@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 __all__ = ["input_files", "measurement_files", "playground_files"]
 
 _FILE_OPTION_PATTERN = re.compile(r"(file|path|cert|key|[._-]ca)$", re.IGNORECASE)
-_OPTION_IN_URL = re.compile(r"[?&;]([\w.-]+)=([^&;]+)")
+_URL_OPTION_PATTERN = re.compile(r"[?&;]([\w.-]+)=([^&;]+)")
 _CREDENTIAL_FILE_VARIABLES = (
     *("SSL_CERT_FILE", "OPENSSL_CONF", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"),
     *("KRB5_CONFIG", "KRB5CCNAME", "KRB5_CLIENT_KTNAME"),
@@ -45,15 +45,15 @@ def input_files(config: Config) -> list[NamedFile]:
         if entry.kind is Kind.PATH and entry.section is not Section.MEASUREMENT and _is_path_used(config, name):
             files += files_with_role(f"the file of {name}", config.text(name))
         elif entry.section is Section.DRIVER and isinstance(text := config.value(name), str):
-            files += _possible_files(name, text)
+            files += _possible_files_in_property(name, text)
     for name, text in config.unknown.items():  # such as those of another database
-        files += _possible_files(name, text)
+        files += _possible_files_in_property(name, text)
     return files
 
 
-def _possible_files(name: str, text: str) -> list[NamedFile]:
+def _possible_files_in_property(name: str, text: str) -> list[NamedFile]:
     """Return the possible file paths in a free-text property, including those in the options of a URL."""
-    values = [(name, text), *((option, unquote(value)) for option, value in _OPTION_IN_URL.findall(text))]
+    values = [(name, text), *((option, unquote(value)) for option, value in _URL_OPTION_PATTERN.findall(text))]
     paths = [value for key, value in values if _FILE_OPTION_PATTERN.search(key) or "." in value or "/" in value]
     return files_with_role(f"the file of {name}", *(path for path in paths if path != "-"))
 

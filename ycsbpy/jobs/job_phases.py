@@ -16,7 +16,7 @@ from ycsbpy.errors import (
 )
 from ycsbpy.jobs.fresh_values import noop_update_warning, seed_values
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.ordered_load import steps_in_order
+from ycsbpy.jobs.ordered_load import enforce_load_step_order
 from ycsbpy.jobs.plans import phase_plans, with_load_steps
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.jobs.strict_checks import save_write_log
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["finish_files", "run_phases"]
+__all__ = ["finish_output_files", "run_phases"]
 
 
 async def run_phases(
@@ -89,17 +89,17 @@ async def run_phases(
                 else ObserverGroup(running.observer, checkpointer, idempotency_guard)
             )
             sinks = job.journal.attach(files.sinks, measured, running.build_report(), running.notify)
-            async with steps_in_order(running, workload):
+            async with enforce_load_step_order(running, workload):
                 summary = await job.measure(
                     PhaseRequest(
                         measured, workload, client, clock, stop, observer, sinks, running.start, running.notify
                     )
                 )
             running.phases.append(summary)
-            running.has_measured = True
+            running.has_run_measured_phase = True
             if job.command == "load":
                 await _end_load(running, summary, idempotency_guard)
-            await finish_files(running, files, summary)
+            await finish_output_files(running, files, summary)
     if job.outputs.write_log and running.phases and workload.strict_data is not None:
         running.problems += map(file_write_problem, save_write_log(workload, job.outputs.write_log, began_ns))
 
@@ -123,7 +123,7 @@ async def _preload(
     load = workload._ycsbpy_for_load()  # noqa: SLF001  ours
     plan = with_load_steps(plan, load)
     running.notify(f"loading {format_count(plan.count or 0, 'record')} first, unmeasured")
-    async with steps_in_order(running, load):
+    async with enforce_load_step_order(running, load):
         await _run_unmeasured(running, plan, load, driver, clock)
     if not running.stop.reason:
         await running.stop.unless_requested(lifecycle_for(load).finish_load(driver, None, running.notify))
@@ -191,7 +191,7 @@ async def _rewrite_lost_records(
             await _run_unmeasured(running, plan, load.workload, driver, clock)
 
 
-async def finish_files(running: RunningJob, files: MeasurementWriters, summary: Summary) -> None:
+async def finish_output_files(running: RunningJob, files: MeasurementWriters, summary: Summary) -> None:
     """Finish writing the output files of a phase, and add write errors to the job's problems.
 
     Writing can block on a pipe that nobody reads. A second stop request (Ctrl-C) ends that wait.

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RecoveryJournal"]
 
-_FIRST_SAVE_NS, _MAX_SAVE_INTERVAL_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SECOND
+_FIRST_SAVE_DELAY_NS, _MAX_SAVE_INTERVAL_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SECOND
 """The delay before the journal first saves partial results, and the maximum interval between saves.
 
 The interval grows with the elapsed time, because each save can delay Python clients.
@@ -55,8 +55,8 @@ class RecoveryJournal(NullObserver):
         self._is_open = False
         """Whether the current journal folder is writable."""
         self._thread: ThreadPoolExecutor | None = None
-        self._saving: Future[str] | None = None
-        self._next_save_ns = _FIRST_SAVE_NS
+        self._pending_save: Future[str] | None = None
+        self._next_save_ns = _FIRST_SAVE_DELAY_NS
         self._total_series: dict[str, Series] = {}
         self._inner_series: dict[str, Series] = {}
         self._problems: list[Problem] = []
@@ -90,9 +90,11 @@ class RecoveryJournal(NullObserver):
             return
         self._new_windows.append(progress.window)
         self._events |= dict.fromkeys(progress.events)
-        if progress.elapsed_ns < self._next_save_ns or (self._saving is not None and not self._saving.done()):
+        if progress.elapsed_ns < self._next_save_ns or (
+            self._pending_save is not None and not self._pending_save.done()
+        ):
             return
-        if self._saving is not None and (reason := self._saving.exception() or self._saving.result()):
+        if self._pending_save is not None and (reason := self._pending_save.exception() or self._pending_save.result()):
             self._notify(f"warning: results are no longer saved during the run, only at its end: {reason}")
             self._thread = None
             return
@@ -107,7 +109,7 @@ class RecoveryJournal(NullObserver):
             windows=windows,
             problems=tuple(problem for problem in self._problems if problem.kind not in SUMMARY_PROBLEM_KINDS),
         )
-        self._saving = self._thread.submit(self._save, counts, tuple(self._events))
+        self._pending_save = self._thread.submit(self._save, counts, tuple(self._events))
 
     def remove(self) -> None:
         """Delete the journal. Call this once the final report has been saved or shown."""

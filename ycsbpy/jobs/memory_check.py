@@ -17,7 +17,7 @@ __all__ = ["check_memory"]
 
 _RECORD_OVERHEAD_BYTES, _FIELD_OVERHEAD_BYTES = 250, 55
 """The overhead of Python objects in the memory driver, in bytes."""
-_NEGLIGIBLE_BYTES = 8 * 2**20
+_FREE_MEMORY_CHECK_MIN_BYTES = 8 * 2**20
 
 
 def check_memory(job: Job, choice: DriverChoice | None) -> None:
@@ -48,6 +48,6 @@ def _check_stored_records_fit(job: Job, records: int, record_bytes: int) -> None
     what = f"{records:,} records in the database {job.database}"
     if lack := memory_shortage_message(what, size):
         raise job.config.error("recordcount", lack)
-    if size > _NEGLIGIBLE_BYTES and size > (free_bytes := free_memory()):
+    if size > _FREE_MEMORY_CHECK_MIN_BYTES and size > (free_bytes := free_memory()):
         sizes = f"{size / 2**30:,.2f} GiB of memory, but only {max(0, free_bytes) / 2**30:,.2f} GiB are free"
         raise job.config.error("recordcount", f"{what} would need about {sizes}")

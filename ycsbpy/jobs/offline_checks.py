@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 __all__ = ["check_driver", "check_job", "job_intent"]
 
-_HASH_DIGITS = 19
+_MAX_KEY_HASH_DIGITS = 19
 
 
 def check_job(
@@ -52,7 +52,7 @@ def check_job(
         check_batches(job.driver or database.choice.driver_class, job.workload)
     if settings.start_at_ns is None and not is_worker:
         _check_shard_inserts(job)
-    _check_limits(job, capabilities.data_limits)
+    _check_data_limits(job, capabilities.data_limits)
     if (driver := database.driver_for_validation()) is not None:
         check_driver(job, driver, replace(job_intent(job, warn, is_new=is_new), is_dry_run=is_dry_run))
     database.check_job(job, warn)
@@ -72,7 +72,7 @@ def check_job(
 def check_driver(job: Job, driver: DriverBase, intent: JobIntent) -> None:
     """Check that the driver, which need not be open, supports the job. This runs again once the manifest is read."""
     capabilities, workload = capabilities_of(driver), job.workload
-    _check_limits(job, capabilities.data_limits)
+    _check_data_limits(job, capabilities.data_limits)
     workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
     lifecycle_for(workload).check_supported_calls(capabilities, intent)
     if job.outputs.history:
@@ -134,7 +134,7 @@ def _check_shard_inserts(job: Job) -> None:
         )
 
 
-def _check_limits(job: Job, limits: DataLimits) -> None:
+def _check_data_limits(job: Job, limits: DataLimits) -> None:
     """Raise ``NotSupportedError`` if the database cannot handle the workload's scans, key length or record size.
 
     If a custom workload does not declare these, its individual operations fail instead.
@@ -158,7 +158,7 @@ def _check_limits(job: Job, limits: DataLimits) -> None:
 
 
 def _max_key_length(settings: WorkloadSettings) -> int:
-    digits = _HASH_DIGITS
+    digits = _MAX_KEY_HASH_DIGITS
     if settings.insertorder == "ordered":
         digits = len(str(settings.recordcount + settings.operationcount))
     return max(settings.maxkeylength, len(settings.keyprefix.encode()) + max(settings.zeropadding, digits))

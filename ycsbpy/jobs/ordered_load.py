@@ -27,14 +27,14 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["finish_load", "steps_in_order"]
+__all__ = ["enforce_load_step_order", "finish_load"]
 
 _RESUME_ADVICE = "load --resume calls it again"
 _CONNECTION_LOSS_MESSAGE = "connections broke at the end of the load"
 
 
 @asynccontextmanager
-async def steps_in_order(running: RunningJob, workload: Workload) -> AsyncIterator[None]:
+async def enforce_load_step_order(running: RunningJob, workload: Workload) -> AsyncIterator[None]:
     """Within the context, start each load step only after all workers have completed the previous step."""
     load = lifecycle_for(workload).ordered_load
     if load is None or load.order is None:

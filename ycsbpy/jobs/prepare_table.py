@@ -36,14 +36,14 @@ async def prepared_table(running: RunningJob, database: Database, resources: Job
     If a stop was requested, the table may not have been prepared.
     """
     async with AsyncExitStack() as stack:
-        heartbeat = await running.stop.unless_requested(_prepare(running, database, resources, stack))
+        heartbeat = await running.stop.unless_requested(_prepare_table(running, database, resources, stack))
         yield
-        if running.has_measured:
-            await _check_and_finish(running, resources, heartbeat)
+        if running.has_run_measured_phase:
+            await _check_data_and_finish_load(running, resources, heartbeat)
             await run_workload_checks(running, resources.driver)
 
 
-async def _prepare(
+async def _prepare_table(
     running: RunningJob, database: Database, resources: JobResources, stack: AsyncExitStack
 ) -> Heartbeat | None:
     job, driver, table, heartbeat = running.job, resources.driver, resources.table, None
@@ -74,7 +74,9 @@ async def drop_data(job: Job, table: Table, notify: Notify) -> None:
     await table.refresh()
 
 
-async def _check_and_finish(running: RunningJob, resources: JobResources, heartbeat: Heartbeat | None) -> None:
+async def _check_data_and_finish_load(
+    running: RunningJob, resources: JobResources, heartbeat: Heartbeat | None
+) -> None:
     """Check for lost records after the last phase. After a load, also run the ``after_load`` hooks and update the table
     statistics."""
     job, table, summary, stop = running.job, resources.table, running.phases[-1], running.stop

@@ -56,7 +56,7 @@ class LivenessProber(NullObserver):
 
     async def finish(self) -> tuple[LivenessProbe, ...]:
         """Cancel the pending probes, and return the results of all probes."""
-        await _cancel(self._tasks)
+        await _cancel_tasks(self._tasks)
         return tuple(self._probes)
 
     async def _probe(self) -> None:
@@ -82,7 +82,7 @@ class LivenessProber(NullObserver):
                 self._probes.append(
                     LivenessProbe(sent_wall_ns, time.time_ns(), has_response, max(servers, 1), known_silent)
                 )
-            await _cancel(requests)
+            await _cancel_tasks(requests)
 
 
 async def _can_connect(new_driver: Callable[[], Driver | SyncDriver]) -> bool:
@@ -94,7 +94,7 @@ async def _can_connect(new_driver: Callable[[], Driver | SyncDriver]) -> bool:
         return False
 
 
-async def _cancel(tasks: list[asyncio.Task[None]] | list[asyncio.Task[bool]]) -> None:
+async def _cancel_tasks(tasks: list[asyncio.Task[None]] | list[asyncio.Task[bool]]) -> None:
     for task in tasks:
         task.cancel()
     await asyncio.gather(*tasks, return_exceptions=True)

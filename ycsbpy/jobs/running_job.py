@@ -49,7 +49,7 @@ class RunningJob:
     is_worker: bool = False
     """Whether this process is a worker. If so, the parent process shows the progress."""
     phases: list[Summary] = field(default_factory=list)
-    has_measured: bool = False
+    has_run_measured_phase: bool = False
     """Whether the measured phase has run."""
     begins_empty: bool = False
     """Whether a sample of reads before the run found none of the expected records."""
@@ -63,7 +63,7 @@ class RunningJob:
     events: list[ClusterEvent] = field(default_factory=list)
 
     @property
-    def splits_table(self) -> bool:
+    def pre_splits_table(self) -> bool:
         """Whether this process pre-splits the table. With workers, only the first does, and the others wait."""
         return self.job.pre_splits and not (self.is_worker and self.job.settings.shard.index > 0)
 
@@ -97,7 +97,7 @@ class RunningJob:
         problems = [problem for problem in dict.fromkeys(self.problems) if problem.kind not in measured]
         if (
             self.stop.reason not in ("", LOW_DISK, TABLE_LOST)
-            and not self.has_measured
+            and not self.has_run_measured_phase
             and not any(phase.stopped_by for phase in self.phases)
         ):
             problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))

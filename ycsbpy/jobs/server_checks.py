@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 __all__ = ["JobResources", "check_server", "connect", "find_or_start_database", "writer_info"]
 
-_READ_TIMEOUT_S = 5.0
+_TABLE_READ_TIMEOUT_S = 5.0
 
 
 class JobResources(NamedTuple):
@@ -85,7 +85,7 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
     if resources.table is not None:
         config = await deferred.read_config(resources.driver, resources.table, config)
         if deferred.deferred_error is not None and database.capabilities.has_server:
-            await _check_exists(resources.table)
+            await _check_table_has_data(resources.table)
     elif running.job.command == "load" and not resources.is_new:
         raise NotSupportedError(f"--resume: the driver {resources.driver.name} stores no load checkpoints")
     running.job = running.job.with_resolved_config(config)
@@ -96,10 +96,10 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
     return await _open_resources(running.job, database)
 
 
-async def _check_exists(table: Table) -> None:
+async def _check_table_has_data(table: Table) -> None:
     """Raise ``RunError`` if the table is missing or empty, which helps more than an error about missing properties."""
     with suppress(ClusterError, TimeoutError):
-        async with asyncio.timeout(_READ_TIMEOUT_S):
+        async with asyncio.timeout(_TABLE_READ_TIMEOUT_S):
             if not table.metadata and await table.is_empty():
                 advice = "load it first, or name another with --table"
                 raise RunError(f"no such table, or an empty one: {printable(table.name)}; {advice}")
@@ -141,7 +141,7 @@ async def check_server(
     workload = job.workload
     if job.command == "run" and not resources.is_new:
         workload = await _adapt_to_existing_records(running, driver, table)
-        workload = await _insert_after_existing(running, driver, workload)
+        workload = await _with_inserts_after_existing(running, driver, workload)
     if table is not None and job.may_write:
         await check_no_conflicting_writer(table, TableWriter("drop") if job.drops_table else writer_info(job))
     if table is not None and job.command == "load" and database.capabilities.has_server:
@@ -165,7 +165,7 @@ async def _read_metadata(table: Table, *, is_needed: bool) -> None:
     """Read the table's metadata. If ``is_needed`` is false, continue without metadata after an error or a timeout; the
     run's operations will reveal the outage."""
     try:
-        async with asyncio.timeout(None if is_needed else _READ_TIMEOUT_S):
+        async with asyncio.timeout(None if is_needed else _TABLE_READ_TIMEOUT_S):
             await table.refresh()
     except (ClusterError, TimeoutError):
         if is_needed:
@@ -193,7 +193,9 @@ async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncD
     return workload
 
 
-async def _insert_after_existing(running: RunningJob, driver: Driver | SyncDriver, workload: Workload) -> Workload:
+async def _with_inserts_after_existing(
+    running: RunningJob, driver: Driver | SyncDriver, workload: Workload
+) -> Workload:
     """Return the workload with its inserts starting after the records that earlier runs have inserted."""
     job = running.job
     if not workload.appends_from or not job.settings.insert_from_found:
@@ -226,6 +228,6 @@ def writer_info(job: Job) -> TableWriter:
             del records["workload"]
         if job.command == "run" and not job.workload.checks:  # it may write other sizes than the load
             records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}
-    numbers = job.command == "run" and (bool(job.workload.appends_from) or has_deletes(job.workload))
+    inserts_or_deletes = job.command == "run" and (bool(job.workload.appends_from) or has_deletes(job.workload))
     shard = job.settings.shard
-    return TableWriter(job.command, records, numbers, shard.index, f"{shard.count} shards, seed {job.seed}")
+    return TableWriter(job.command, records, inserts_or_deletes, shard.index, f"{shard.count} shards, seed {job.seed}")

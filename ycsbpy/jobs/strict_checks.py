@@ -25,7 +25,13 @@ if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
     from ycsbpy.workload.gaps import RecordGap
 
-__all__ = ["RecordMismatch", "StrictResult", "save_write_log", "strict_result", "workload_from_write_logs"]
+__all__ = [
+    "RecordMismatch",
+    "StrictVerificationResult",
+    "collect_verification_result",
+    "save_write_log",
+    "workload_from_write_logs",
+]
 
 
 def save_write_log(workload: Workload, path: str, began_ns: int) -> list[str]:
@@ -65,7 +71,7 @@ def workload_from_write_logs(
             data.expect(os.fsencode(log))
         except RuntimeError as error:
             if os.path.isfile(log):  # noqa: PTH113  it raises nothing
-                _check_version(log)
+                _check_log_version(log)
             raise UsageError(f"{log}: {error}") from None
     data.allow_missing_from(min((gap.start for gap in gaps), default=loaded_end))
     if data.logged_records_end > loaded_end:  # runs have inserted records
@@ -74,7 +80,7 @@ def workload_from_write_logs(
     return CoreWorkload(WorkloadSettings.from_config(config), seed=0, strict_data=data), config
 
 
-def _check_version(log: str) -> None:
+def _check_log_version(log: str) -> None:
     with suppress(OSError), Path(log).open("rb", buffering=0) as file:
         if first_line := re.match(rb"ycsbpy acks (\d+)\n", file.read(16)):
             Format("log of writes").check_version({"version": int(first_line[1])}, log)
@@ -97,7 +103,7 @@ class RecordMismatch(NamedTuple):
         return f"{self.key} (Region {self.region}, store {self.store}): expected {self.expected}, found {self.found}"
 
 
-class StrictResult(NamedTuple):
+class StrictVerificationResult(NamedTuple):
     """The result of a verification: wrong records, and the keys of those whose last write is uncertain."""
 
     wrong: Sequence[RecordMismatch]
@@ -120,7 +126,7 @@ class StrictResult(NamedTuple):
             raise ClusterError(f"{format_count(count - read, 'record')} could not be read{first}")
 
 
-def strict_result(data: StrictData) -> StrictResult:
+def collect_verification_result(data: StrictData) -> StrictVerificationResult:
     """Collect the wrong and the uncertain records that the verification found."""
     wrong, uncertain = [], []
     for key, region, store, expected, found in data.findings():
@@ -129,4 +135,4 @@ def strict_result(data: StrictData) -> StrictResult:
             wrong.append(RecordMismatch(name, region, store, expected, found))
         else:
             uncertain.append(name)
-    return StrictResult(sorted(wrong), sorted(uncertain))
+    return StrictVerificationResult(sorted(wrong), sorted(uncertain))

@@ -28,7 +28,7 @@ __all__ = [
     "fetch_expected_records",
     "fetch_manifest",
     "fetch_table_config",
-    "is_empty",
+    "is_table_empty",
     "query_table",
     "reads_table_properties",
     "uses_metadata",
@@ -91,7 +91,7 @@ def fetch_manifest(database: str, config: Config) -> Manifest | None:
     return query_table(database, config, None, read, None) if uses_metadata(database, config, None) else None
 
 
-def is_empty(database: str, config: Config) -> bool:
+def is_table_empty(database: str, config: Config) -> bool:
     """Return whether the table has no keys. Raises ``ClusterError`` if it cannot be read."""
     return query_table(database, config, None, lambda _, table: table.is_empty(), default=True)
 
@@ -127,7 +127,7 @@ def query_table(
         async with AsyncExitStack() as stack:
             try:
                 connection = connect_driver(
-                    database, config, lambda _: None, may_start=False, guarded=False, existing_driver=driver
+                    database, config, lambda _: None, may_start=False, check_access=False, existing_driver=driver
                 )
                 opened = await stack.enter_async_context(connection)
             except NoClusterError:

@@ -28,13 +28,13 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRequest
 
-__all__ = ["with_metrics", "with_watcher"]
+__all__ = ["with_metrics_endpoint", "with_watcher"]
 
 _WATCHER_LEAD_TIME_S = 3.0
 
 
 @asynccontextmanager
-async def with_metrics(observer: Observer, job: Job, notify: Notify) -> AsyncIterator[Observer]:
+async def with_metrics_endpoint(observer: Observer, job: Job, notify: Notify) -> AsyncIterator[Observer]:
     """Serve live metrics over HTTP within the context, if the job is configured to."""
     if job.outputs.metrics is None:
         yield observer
@@ -56,7 +56,7 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
 
     async def run_watched(request: PhaseRequest) -> Summary:
         watcher = database.extend_watcher(new_watcher(driver), job)
-        prober = LivenessProber(watcher, database.second_driver if database.user_driver is None else None)
+        prober = LivenessProber(watcher, database.create_extra_driver if database.user_driver is None else None)
         if job.config.boolean("diagnosis"):
             request = request.with_observer(
                 ObserverGroup(prober, watcher) if isinstance(watcher, NullObserver) else prober

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
-from ycsbpy.jobs.job_phases import finish_files
+from ycsbpy.jobs.job_phases import finish_output_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
 from ycsbpy.jobs.server_checks import check_server, connect
@@ -99,7 +99,7 @@ async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Me
     with closing(SystemClock()) as clock, suppress(Interrupted):
         request = PhaseRequest(plan, job.workload, None, clock, running.stop, running.observer, sinks)
         running.phases.append(await job.measure(request))
-        running.has_measured = True
+        running.has_run_measured_phase = True
     shards = await workers.finish()
     running.cluster = {**shards.cluster, **running.cluster}
     running.driver = dict(shards.driver)
@@ -107,5 +107,5 @@ async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Me
     running.problems += shards.problems
     running.passed_checks += shards.proofs
     running.events += shards.events
-    if running.has_measured:
-        await finish_files(running, files, running.phases[-1])
+    if running.has_run_measured_phase:
+        await finish_output_files(running, files, running.phases[-1])

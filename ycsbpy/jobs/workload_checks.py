@@ -83,12 +83,12 @@ def with_hint_for_checks(job: Job, document: Document) -> Document:
     if not (is_plain_run and job.workload.checks_table and document.phases) or has_verdict:
         return document
     hint = "not run; add --check"
-    if command := _verify_command(job, document):
+    if command := _build_verify_command(job, document):
         hint += f", or run them now: {command}"
     return replace(document, unchecked=hint)
 
 
-def _verify_command(job: Job, document: Document) -> str:
+def _build_verify_command(job: Job, document: Document) -> str:
     """Build the ``ycsbpy verify data`` command line that runs the workload's checks.
 
     Return an empty string if the data do not outlive the job, or if the workload is not defined in a file.

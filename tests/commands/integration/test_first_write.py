@@ -69,7 +69,7 @@ def test_opening_waits_for_an_election_only_if_there_can_be_one(dead, monkeypatc
 
             for store in dead:
                 await cluster.relays[store].stop()
-            async with connect_driver("tikv", ycsbpy.make_config({"tikv.pd": cluster.pd}), say, guarded=False):
+            async with connect_driver("tikv", ycsbpy.make_config({"tikv.pd": cluster.pd}), say, check_access=False):
                 pass
 
     if len(dead) == 1:

@@ -23,7 +23,7 @@ from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.table_queries import is_empty, query_table
+from ycsbpy.jobs.table_queries import is_table_empty, query_table
 from ycsbpy.measure.progress import Progress
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import pdpb_pb2 as pdpb
@@ -77,7 +77,7 @@ def test_raw_work_beside_transactions_is_refused(shared, line, tmp_path, monkeyp
     result = command(shared, line)
     assert result.exit_code == 2, result.output
     assert all(text in result.stderr for text in (FOUND, "zapp:user", "tikv.type=txn", "API V2", "--force"))
-    assert is_empty("tikv", config_of(shared))
+    assert is_table_empty("tikv", config_of(shared))
 
 
 def test_an_open_driver_is_guarded_on_its_own_cluster(shared):
@@ -251,7 +251,7 @@ def test_a_load_that_cannot_fit_is_refused(cluster):
     result = command(cluster.pd_address, line)
     assert result.exit_code == 2, result.output
     assert "(1 replica of 9" in result.stderr
-    assert is_empty("tikv", config_of(cluster.pd_address, table="huge"))
+    assert is_table_empty("tikv", config_of(cluster.pd_address, table="huge"))
     assert "Check overridden: this load needs" in command(cluster.pd_address, f"{line} --force").stderr
 
 

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.experiment.library import sweep
-from ycsbpy.jobs.table_queries import is_empty
+from ycsbpy.jobs.table_queries import is_table_empty
 
 
 def tables_of(result):
@@ -22,7 +22,7 @@ def tables_of(result):
 
 
 def exists(cluster, table):
-    return not is_empty("tikv", ycsbpy.make_config({"tikv.pd": cluster.endpoints[0], "table": table}))
+    return not is_table_empty("tikv", ycsbpy.make_config({"tikv.pd": cluster.endpoints[0], "table": table}))
 
 
 def test_only_own_tables_grow_and_are_dropped(cluster, tmp_path) -> None:

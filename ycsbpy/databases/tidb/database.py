@@ -50,12 +50,12 @@ class TidbDatabase(Database):
         yield
 
     async def check_pre_split(self, notify: Notify) -> None:
-        driver = self.second_driver()
+        driver = self.create_extra_driver()
         async with open_driver(driver, notify):
             check_server_can_split(_as_mysql_driver(driver))
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
-        if running.splits_table:
+        if running.pre_splits_table:
             running.notify(await pre_split(running.job, _as_mysql_driver(driver), running.warn))
 
     def extend_watcher(self, watcher: Watcher, job: Job) -> Watcher:

@@ -104,7 +104,7 @@ class TikvDatabase(Database):
     def with_address(self, config: Config) -> Config:
         return config if self._discovered_pd is None else config.with_value("tikv.pd", *self._discovered_pd)
 
-    def for_other_loop(self) -> Database:
+    def for_other_event_loop(self) -> Database:
         return (
             self if self._explicit_settings is None else TikvDatabase(_PYTHON_DRIVER, self.config, settings=self.tikv)
         )
@@ -191,7 +191,7 @@ class TikvDatabase(Database):
             yield driver, _split_table_at_colon(self.config)
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
-        if running.splits_table:
+        if running.pre_splits_table:
             assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job`
             running.notify(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
 

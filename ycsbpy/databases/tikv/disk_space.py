@@ -212,7 +212,7 @@ async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskWa
         if danger := watch.low_space_message(disks):
             break
         await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_PER_POLL_INTERVAL))
-    if not running.stop.reason and not running.has_measured:
+    if not running.stop.reason and not running.has_run_measured_phase:
         running.report_problem(make_problem(ProblemKind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
         running.stop.request(LOW_DISK)
 
