@@ -8,7 +8,7 @@ from planted_causes import recorded
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.drivers.sessions import StatementTally
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
-from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
+from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
 from ycsbpy.measure.statement_groups import sum_statement_groups
 
 USUAL = StatementCounts(10, sum_ns=100, max_ns=10)
@@ -54,7 +54,7 @@ def test_the_limit_counts_a_group_once(tables, values, kept):
 
 def test_scans_of_all_tables_add_up():
     summary = recorded("no_index_with_a_target-postgresql-untimed")
-    counters, tables = counters_of(summary.diagnosis), [f"sbtest{number}" for number in range(1, 9)]
+    counters, tables = get_server_counters(summary.diagnosis), [f"sbtest{number}" for number in range(1, 9)]
     ((operation, calls),) = summary.calls.items()
     (whole,) = calls.statements.values()
     part = replace(whole, count=whole.count // 8, sum_ns=whole.sum_ns // 8)

@@ -6,7 +6,7 @@ import pytest
 from planted_causes import PLANTED, recorded
 
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
-from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
+from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
 
 OF_THE_CLIENT = {"few_clients", "client_cpu", "other_programs"}
 """These tell about the machine on which the runs were recorded."""
@@ -66,7 +66,7 @@ def test_own_code_is_blamed_for_locks_only_if_it_runs_in_the_transaction(share_i
 
 def test_spreading_the_writes_is_advised_only_if_our_clients_hold_the_locks():
     summary = recorded("one_branch-postgresql-untimed")
-    counters = counters_of(summary.diagnosis)
+    counters = get_server_counters(summary.diagnosis)
     for holders, advice in (({"in_transaction": 9}, "Spread"), ({}, "Usual suspects"), ({"foreign": 9}, "End its")):
         changed = replace(
             summary.diagnosis, _counters=replace(counters, waits=replace(counters.waits, holders=holders))

@@ -10,7 +10,7 @@ from planted_causes import recorded
 from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
 from ycsbpy.databases.common.watcher import CounterSample, ServerReading, ServerWatcher
 from ycsbpy.measure.dataclass_json import to_json_value
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.waits import Activity, Wait
 
 TELLERS = "UPDATE tpcb_tellers SET tbalance = tbalance + $1 WHERE tid = $2"
@@ -86,7 +86,7 @@ def test_a_server_that_refuses_or_hangs_costs_only_the_samples(summary, hangs):
         return (await watcher.end(summary)).diagnosis
 
     diagnosis = asyncio.run(watch())
-    assert counters_of(diagnosis).waits.samples == 0
+    assert get_server_counters(diagnosis).waits.samples == 0
     assert hangs or diagnosis.gap == "what the clients waited for (refused)"
 
 
@@ -103,7 +103,7 @@ def test_only_large_tables_that_our_statements_can_have_scanned_are_named(summar
 
         watcher = ServerWatcher(read)
         await watcher.begin(reads=True)
-        return counters_of((await watcher.end(summary)).diagnosis)
+        return get_server_counters((await watcher.end(summary)).diagnosis)
 
     counters = asyncio.run(watch())
     assert counters.growth_by_name("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000, "child": 10**6}

@@ -4,7 +4,7 @@ import pytest
 from planted_causes import recorded
 
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 
 LOOKUPS = ["nothing", "slow_syncs", "healthy_oltp", "one_branch", "far_server"]
 SCANS = ["no_index", "update_without_an_index"]
@@ -15,7 +15,7 @@ SCANS = ["no_index", "update_without_an_index"]
 @pytest.mark.parametrize("run", LOOKUPS + SCANS)
 def test_only_our_own_scans_are_found(run, kind, counter, monkeypatch):
     summary = recorded(f"{run}-{kind}")
-    counters = counters_of(summary.diagnosis)
+    counters = get_server_counters(summary.diagnosis)
     for name, rate in {counter: 3_000_000, "full_scans:": 60}.items():
         monkeypatch.setitem(counters.growth, name, counters.of(name) + rate * summary.seconds)
     rules = {finding.rule for finding in diagnose_recorded(summary, summary.diagnosis).findings}

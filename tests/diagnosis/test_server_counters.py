@@ -10,7 +10,7 @@ from phasekit import MS, Numbered, go, taking
 
 from ycsbpy.databases.common.watcher import CounterSample, ServerReading, ServerWatcher
 from ycsbpy.diagnosis.conclusion import diagnose_merged, diagnose_recorded
-from ycsbpy.measure.diagnosis import Diagnosis, counters_of
+from ycsbpy.measure.diagnosis import Diagnosis, get_server_counters
 from ycsbpy.measure.server_info import ServerCounters, Setup
 from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import OpKind, Phase
@@ -45,7 +45,7 @@ def reading(identity="", **counters):
 
 def grown(**growth):
     recorded = watched(reading(**dict.fromkeys(growth, 0)), reading(**growth))
-    return replace(recorded, _counters=replace(counters_of(recorded), seconds=RUN.seconds))
+    return replace(recorded, _counters=replace(get_server_counters(recorded), seconds=RUN.seconds))
 
 
 def rules(diagnosis):
@@ -82,7 +82,7 @@ def test_waits_that_are_longer_than_our_operations_are_those_of_others():
 )
 def test_counters_that_cannot_be_compared_cost_one_note(last, reason):
     diagnosis = diagnose_recorded(RUN, watched(reading(requests=100), last))
-    assert bool(counters_of(diagnosis).replaced) == (reason == "another server")
+    assert bool(get_server_counters(diagnosis).replaced) == (reason == "another server")
     assert reason in diagnosis.gap
     assert diagnosis.gap.isprintable()
     assert not rules(diagnosis)

@@ -11,7 +11,7 @@ from planted_causes import recorded
 from ycsbpy.diagnosis.call_profiles import CallProfile, choose_headline_call
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
-from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
+from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
 from ycsbpy.measure.problems import ProblemCause
 from ycsbpy.report.comparison.statement_changes import RunGroupCalls, describe_largest_change
 from ycsbpy.report.document import Document
@@ -26,7 +26,7 @@ ONE_BRANCH = "one_branch-postgresql-untimed"
 
 def diagnosed(name, *, is_whole=True, **changed_waits):
     summary = recorded(name)
-    counters = counters_of(summary.diagnosis)
+    counters = get_server_counters(summary.diagnosis)
     if changed_waits:
         counters = replace(counters, waits=replace(counters.waits, **changed_waits))
     recording = replace(summary.diagnosis, _counters=counters, gap="")
@@ -65,7 +65,7 @@ def test_the_long_statements_of_a_load_are_no_cause():
 
 
 def test_a_few_samples_prove_nothing():
-    waits = counters_of(recorded(ONE_BRANCH).diagnosis).waits.waits
+    waits = get_server_counters(recorded(ONE_BRANCH).diagnosis).waits.waits
     rare = tuple(replace(wait, hits=1) for wait in waits)
     assert "conflicts" not in [finding.rule for finding in diagnosed(ONE_BRANCH, waits=rare).findings]
 
@@ -77,7 +77,7 @@ def test_a_slow_statement_that_no_sample_has_met_is_not_said_to_run():
 
 
 def test_samples_with_the_sessions_of_others_are_not_used():
-    waits = counters_of(recorded(ONE_BRANCH).diagnosis).waits.waits
+    waits = get_server_counters(recorded(ONE_BRANCH).diagnosis).waits.waits
     summary = diagnosed(ONE_BRANCH, sessions=100, waits=tuple(replace(one, seconds=3 * one.seconds) for one in waits))
     assert "the same name" in summary.diagnosis.gap
     for each in (summary, diagnosed(ONE_BRANCH, is_whole=False)):

@@ -8,7 +8,7 @@ from tidb_recordings import answers, recorded, statement_counters
 
 from ycsbpy.databases.tidb.statement_summary import parse_rows, row_deltas
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
-from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
+from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
 from ycsbpy.measure.statement_names import normalize_statement
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.formatting.details import phase_details
@@ -47,7 +47,7 @@ def phase(name):
 
 
 def changed(summary, growth):
-    counters = counters_of(summary.diagnosis)
+    counters = get_server_counters(summary.diagnosis)
     counters = replace(counters, growth={**counters.growth, **growth})
     return diagnose_recorded(summary, replace(summary.diagnosis, _counters=counters))
 
@@ -86,7 +86,9 @@ def test_findings_name_their_subjects():
     assert "about 4,900 rows of item" in phase("full_scan").findings[0].evidence
     assert dominant_call_of(phase("hot_row_in_transaction").diagnosis).text.endswith("FOR UPDATE")
     assert phase("deadlocks").findings[0].title == "Deadlocks"
-    holders = {name: counters_of(phase(name).diagnosis).waits.holders for name in CAUSES if name.endswith("root")}
+    holders = {
+        name: get_server_counters(phase(name).diagnosis).waits.holders for name in CAUSES if name.endswith("root")
+    }
     assert [name for name, found in holders.items() if max(found, key=found.get) == "foreign"] == ["foreign_lock_root"]
     slow = phase("slow_store_pd")
     [behind_the_proxy] = [store.id for store in slow.diagnosis.stores if store.address.endswith(":23170")]
@@ -96,7 +98,7 @@ def test_findings_name_their_subjects():
 @pytest.mark.parametrize(("cores_of_other_node", "advice"), [(7.5, "Add nodes"), (1.0, "Spread the clients")])
 def test_a_full_node(cores_of_other_node, advice):
     summary = phase("healthy_oltp_pd")
-    seconds = counters_of(summary.diagnosis).seconds
+    seconds = get_server_counters(summary.diagnosis).seconds
     nodes = {"node_cpu_s:node": 7.5 * seconds, "node_cpu_s:other": cores_of_other_node * seconds}
     first = changed(summary, nodes | {"node_cores:node": 8, "node_cores:other": 8}).findings[0]
     assert (first.rule, first.advice[: len(advice)]) == ("full_tidb", advice)
@@ -104,7 +106,7 @@ def test_a_full_node(cores_of_other_node, advice):
 
 def test_the_executions_of_others_do_not_count_as_our_time():
     summary = phase("slow_pd")
-    doubled = {name: 2 * value for name, value in counters_of(summary.diagnosis).growth.items() if ":" in name}
+    doubled = {name: 2 * value for name, value in get_server_counters(summary.diagnosis).growth.items() if ":" in name}
     for ours, with_others in zip(summary.diagnosis.breakdowns, changed(summary, doubled).breakdowns, strict=True):
         assert with_others.parts_ns == pytest.approx(ours.parts_ns, rel=0.05, abs=50_000)
 
@@ -151,7 +153,7 @@ def test_one_line_has_the_regions_or_says_how_to_get_them(name, titles):
 
 def test_regions_that_move_are_drawn():
     document, summary = recorded("healthy_b_pd"), phase("healthy_b_pd")
-    counters = counters_of(summary.diagnosis)
+    counters = get_server_counters(summary.diagnosis)
     first = counters.regions[0]
     moved = replace(first, second=5.0, replicas={**first.replicas, 99: 2})
     pages = []

@@ -13,7 +13,7 @@ from ycsbpy.databases.tidb import ddl_jobs
 from ycsbpy.databases.tidb.counters import read_tidb_stats
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.statement_names import normalize_statement, statement_name
 from ycsbpy.observe.events import with_ddl_jobs
 from ycsbpy.report.document import from_json, to_json
@@ -125,12 +125,12 @@ def test_ddl_jobs_of_the_phase_are_findings_and_events(monkeypatch):
 )
 def test_only_a_low_hit_rate_of_the_plan_cache_is_shown(executions, misses, uncacheable, expected):
     summary, words = replace(watched(), clients=100), normalize_statement(SCAN)
-    counters = counters_of(summary.diagnosis)
+    counters = get_server_counters(summary.diagnosis)
     growth = {f"executions:{words}": executions, f"plan_misses:{words}": misses, f"uncacheable:{words}": uncacheable}
     counters = replace(counters, growth=counters.growth | growth, why_uncacheable={words: "<why>"})
     summary = replace(summary, diagnosis=diagnose_recorded(summary, replace(summary.diagnosis, _counters=counters)))
     (stored,) = from_json(json.loads(json.dumps(to_json(replace(recorded("full_scan"), phases=(summary,)))))).phases
-    assert [(low.hit_rate, low.reason) for low in counters_of(stored.diagnosis).low_plan_cache] == expected
+    assert [(low.hit_rate, low.reason) for low in get_server_counters(stored.diagnosis).low_plan_cache] == expected
     assert (
         ("Plan cache" in dict(phase_details(stored))) == ("Plan cache" in diagnosis_section(stored)) == bool(expected)
     )

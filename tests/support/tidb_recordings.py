@@ -15,7 +15,7 @@ from pathlib import Path
 from ycsbpy.databases.tidb import statement_summary
 from ycsbpy.databases.tidb.nodes import node_metric_deltas, parse_node_metrics, with_tidb_request_times
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.report.document import from_json
 
 
@@ -43,7 +43,7 @@ def recorded(name):
     """The document of a recording. Its counters and findings are made anew from TiDB's answers."""
     document = from_json(_files()[f"{name}.json"])
     (summary,) = document.phases
-    counters, stores = counters_of(summary.diagnosis), summary.diagnosis.stores
+    counters, stores = get_server_counters(summary.diagnosis), summary.diagnosis.stores
     growth = {name: value for name, value in counters.growth.items() if name.startswith("machine_")}
     growth |= statement_counters(name, {text for counts in summary.calls.values() for text in counts.statements})
     if metrics := answers(name)["metrics"]:

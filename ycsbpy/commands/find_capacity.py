@@ -23,7 +23,7 @@ from ycsbpy.jobs.build import build_run_job
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.objectives import SloMissCount
 from ycsbpy.measure.phase_counts import PhaseCounts
@@ -555,7 +555,7 @@ class RateSearch:
         """
         summary = summary_of(counts_of(full_summary).since(step.warmup_counts, step.series, step.inner_series))
         if (known := full_summary.diagnosis) is not None:
-            if (counters := counters_of(known)) is not None:
+            if (counters := get_server_counters(known)) is not None:
                 # The server's counters include the settling period. Drop its wait samples, which would be attributed to
                 # the measured seconds.
                 lag_s = counters.lag_s + step.warmup_counts.elapsed_ns / NS_PER_SECOND

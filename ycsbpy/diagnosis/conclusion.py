@@ -16,7 +16,7 @@ from ycsbpy.diagnosis.server_metrics import ServerMetrics
 from ycsbpy.diagnosis.server_rules import find_server_causes, server_event_findings
 from ycsbpy.diagnosis.server_time import attribute_server_time
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
-from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, MIN_DIAGNOSED_DURATION_S, Diagnosis, counters_of
+from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, MIN_DIAGNOSED_DURATION_S, Diagnosis, get_server_counters
 from ycsbpy.measure.server_info import Setup
 from ycsbpy.measure.store_info import shift_timestamps
 from ycsbpy.ops import TOTAL
@@ -74,7 +74,7 @@ def diagnose(
 
 def diagnose_recorded(summary: Summary, recorded: Diagnosis, *, is_whole: bool = True) -> Diagnosis:
     """Diagnose a phase on any database, using the server metrics that a watcher or an earlier diagnosis recorded."""
-    counters = counters_of(recorded)
+    counters = get_server_counters(recorded)
     if counters is None:
         return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)
     undivided = PhaseMetrics(
@@ -135,7 +135,7 @@ def diagnose_merged(
     first = next((shard for shard in shards if shard.diagnosis), None)
     if first is None or first.diagnosis is None:
         return diagnose(merged, problem="the shard that reads the stores has no result") if is_wanted else None
-    if (counters := counters_of(first.diagnosis)) is not None:
+    if (counters := get_server_counters(first.diagnosis)) is not None:
         # A shard that began later may have been warming up until then.
         apart_s = (max(shard.started_wall_ns for shard in shards) - first.started_wall_ns) / 1e9
         recorded = replace(first.diagnosis, _counters=replace(counters, lag_s=counters.lag_s + apart_s))

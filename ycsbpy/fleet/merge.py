@@ -19,7 +19,7 @@ from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_merged
 from ycsbpy.errors import RunError, UsageError
-from ycsbpy.measure.collector import missing_window_problems
+from ycsbpy.measure.collector import truncated_time_series_warnings
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, ProblemKind, has_problem, make_problem
 from ycsbpy.measure.summary import LoadGenerator, counts_of, summary_of
@@ -131,7 +131,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     seen = [*_merge_problems({shard: _shard_only_problems(part.problems) for shard, part in parts.items()})]
     if timeline:
         merged = replace(merged, windows=timeline)
-        seen += missing_window_problems(timeline)
+        seen += truncated_time_series_warnings(timeline)
     if max(begun) - min(begun) > MAX_START_SKEW_NS:
         # Otherwise the rate would look higher than it was at any time.
         merged = replace(merged, elapsed_ns=ended_ns - min(begun))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.jobs.probes import LivenessProber
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
 from ycsbpy.runner.run_problems import with_diagnosis
 from ycsbpy.workload.base import Workload
@@ -98,7 +98,7 @@ async def _start_watcher_and_run(watcher: Watcher, job: Job, request: PhaseReque
 def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tuple[LivenessProbe, ...]) -> Summary:
     from ycsbpy.diagnosis.conclusion import diagnose_recorded
 
-    counters = counters_of(recorded)
+    counters = get_server_counters(recorded)
     if counters is not None:
         if type(job.workload).own_calls is not Workload.own_calls:
             counters = replace(counters, requests_per_record={})  # unknown for custom operations

@@ -30,7 +30,7 @@ BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _MISSING_ROWS_EVENT = "missing rows"
 """The name of the event that a scenario counts when a statement finds no row but should have."""
 _MAX_MISSING_FRACTION = 0.01
-_REDIS_COMMAND = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
+_REDIS_COMMAND_PATTERN = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,7 +124,7 @@ def reads_rows(counts: CallCounts) -> bool:
 
     Such counts give no hit ratio. This is inferred from the statements, so that it also works for stored reports.
     """
-    return not counts.key_calls and not all(map(_REDIS_COMMAND.fullmatch, counts.statements))
+    return not counts.key_calls and not all(map(_REDIS_COMMAND_PATTERN.fullmatch, counts.statements))
 
 
 def first_attempts(counts: CallCounts) -> int:

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.windows import StoreWindow
 
-__all__ = ["Collector", "ErrorLog", "make_window", "missing_window_problems", "new_recorder"]
+__all__ = ["Collector", "ErrorLog", "make_window", "new_recorder", "truncated_time_series_warnings"]
 
 _INITIAL_WINDOWS_KEPT = 60
 
@@ -103,11 +103,11 @@ class Collector:
         self._inner_totals: Counts = {}
         self._inner_window: Counts = {}
         self._sinks = sinks
-        self._origin = origin_ns
+        self._phase_start_ns = origin_ns
         self._paced = paced
         self._totals: Counts = {}
-        self._window: Counts = {}
-        self._window_start = 0
+        self._interval_counts: Counts = {}
+        self._interval_start_ns = 0
         self._last_window_end_ns = 0
         self.windows: WindowLog | list[Window] = WindowLog() if keeps_all_windows else []
         """All windows so far. Without ``keeps_all_windows``, only the earliest and the latest ones."""
@@ -125,12 +125,12 @@ class Collector:
         for recorder in self._recorders:
             _merge(fresh, recorder.take())
             recorder.flush_samples()
-        waited = _waits_by_kind(dropped, (self._totals, fresh))
+        waited = _distribute_dropped_waits(dropped, (self._totals, fresh))
         _merge(fresh, waited)
         _merge(self._totals, fresh)
-        _merge(self._window, fresh)
-        fresh_inner = self._drain_inner_recorder(waited)
-        end = now_ns - self._origin
+        _merge(self._interval_counts, fresh)
+        fresh_inner = self._drain_read_modify_write_recorder(waited)
+        end = now_ns - self._phase_start_ns
         if self._sinks:
             series, inner = self._series_with_total(fresh), self._series_by_name(fresh_inner)
             for sink in self._sinks:
@@ -144,7 +144,7 @@ class Collector:
             index_windows(self.windows)
         return window
 
-    def _drain_inner_recorder(self, waited: Counts) -> Counts:
+    def _drain_read_modify_write_recorder(self, waited: Counts) -> Counts:
         """Collect the new latencies of the reads and updates inside read-modify-writes.
 
         ``waited`` has the wait times of operations that were due but never started. The wait of such a
@@ -164,9 +164,9 @@ class Collector:
 
     def close_interval(self) -> Interval:
         """Return the counts since the previous call, as an interval that ends at the last ``close_window``."""
-        window, self._window = self._window, {}
+        window, self._interval_counts = self._interval_counts, {}
         inner_window, self._inner_window = self._inner_window, {}
-        start, self._window_start = self._window_start, self._last_window_end_ns
+        start, self._interval_start_ns = self._interval_start_ns, self._last_window_end_ns
         return Interval(
             start,
             self._last_window_end_ns,
@@ -186,7 +186,7 @@ class Collector:
 
     def problems(self) -> tuple[Problem, ...]:
         """Return a warning if the time series is incomplete."""
-        return missing_window_problems(self.windows) if isinstance(self.windows, WindowLog) else ()
+        return truncated_time_series_warnings(self.windows) if isinstance(self.windows, WindowLog) else ()
 
     def accounting(self) -> dict[str, Accounting]:
         """Count the finished operations of each kind by outcome. ``planned`` is set to the number that finished."""
@@ -223,7 +223,7 @@ class Collector:
         return series
 
 
-def missing_window_problems(log: WindowLog) -> tuple[Problem, ...]:
+def truncated_time_series_warnings(log: WindowLog) -> tuple[Problem, ...]:
     """Return a warning if the time series is incomplete because its temporary file could not be written."""
     if not log.problem:
         return ()
@@ -245,7 +245,7 @@ def _merge(into: Counts, fresh: Mapping[CountsKey, LatencyCounts]) -> None:
             into[key] = counts.copy()
 
 
-def _waits_by_kind(waits: Iterable[tuple[int, int]], counted: Iterable[Counts]) -> Counts:
+def _distribute_dropped_waits(waits: Iterable[tuple[int, int]], counted: Iterable[Counts]) -> Counts:
     """Assign the wait times of operations that were due but never started to operation kinds.
 
     Each kind gets a part proportional to its number of successful operations.

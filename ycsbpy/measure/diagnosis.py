@@ -246,7 +246,7 @@ class Diagnosis:
         )
 
 
-def counters_of(diagnosis: Diagnosis) -> ServerCounters | None:
+def get_server_counters(diagnosis: Diagnosis) -> ServerCounters | None:
     """Return a diagnosis's server counters, which are not part of the public API."""
     return diagnosis._counters  # noqa: SLF001
 

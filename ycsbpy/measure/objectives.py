@@ -42,7 +42,7 @@ _SLO_PATTERN = re.compile(
 _NS_PER_UNIT = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9}
 _UNITS = (("s", 10**9), ("ms", 10**6), ("us", 10**3), ("ns", 1))
 _METRIC_ALIASES = {"mean": "mean", "avg": "mean", "median": "p50", "max": "max", "errors": "errors", "rate": "rate"}
-_EXAMPLES = "READ.p99<5ms, errors<0.1% or rate>=99%"
+_SLO_EXAMPLES = "READ.p99<5ms, errors<0.1% or rate>=99%"
 
 
 class LatencyHistogram(Protocol):
@@ -124,7 +124,7 @@ class Objective:
         match = _SLO_PATTERN.fullmatch(text.strip())
         figure = match["figure"].lower() if match else ""
         if match is None or not (match["rank"] or figure in _METRIC_ALIASES):
-            raise ValueError(f'"{written}" is not an SLO; write for example {_EXAMPLES}')
+            raise ValueError(f'"{written}" is not an SLO; write for example {_SLO_EXAMPLES}')
         kind = _normalize_operation_name(match["kind"])
         figure = _METRIC_ALIASES.get(figure) or _parse_percentile(match["rank"])
         name = figure if kind == TOTAL else f"{kind}.{figure}"

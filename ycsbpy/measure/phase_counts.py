@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 __all__ = ["PhaseCounts"]
 
 
-def _add_rates(left: _RatePoints, right: _RatePoints) -> _RatePoints:
+def _add_rate_schedules(left: _RatePoints, right: _RatePoints) -> _RatePoints:
     return tuple((second, rate + more) for (second, rate), (_, more) in zip(left, right, strict=False))
 
 
@@ -49,11 +49,11 @@ def _add_times(left: _TimesByKind, right: _TimesByKind) -> _TimesByKind:
     return {kind: added((left.get(kind, {}), right.get(kind, {}))) for kind in {**left, **right}}
 
 
-def _common_engine(left: str, right: str) -> str:
+def _merge_engine_names(left: str, right: str) -> str:
     return "mixed" if left and right and left != right else left or right
 
 
-def _cap_call_maxima(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
+def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
     """Limit each statement's maximum latency to the maximum latency of the operation that sent it.
 
     This is needed for a time slice of a phase: maxima cannot be subtracted, so the statements' maxima still cover the
@@ -75,7 +75,7 @@ class PhaseCounts:
     phase: str = first_nonempty_field("")
     clients: int = summed_field(default=0)
     target: float | None = optional_merged_field(operator.add)
-    targets: _RatePoints = merged_field(_add_rates, default=())
+    targets: _RatePoints = merged_field(_add_rate_schedules, default=())
     batch: int = merged_field(max, default=1)
     # Counted while the phase runs.
     begun: int = summed_field(default=0)
@@ -94,7 +94,7 @@ class PhaseCounts:
     times: _TimesByKind = merged_field(_add_times, default_factory=dict)
     calls: Mapping[str, CallCounts] = summed_mapping_field()
     records_by_kind: Mapping[str, int] = summed_mapping_field()
-    engine: str = merged_field(_common_engine, default="")
+    engine: str = merged_field(_merge_engine_names, default="")
     why_python: str = first_nonempty_field("")
     sql_scenario: str = first_nonempty_field("")
     tpmc_operation: str = first_nonempty_field("")
@@ -131,7 +131,7 @@ class PhaseCounts:
             scheduled_ns=max(0, self.scheduled_ns - start_ns),
             by_kind={kind: ended for kind, ended in part.by_kind.items() if ended.done},
             errors=tuple(error for error in errors if error.count),
-            calls={kind: _cap_call_maxima(calls, series, kind) for kind, calls in part.calls.items()},
+            calls={kind: _cap_statement_max_latencies(calls, series, kind) for kind, calls in part.calls.items()},
             series=series,
             inner=inner,
             windows=[

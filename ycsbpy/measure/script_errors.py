@@ -42,7 +42,7 @@ RARE_OPERATION_FRACTION = 0.1
 _STATEMENT_SEPARATOR = "; the statement: "
 _MAX_LINE_CHARS = 300
 _MAX_STATEMENTS_SHOWN = 3
-_DUPLICATE_NUMERIC_KEY = re.compile(r"Duplicate entry '\d+' for key")
+_DUPLICATE_NUMERIC_KEY_PATTERN = re.compile(r"Duplicate entry '\d+' for key")
 
 
 class ScriptErrorResult(Result):
@@ -54,19 +54,19 @@ class ScriptErrorResult(Result):
     __slots__ = ()
 
 
-class _Bug(NamedTuple):
+class _ScriptErrorDetails(NamedTuple):
     """A script error's message, and the statement that failed, if any."""
 
     message: str
     statement: str
 
     @classmethod
-    def from_summary(cls, summary: Summary, error: ErrorCount) -> _Bug:
+    def from_summary(cls, summary: Summary, error: ErrorCount) -> _ScriptErrorDetails:
         message = error.example + _auto_increment_hint([error], is_load=summary.phase == "load")
         return cls(message, next(iter(_failed_statements(summary.calls, error)), ""))
 
     @classmethod
-    def from_stored_text(cls, text: str) -> _Bug:
+    def from_stored_text(cls, text: str) -> _ScriptErrorDetails:
         """Split a stored problem text into the error message and the failed statement.
 
         This is needed for a sweep's failed runs, of which only that text is saved.
@@ -88,7 +88,9 @@ class ScriptError(RunError):
 
     def __init__(self, problems: Iterable[Problem], files: Sequence[str] = (), phases: Iterable[Summary] = ()) -> None:
         self.problems = tuple(problems)
-        super().__init__("\n".join(_format_with_source_line(bug, files) for bug in _bugs_of(self.problems, phases)))
+        super().__init__(
+            "\n".join(_format_with_source_line(bug, files) for bug in _script_error_details(self.problems, phases))
+        )
 
 
 def always_failing_operations(
@@ -113,7 +115,7 @@ def script_error_problems(summary: Summary, names: Iterable[str]) -> list[Proble
     for name in names:
         error = next((one for one in summary.errors if one.kind == name and one.is_mistake), None)
         if error is not None and error.example not in problems:
-            text = _Bug.from_summary(summary, error).text
+            text = _ScriptErrorDetails.from_summary(summary, error).text
             kind = ProblemKind.OPERATIONS_FAILED if summary.accounting.failed else ProblemKind.OUTCOME_UNKNOWN
             problems[error.example] = make_problem(kind, text, RunError.exit_code, cause=ProblemCause.MISTAKE)
     return list(problems.values())
@@ -144,7 +146,7 @@ def _auto_increment_hint(errors: Iterable[ErrorCount], *, is_load: bool) -> str:
 
     MySQL, MariaDB and TiDB generate an id for record 0, which then collides with the id of another record.
     """
-    if is_load and any(_DUPLICATE_NUMERIC_KEY.search(error.example) for error in errors):
+    if is_load and any(_DUPLICATE_NUMERIC_KEY_PATTERN.search(error.example) for error in errors):
         return "; if the key is AUTO_INCREMENT, insert draw.number + 1, because the server replaces the id 0"
     return ""
 
@@ -159,12 +161,14 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
     return sorted(at_location or failed, key=lambda text: -failed[text].failed)
 
 
-def _bugs_of(problems: Iterable[Problem], phases: Iterable[Summary]) -> list[_Bug]:
+def _script_error_details(problems: Iterable[Problem], phases: Iterable[Summary]) -> list[_ScriptErrorDetails]:
     """Return the error message and failed statement behind each script error in ``problems``, with secrets masked."""
-    bugs = (_Bug.from_summary(phase, error) for phase in phases for error in phase.errors if error.is_mistake)
-    masked = (_Bug(safe_text(bug.message), safe_text(bug.statement)) for bug in bugs)
+    bugs = (
+        _ScriptErrorDetails.from_summary(phase, error) for phase in phases for error in phase.errors if error.is_mistake
+    )
+    masked = (_ScriptErrorDetails(safe_text(bug.message), safe_text(bug.statement)) for bug in bugs)
     by_text = {bug.text: bug for bug in masked}
-    return [by_text.get(problem.text) or _Bug.from_stored_text(problem.text) for problem in problems]
+    return [by_text.get(problem.text) or _ScriptErrorDetails.from_stored_text(problem.text) for problem in problems]
 
 
 def _source_location(message: str) -> str:
@@ -175,7 +179,7 @@ def _source_location(message: str) -> str:
     return message.partition(": ")[0]
 
 
-def _format_with_source_line(bug: _Bug, files: Sequence[str]) -> str:
+def _format_with_source_line(bug: _ScriptErrorDetails, files: Sequence[str]) -> str:
     """Format a script error with its source line, or with the failed statement if that line does not contain it."""
     message, statement = bug
     file, _, line = _source_location(message).rpartition(":")

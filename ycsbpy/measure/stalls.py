@@ -6,7 +6,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.window_index import FAILURE_SUFFIXES, index_windows
@@ -73,7 +73,7 @@ def _describe_stall_cause(summary: Summary) -> str:
 
     The probes may have reached a new leader, or a router whose shard had no leader.
     """
-    counters = counters_of(summary.diagnosis) if summary.diagnosis else None
+    counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     if counters is not None and counters.replaced:
         return "another server has taken over, so they probably waited for an election or a failover"
     return (
@@ -130,7 +130,7 @@ def _state_of_server(summary: Summary, stall: _Stall) -> _ServerState:
 
 
 def _probes_during(summary: Summary, stall: _Stall) -> list[LivenessProbe]:
-    counters = counters_of(summary.diagnosis) if summary.diagnosis else None
+    counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     start_ns, end_ns = summary.started_wall_ns + stall.start_ns, summary.started_wall_ns + stall.end_ns
     return [probe for probe in counters.probes if start_ns <= probe.asked_wall_ns <= end_ns] if counters else []
 

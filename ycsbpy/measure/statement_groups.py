@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
 __all__ = ["group_key", "group_statements", "sum_statement_groups", "wildcard_table_name"]
 
-_TABLE = re.compile(r"""\b(?:FROM|JOIN|INTO|UPDATE|TABLE) ([\w.`"]+)""", re.IGNORECASE)
-_WORD = re.compile(r"\b([^\W\d]\w*)")
+_TABLE_NAME_PATTERN = re.compile(r"""\b(?:FROM|JOIN|INTO|UPDATE|TABLE) ([\w.`"]+)""", re.IGNORECASE)
+_IDENTIFIER_PATTERN = re.compile(r"\b([^\W\d]\w*)")
 _MIN_TABLES_PER_GROUP = 3
 _OUTLIER_LATENCY_FACTOR, _OUTLIER_TIME_FRACTION = 3, 0.25
 
@@ -31,8 +31,8 @@ def wildcard_table_name(table: str) -> str:
 
 def group_key(text: str) -> str:
     """Return a key that is equal for statements that differ only in their table numbers."""
-    tables = set(_WORD.findall(" ".join(_TABLE.findall(text))))
-    return _WORD.sub(lambda word: wildcard_table_name(word[0]) if word[0] in tables else word[0], text)
+    tables = set(_IDENTIFIER_PATTERN.findall(" ".join(_TABLE_NAME_PATTERN.findall(text))))
+    return _IDENTIFIER_PATTERN.sub(lambda word: wildcard_table_name(word[0]) if word[0] in tables else word[0], text)
 
 
 def group_statements(statements: Mapping[str, StatementCounts], *, keep_slow: bool = True) -> dict[str, list[str]]:
@@ -49,7 +49,7 @@ def group_statements(statements: Mapping[str, StatementCounts], *, keep_slow: bo
         slow = _slow_outliers({text: statements[text] for text in texts}) if keep_slow else []
         alike = [text for text in texts if text not in slow]
         if len(alike) >= _MIN_TABLES_PER_GROUP:
-            groups |= {_common_name(alike): alike} | {text: [text] for text in slow}
+            groups |= {_wildcard_statement_name(alike): alike} | {text: [text] for text in slow}
         else:
             groups |= {text: [text] for text in texts}
     return groups
@@ -75,6 +75,6 @@ def _slow_outliers(group: Mapping[str, StatementCounts]) -> list[str]:
     ]
 
 
-def _common_name(texts: Sequence[str]) -> str:
-    pieces = zip(*map(_WORD.split, texts), strict=True)
+def _wildcard_statement_name(texts: Sequence[str]) -> str:
+    pieces = zip(*map(_IDENTIFIER_PATTERN.split, texts), strict=True)
     return "".join(forms[0] if len(set(forms)) == 1 else wildcard_table_name(forms[0]) for forms in pieces)

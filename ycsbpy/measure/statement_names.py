@@ -11,7 +11,7 @@ TRUNCATION_SUFFIX = "…"
 """The suffix of a statement name that was truncated."""
 
 _MAX_NAME_CHARS = 4000
-_TOKEN = re.compile(
+_SQL_TOKEN_PATTERN = re.compile(
     r"""`\d[^`]*` | `(?P<name>[^`]*)`?
     | /\*T?!(?:\[[^]]*\]|\d+)?                                         # what follows is code, not a comment
     | /\*.*?(?:\*/|$) | (?:--\s|\#)[^↵]*
@@ -44,5 +44,5 @@ def normalize_statement(name: str) -> str:
 
     The result is the same for ycsbpy's name of a statement and for the text in TiDB's statement summary.
     """
-    words = (token["word"] or token["name"] for token in _TOKEN.finditer(name.lower()))
+    words = (token["word"] or token["name"] for token in _SQL_TOKEN_PATTERN.finditer(name.lower()))
     return " ".join(word for word in words if word and word not in _TIME_WRAPPER_KEYWORDS)

@@ -22,7 +22,7 @@ __all__ = [
     "summarize_stores",
 ]
 
-_LOCATION_SETTING = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
+_LOCATION_SETTING_PATTERN = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
 """Matches a store's addresses, paths and labels, which differ between any two clusters."""
 
 
@@ -108,7 +108,7 @@ def summarize_stores(stores: Sequence[Store]) -> dict[str, str]:
         **{
             name: _format_value_counts(store.config.get(name, "unset") or '""' for store in stores if store.config)
             for name in settings
-            if not _LOCATION_SETTING.search(name)
+            if not _LOCATION_SETTING_PATTERN.search(name)
         },
     }
     return {name: text for name, text in info.items() if text}

@@ -452,12 +452,12 @@ class Summary:
         return summary_of(counts_of(self) + counts_of(other))
 
 
-_SHARED_FIELDS = tuple(one.name for one in fields(PhaseCounts) if one.name != "begun")
+_FIELDS_FROM_PHASE_COUNTS = tuple(one.name for one in fields(PhaseCounts) if one.name != "begun")
 
 
 def summary_of(counts: PhaseCounts) -> Summary:
     """Build a phase's summary from its counters. SLO verdicts, recovery and diagnosis are added later."""
-    values = {name: getattr(counts, name) for name in _SHARED_FIELDS}
+    values = {name: getattr(counts, name) for name in _FIELDS_FROM_PHASE_COUNTS}
     if counts.records_by_kind:  # each load step has its own batch size and a short last batch
         values["short_batch"] = counts.accounting.ok * counts.batch - sum(counts.records_by_kind.values())
     return Summary(**values)
@@ -476,7 +476,9 @@ def sql_throughputs(summary: Summary) -> dict[str, float]:
 
 def counts_of(summary: Summary) -> PhaseCounts:
     """Return the raw counters that a summary was built from."""
-    return PhaseCounts(begun=summary.accounting.done, **{name: getattr(summary, name) for name in _SHARED_FIELDS})
+    return PhaseCounts(
+        begun=summary.accounting.done, **{name: getattr(summary, name) for name in _FIELDS_FROM_PHASE_COUNTS}
+    )
 
 
 def _metric_columns(

@@ -156,10 +156,10 @@ class WindowLog(Sequence[Window]):
 
     def __init__(self, windows: Iterable[Window] = ()) -> None:
         self._file: IO[bytes] | None = None
-        self._written = 0
+        self._flushed_bytes = 0
         self._buffer = bytearray()
         """The encoded windows that have not been written to the file yet."""
-        self._ends = array("Q", [0])
+        self._end_offsets = array("Q", [0])
         self.problem = ""
         for window in windows:
             self.append(window)
@@ -169,17 +169,17 @@ class WindowLog(Sequence[Window]):
         if self.problem:
             return
         self._buffer += json.dumps(window.to_json(), separators=(",", ":")).encode()
-        self._ends.append(self._written + len(self._buffer))
+        self._end_offsets.append(self._flushed_bytes + len(self._buffer))
         if len(self._buffer) < _FLUSH_THRESHOLD_BYTES:
             return
         try:
             self._file = self._file or TemporaryFile(buffering=0)  # noqa: SIM115  closed with the log
-            written = os.pwrite(self._file.fileno(), self._buffer, self._written)
+            written = os.pwrite(self._file.fileno(), self._buffer, self._flushed_bytes)
         except OSError as error:
             if len(self._buffer) > _MAX_BUFFER_BYTES:
                 self.problem = error.strerror or str(error)
             return
-        self._written += written
+        self._flushed_bytes += written
         del self._buffer[:written]
 
     def __del__(self) -> None:
@@ -187,7 +187,7 @@ class WindowLog(Sequence[Window]):
             self._file.close()
 
     def __len__(self) -> int:
-        return len(self._ends) - 1
+        return len(self._end_offsets) - 1
 
     @overload
     def __getitem__(self, place: int) -> Window: ...
@@ -199,9 +199,9 @@ class WindowLog(Sequence[Window]):
         return Window.from_json(json.loads(self._read_json(range(len(self))[place])))
 
     def _read_json(self, index: int) -> str:
-        begin, end = self._ends[index : index + 2]
-        text = bytes(self._buffer[max(0, begin - self._written) : max(0, end - self._written)])
-        if self._file is not None and begin < self._written:
+        begin, end = self._end_offsets[index : index + 2]
+        text = bytes(self._buffer[max(0, begin - self._flushed_bytes) : max(0, end - self._flushed_bytes)])
+        if self._file is not None and begin < self._flushed_bytes:
             text = os.pread(self._file.fileno(), end - begin - len(text), begin) + text
         return text.decode()
 

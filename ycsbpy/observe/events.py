@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_COMPLETE_TEXT, measure_recovery
@@ -66,7 +66,7 @@ def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
 def with_ddl_jobs(events: Iterable[ClusterEvent], phases: Iterable[Summary]) -> list[ClusterEvent]:
     """Return the events in time order, plus the DDL jobs that the diagnosis found, without duplicates."""
     found = list(events)
-    for counters in filter(None, (counters_of(phase.diagnosis) for phase in phases if phase.diagnosis)):
+    for counters in filter(None, (get_server_counters(phase.diagnosis) for phase in phases if phase.diagnosis)):
         for job in counters.ddl_jobs:
             found.append(ClusterEvent(job.from_wall_ns, "ddl", f"{job.name} is running"))
             if job.has_ended:

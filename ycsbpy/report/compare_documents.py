@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ObjectiveMissed, UsageError
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.store_info import diff_stores
@@ -357,7 +357,7 @@ def _server_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield unequal
     diagnoses = [each.run.diagnosis for each in runs]  # TiKV's settings are compared separately
     for name, values in differing_server_settings(
-        [each.setup for each in diagnoses if each and (counters_of(each) or not each.stores)]
+        [each.setup for each in diagnoses if each and (get_server_counters(each) or not each.stores)]
     ).items():
         yield f"the servers differ in {name}: {', '.join(values)}"
 

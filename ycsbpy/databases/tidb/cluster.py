@@ -13,7 +13,7 @@ from ycsbpy.databases.tidb.nodes import node_metric_deltas, read_node_metrics, r
 from ycsbpy.databases.tidb.regions import RegionWatcher
 from ycsbpy.diagnosis.phases import ScrapeResult, StoreWatcher
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.server_info import Setup
 from ycsbpy.measure.store_info import shift_timestamps
@@ -103,7 +103,7 @@ class ClusterWatcher(NullObserver):
     async def end(self, summary: Summary) -> Summary:
         summary = await self._sql.end(summary)
         found = summary.diagnosis
-        if found is None or (counters := counters_of(found)) is None or self._regions is None:
+        if found is None or (counters := get_server_counters(found)) is None or self._regions is None:
             return summary
         origin_s, nodes = (
             summary.started_wall_ns / NS_PER_SECOND,

@@ -16,9 +16,9 @@ from ycsbpy.measure.diagnosis import (
     TIDB_STORE_WAIT_PARTS,
     UNATTRIBUTED_PARTS,
     UNEXPLAINED_TIME,
-    counters_of,
     dominant_call_of,
     explained_operation,
+    get_server_counters,
 )
 from ycsbpy.measure.problems import PROBLEM_KIND_BY_RULE, ProblemKind, has_problem
 from ycsbpy.measure.stalls import total_stall_ns
@@ -111,7 +111,7 @@ def describe_measurement_gap(summary: Summary) -> str:
     if diagnosis is None or any(each.rule not in _RULES_WITHOUT_ROOT_CAUSE for each in diagnosis.findings):
         return ""
     times = diagnosis.missed or diagnosis.breakdowns
-    min_ns = 0 if counters_of(diagnosis) is None else _NOTABLE_UNATTRIBUTED_NS
+    min_ns = 0 if get_server_counters(diagnosis) is None else _NOTABLE_UNATTRIBUTED_NS
     unknown = (
         (_sum_parts_ns(each, (*_ALL_UNATTRIBUTED_PARTS, *IN_STORES, *TIDB_STORE_WAIT_PARTS, "tidb")), each.mean_ns)
         for each in times

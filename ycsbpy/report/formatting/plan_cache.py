@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.report.formatting.detail_titles import DetailTitle
 from ycsbpy.wording import format_count
 
@@ -17,7 +17,7 @@ __all__ = ["plan_cache_lines"]
 
 def plan_cache_lines(summary: Summary) -> list[tuple[str, str]]:
     """Return a (title, sentence) pair on the worst plan cache hit rate, or nothing if no rate is low."""
-    counters = counters_of(summary.diagnosis) if summary.diagnosis else None
+    counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     if counters is None or not counters.low_plan_cache:
         return []
     worst, *others = counters.low_plan_cache

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.server_info import TIDB_STORE_SETTING
 from ycsbpy.wording import format_count
 
@@ -20,7 +20,7 @@ _MAX_STORES_LISTED = 8
 
 
 def regions_of(summary: Summary) -> Sequence[RegionCounts]:
-    counters = counters_of(summary.diagnosis) if summary.diagnosis else None
+    counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     return counters.regions if counters else ()
 
 

@@ -9,7 +9,7 @@ from statistics import fmean
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.diagnosis import PARTS, counters_of
+from ycsbpy.measure.diagnosis import PARTS, get_server_counters
 from ycsbpy.measure.store_info import summarize_stores
 from ycsbpy.measure.waits import ACTIVITY_LABELS
 from ycsbpy.report.chart import ChartLine, Panel, render_chart
@@ -56,7 +56,7 @@ def sessions_section(summary: Summary) -> str:
     """Render a stacked chart of what the benchmark's server sessions were doing over time."""
     if (diagnosis := summary.diagnosis) is None:
         return ""
-    counters = counters_of(diagnosis)
+    counters = get_server_counters(diagnosis)
     waits = counters.waits if counters else None
     if waits is None or len(waits.times_s) < 2:
         return ""

@@ -15,7 +15,7 @@ from shared_servers import on
 from slow_disk import SlowMariaDB, SlowMongoDB, SlowMySQL, SlowPostgreSQL, SlowRedis
 
 import ycsbpy
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.report.document import read_document
 from ycsbpy.report.formatting.durability import describe_durability
 
@@ -49,8 +49,8 @@ def a_few_updates(loaded, **properties):
 def test_a_run_has_the_counters_and_says_when_writes_are_acknowledged(loaded):
     diagnosis = a_few_updates(loaded)
     assert not diagnosis.gap
-    assert counters_of(diagnosis).round_trip_s > 0
-    assert counters_of(diagnosis).of("requests") > 0
+    assert get_server_counters(diagnosis).round_trip_s > 0
+    assert get_server_counters(diagnosis).of("requests") > 0
     is_old_etcd = "version" in diagnosis.setup.write_settings
     when = "before or after a sync" if is_old_etcd else "after a sync"
     assert describe_durability(diagnosis.setup).startswith(f"acknowledged {when}, on one server")
@@ -73,7 +73,7 @@ def test_the_planted_cause_is_named(server, table, planted):
 @on(SlowMySQL, SlowMariaDB)
 def test_samples_find_the_current_holder_of_a_row_lock(server, table):
     """InnoDB caches its table of locks. A stale copy names the previous holder, which by then sends its next UPDATE."""
-    holders = counters_of(sleep_with_a_lock(Table(server, table)).diagnosis).waits.holders
+    holders = get_server_counters(sleep_with_a_lock(Table(server, table)).diagnosis).waits.holders
     assert holders.get("running", 0) <= holders["in_transaction"] / 4
 
 
@@ -92,7 +92,7 @@ def test_a_user_without_privileges_learns_of_locks_on_rows_but_not_their_holder(
 @pytest.mark.release
 def test_the_counters_of_a_run_with_workers_cover_all_shards(loaded):
     result = loaded.run(**CALM, workers=2)
-    assert counters_of(result.diagnosis).of("requests") > result.accounting.done / 2
+    assert get_server_counters(result.diagnosis).of("requests") > result.accounting.done / 2
     assert result.diagnosis.setup.syncs
 
 
@@ -171,7 +171,7 @@ def test_etcd_without_syncs():
     with Unsafe() as server:
         assert Table(server, "usertable").load(recordcount=20).diagnosis.setup.syncs is False
         large = Table(server, "large").load(recordcount=70, fieldcount=1, fieldlength=750_000, engine="native")
-        assert counters_of(large.diagnosis).of("syncs") == 1  # of a new segment of the log
+        assert get_server_counters(large.diagnosis).of("syncs") == 1  # of a new segment of the log
         assert large.diagnosis.setup.syncs is False
 
 
@@ -203,7 +203,7 @@ def test_a_user_of_sql_needs_no_privilege_for_the_counters(server, loaded):
     server.sql(f"CREATE USER {loaded.name}; GRANT SELECT, UPDATE ON {loaded.name} TO {loaded.name}")
     diagnosis = a_few_updates(loaded, recordcount=200, **{f"{server.database}.user": loaded.name})
     assert (diagnosis.gap, diagnosis.setup.syncs) == ("", True)
-    assert "requests" in counters_of(diagnosis).growth
+    assert "requests" in get_server_counters(diagnosis).growth
 
 
 @on(SlowRedis)
@@ -212,7 +212,7 @@ def test_a_user_of_redis_who_may_not_read_its_settings(server, loaded):
     diagnosis = a_few_updates(loaded, **{"redis.username": "few", "redis.password": "word"})
     assert "CONFIG GET" in diagnosis.gap
     assert not diagnosis.setup.syncs
-    assert "requests" in counters_of(diagnosis).growth
+    assert "requests" in get_server_counters(diagnosis).growth
 
 
 @on(MongoDB, fixture="secured")

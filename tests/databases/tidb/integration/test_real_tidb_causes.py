@@ -9,7 +9,7 @@ from shared_servers import on
 from tidb_cluster import TiDB
 
 import ycsbpy
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 
 pytestmark = [pytest.mark.real(only=True), on(TiDB)]
 
@@ -40,7 +40,7 @@ def test_a_cause_is_found_from_sql_alone(server, app, table, statement, transact
 
     summary = run(app, scenario, **DIAGNOSED)
     assert summary.findings[0].rule == rule
-    executions = counters_of(summary.diagnosis).growth_by_name("executions")
+    executions = get_server_counters(summary.diagnosis).growth_by_name("executions")
     executions.pop("begin", None)  # its row also has the earlier BEGINs of other users, once this user has sent one
     assert max(executions.values()) == summary.accounting.done  # on both nodes together
 
@@ -49,7 +49,7 @@ def test_with_pd_the_stores_nodes_and_regions_are_read(server, app, table):
     load(app, "workloada", table=table, recordcount=200, fieldcount=1, presplit=4, threadcount=4)
     named = {**DIAGNOSED, "maxexecutiontime": 8, "target": 20, "tikv.pd": server.pd_address}
     diagnosis = run(app, "workloada", table=table, **named).diagnosis
-    [store], counters = diagnosis.stores, counters_of(diagnosis)
+    [store], counters = diagnosis.stores, get_server_counters(diagnosis)
     assert counters.regions[-1].leaders == {store.id: 4}
     assert len(counters.growth_by_name("node_cpu_s")) == 2
     assert store.count("tidb.kv_prewrite") >= counters.of("commits") > 0

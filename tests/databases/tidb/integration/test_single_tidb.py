@@ -11,7 +11,7 @@ from shared_servers import on
 from tidb_cluster import SingleTiDB
 
 import ycsbpy
-from ycsbpy.measure.diagnosis import counters_of
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.statement_names import normalize_statement
 
 pytestmark = [pytest.mark.real, pytest.mark.release, on(SingleTiDB)]
@@ -59,7 +59,7 @@ def test_each_statement_is_found_in_the_summary(server, items):
             await db.sql(text.format(items), value)
 
     summary = diagnosed(server, each, 2)
-    executions = counters_of(summary.diagnosis).growth_by_name("executions")
+    executions = get_server_counters(summary.diagnosis).growth_by_name("executions")
     assert [executions.get(normalize_statement(text)) for text in summary.calls["each"].statements] == [2] * len(
         statements
     )
@@ -78,7 +78,7 @@ def test_low_hit_rates_of_the_plan_cache(server, items, setting, have_reasons):
         for column in ("n", "at"):
             await db.sql(f"SELECT {column} FROM {items} WHERE id BETWEEN $1 AND $2", 1, 5)
 
-    counters = counters_of(diagnosed(server, two, 50, **{"mysql.db": f"test?{setting}"}).diagnosis)
+    counters = get_server_counters(diagnosed(server, two, 50, **{"mysql.db": f"test?{setting}"}).diagnosis)
     assert [bool(low.reason) for low in counters.low_plan_cache] == have_reasons
 
 
@@ -88,7 +88,7 @@ def test_the_first_use_of_each_limit_is_no_needless_miss(server, items):
     async def scan(db, draw):
         await db.sql(f"SELECT n FROM {items} LIMIT $1", next(limits))
 
-    assert not counters_of(diagnosed(server, scan, 50).diagnosis).low_plan_cache
+    assert not get_server_counters(diagnosed(server, scan, 50).diagnosis).low_plan_cache
 
 
 def test_only_the_ddl_job_during_the_run_is_named(server, items):
@@ -100,7 +100,7 @@ def test_only_the_ddl_job_during_the_run_is_named(server, items):
         await db.sql(f"SELECT n FROM {items}")
 
     summary = diagnosed(server, read, 3, **{"mysql.user": "app", "mysql.session.time_zone": "+08:00"})
-    (job,) = counters_of(summary.diagnosis).ddl_jobs
+    (job,) = get_server_counters(summary.diagnosis).ddl_jobs
     assert f"add index on {items}" in job.name
     assert not summary.diagnosis.gap
 
