@@ -13,7 +13,7 @@ from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import Window, WindowLog
-from ycsbpy.observe.events import with_recovery
+from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.terminal.result_view import ResultView, as_text
 
@@ -57,5 +57,5 @@ def test_a_result_reads_only_a_few_windows_of_an_indexed_log(monkeypatch):
     summary, read, from_json = replace(summary, windows=WindowLog(summary.windows)), [], Window.from_json
     index_windows(summary.windows)
     monkeypatch.setattr(Window, "from_json", lambda data: read.append(data) or from_json(data))
-    assert "Recovery" in as_text(ResultView(with_recovery(replace(summary, diagnosis=diagnose(summary)), ())))
+    assert "Recovery" in as_text(ResultView(with_recovery_stats(replace(summary, diagnosis=diagnose(summary)), ())))
     assert len(read) < 30

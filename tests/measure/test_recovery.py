@@ -13,7 +13,7 @@ from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_COMPLETE_TEXT, Recovery, measure_recovery
 from ycsbpy.measure.summary import ErrorCount, Summary
 from ycsbpy.measure.windows import Window, WindowSeries
-from ycsbpy.observe.events import with_recovery
+from ycsbpy.observe.events import with_recovery_stats
 
 SECOND = 1_000_000_000
 START = 5_000 * SECOND
@@ -138,8 +138,8 @@ def with_conflicts(conflicts: int, timeouts: int = 0, unknown: int = 0) -> Summa
 
 
 def test_conflicting_transactions_are_no_fault() -> None:
-    assert with_recovery(with_conflicts(3), []).recovery is None
-    recovery = with_recovery(with_conflicts(3), [event(2.5, "lost")]).recovery
+    assert with_recovery_stats(with_conflicts(3), []).recovery is None
+    recovery = with_recovery_stats(with_conflicts(3), [event(2.5, "lost")]).recovery
     assert recovery is not None
     assert "first error after 2.5 s" in recovery.text
     assert "no operation failed" in recovery.text
@@ -147,18 +147,18 @@ def test_conflicting_transactions_are_no_fault() -> None:
 
 def test_an_exception_is_no_fault_if_it_is_the_scenarios_own() -> None:
     summary = replace(with_conflicts(3), errors=(ErrorCount("READ", "FAILED", "raised_KeyError", 3),))
-    assert with_recovery(summary, []).recovery is not None  # of a driver
-    assert with_recovery(replace(summary, calls={"READ": CallCounts(calls=3)}), []).recovery is None
+    assert with_recovery_stats(summary, []).recovery is not None  # of a driver
+    assert with_recovery_stats(replace(summary, calls={"READ": CallCounts(calls=3)}), []).recovery is None
 
 
 def test_conflicts_hide_when_other_operations_failed() -> None:
-    assert with_recovery(with_conflicts(3, timeouts=2), []).recovery is None
+    assert with_recovery_stats(with_conflicts(3, timeouts=2), []).recovery is None
 
 
 def test_a_conflict_with_an_unknown_outcome_is_a_fault() -> None:
-    recovery = with_recovery(with_conflicts(0, unknown=1), []).recovery
+    recovery = with_recovery_stats(with_conflicts(0, unknown=1), []).recovery
     assert recovery is not None
     assert "first error after 1.0 s" in recovery.text
-    recovery = with_recovery(with_conflicts(2, unknown=1), [event(0.5, "lost")]).recovery
+    recovery = with_recovery_stats(with_conflicts(2, unknown=1), [event(0.5, "lost")]).recovery
     assert recovery is not None
     assert (recovery.failed, recovery.unknown) == (0, 1)

@@ -12,7 +12,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.observe.events import with_recovery
+from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.stop import NO_PROGRESS
@@ -90,7 +90,7 @@ def test_a_timed_run_that_allows_all_errors_outlasts_an_outage(start_s, properti
 
 def test_the_recovery_counts_from_when_the_failed_operations_began_to_wait():
     summary = through_outage("run", "no_connection", 10, 90, wait_s=20, allowerrors="100%", **TIMED)
-    recovery = with_recovery(summary, ()).recovery
+    recovery = with_recovery_stats(summary, ()).recovery
     assert recovery.rate_before == 2
     assert (recovery.first_error_ns / SECOND, recovery.back_ns / SECOND) == pytest.approx((10, 80), abs=1)
 
@@ -98,7 +98,7 @@ def test_the_recovery_counts_from_when_the_failed_operations_began_to_wait():
 def test_the_recovery_does_not_count_from_when_a_lost_store_was_noticed():
     summary = through_outage("load", "timeout", 10, 90)
     noticed = ClusterEvent(summary.started_wall_ns + 40 * SECOND, "lost", "store 1 does not respond")
-    assert with_recovery(summary, [noticed]).recovery.back_ns / SECOND == pytest.approx(80, abs=2)
+    assert with_recovery_stats(summary, [noticed]).recovery.back_ns / SECOND == pytest.approx(80, abs=2)
 
 
 def failing(times):

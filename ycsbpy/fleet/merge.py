@@ -24,7 +24,7 @@ from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, ProblemKind, has_problem, make_problem
 from ycsbpy.measure.summary import LoadGenerator, counts_of, summary_of
 from ycsbpy.measure.windows import Window, WindowLog
-from ycsbpy.observe.events import with_recovery
+from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import non_problem_warnings, revise_document
 from ycsbpy.runner.plan import PhasePlan
@@ -71,7 +71,7 @@ def merge_documents(documents: Mapping[str, Document]) -> Document:
         shards = "shard" if len(missing) == 1 else "shards"
         raise UsageError(f"{shards} {', '.join(missing[:10])}{', …' * (len(missing) > 10)} missing")
     merged = merge_shards({shard: documents[by_shard[shard]] for shard in sorted(by_shard, key=lambda one: one.index)})
-    return replace(merged, phases=tuple(with_recovery(phase, merged.events) for phase in merged.phases))
+    return replace(merged, phases=tuple(with_recovery_stats(phase, merged.events) for phase in merged.phases))
 
 
 def merge_shards(documents: Mapping[Shard, Document], timeline: WindowLog | None = None) -> Document:

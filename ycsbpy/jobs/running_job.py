@@ -11,7 +11,7 @@ from ycsbpy.errors import (
     RunError,
 )
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.observe.events import with_ddl_jobs, with_recovery
+from ycsbpy.observe.events import with_ddl_jobs, with_recovery_stats
 from ycsbpy.report.document import revise_document
 from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
@@ -101,7 +101,7 @@ class RunningJob:
             and not any(phase.stopped_by for phase in self.phases)
         ):
             problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
-        phases = [with_recovery(phase, self.events) for phase in self.phases]
+        phases = [with_recovery_stats(phase, self.events) for phase in self.phases]
         driver = dict(self.driver)
         if "server" in driver and any(phase.engine == "native" for phase in phases):
             driver["client"] = f"ycsbpy {__version__}, native engine"

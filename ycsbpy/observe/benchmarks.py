@@ -33,10 +33,10 @@ _MetricSample = tuple[float, float, float | None, float | None]
 class _BenchmarkSeries:
     """One chart line: the per-second metrics of consecutive benchmarks with the same name.
 
-    Each sample is a benchmark id and the values of ``METRIC_NAMES``. ``benchmark`` is the most recent id.
+    Each sample is a benchmark id and the values of ``METRIC_NAMES``. ``benchmark_id`` is the most recent id.
     """
 
-    benchmark: str
+    benchmark_id: str
     samples: DownsampledList[tuple[str, _MetricSample]] = field(default_factory=lambda: DownsampledList(MAX_SAMPLES))
 
     @property
@@ -69,10 +69,10 @@ class BenchmarkMetrics:
         while True:
             title = f"{name} {number}" if number > 1 else name
             line = self._series.setdefault(title, _BenchmarkSeries(benchmark))
-            if line.benchmark == benchmark:
+            if line.benchmark_id == benchmark:
                 return line
             if at - line.last_report_time > INACTIVE_AFTER_S:
-                line.benchmark = benchmark
+                line.benchmark_id = benchmark
                 return line
             number += 1
 
@@ -81,10 +81,10 @@ class BenchmarkMetrics:
         with self._lock:
             lines = {name: _with_line_breaks(line.samples) for name, line in self._series.items()}
         rates, latencies = [], []
-        for colour, (name, seconds) in enumerate(lines.items()):
-            at = _sample_times(seconds, started_at)
-            now = seconds[-1] if now_s - at[-1] < INACTIVE_AFTER_S else None
-            values = [[(time, second[place] if second else None) for time, second in zip(at, seconds, strict=True)]
+        for colour, (name, samples) in enumerate(lines.items()):
+            at = _sample_times(samples, started_at)
+            now = samples[-1] if now_s - at[-1] < INACTIVE_AFTER_S else None
+            values = [[(time, second[place] if second else None) for time, second in zip(at, samples, strict=True)]
                       for place in (1, 2, 3)]  # fmt: skip
             rate, p50, p99 = now[1:] if now else (None, None, None)
             rates.append(ChartLine(name, values[0], colour, rate))
@@ -95,18 +95,18 @@ class BenchmarkMetrics:
         return [Panel("Operations per second", rates), Panel("Latency", latencies, unit="us", log=True)]
 
 
-def _with_line_breaks(seconds: Sequence[tuple[str, _MetricSample]]) -> list[_MetricSample | None]:
+def _with_line_breaks(samples: Sequence[tuple[str, _MetricSample]]) -> list[_MetricSample | None]:
     """Return the per-second samples, with ``None`` inserted between benchmarks to break the chart line."""
     values: list[_MetricSample | None] = []
-    for _, part in groupby(seconds, key=itemgetter(0)):
+    for _, part in groupby(samples, key=itemgetter(0)):
         values += [None] * bool(values) + [second for _, second in part]
     return values
 
 
-def _sample_times(seconds: Sequence[_MetricSample | None], started_at: float) -> list[float]:
+def _sample_times(samples: Sequence[_MetricSample | None], started_at: float) -> list[float]:
     """Return each sample's position on the time axis. A ``None``, which breaks the chart line, is placed just after the
     preceding sample."""
     positions: list[float] = []
-    for second in seconds:
+    for second in samples:
         positions.append(second[0] - started_at if second else positions[-1] + 0.1)
     return positions

@@ -16,16 +16,16 @@ class DownsampledList(list[_Value]):
     def __init__(self, max_length: int) -> None:
         super().__init__()
         self._max_length = max_length
-        self._added = 0
+        self._added_count = 0
         self._stride = 1
         """The sampling stride: only every n-th value is kept."""
 
     def add(self, value: _Value) -> None:
         """Append a value, and halve the resolution if the list has become too long."""
-        if (self._added - 1) % self._stride:
+        if (self._added_count - 1) % self._stride:
             self.pop()
         self.append(value)
-        self._added += 1
+        self._added_count += 1
         if len(self) > self._max_length:
             del self[1:-1:2]
             self._stride *= 2

@@ -32,16 +32,16 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.observe.snapshot import RegionFacts, StoreFacts
 
-__all__ = ["ChangeDetector", "EventLog", "record_cluster_events", "with_ddl_jobs", "with_recovery"]
+__all__ = ["ChangeDetector", "EventLog", "record_cluster_events", "with_ddl_jobs", "with_recovery_stats"]
 
 POLL_INTERVAL_S = 1.0
-TIMEOUT_S = 2.0
+PD_TIMEOUT_S = 2.0
 MAX_TRACKED_REGIONS = 1000
 """The maximum Region count at which changes of individual Regions are still recorded."""
 _RECENT_EVENT_COUNT = 3
 
 
-def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
+def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
     """Add recovery statistics to a phase's summary if a store stopped responding or operations failed.
 
     Transaction conflicts and exceptions in a scenario's code do not count as failures here.
@@ -136,7 +136,7 @@ def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ende
 
     changes, turn = ChangeDetector(), 0
     try:
-        pd = PdHttp(endpoints, TIMEOUT_S, tls)
+        pd = PdHttp(endpoints, PD_TIMEOUT_S, tls)
     except ClusterError as error:
         log.add([ClusterEvent(time.time_ns(), "pd", str(error))])
         return
@@ -144,7 +144,7 @@ def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ende
         try:
             if changes.max_replicas is None:
                 changes.max_replicas = wanted_voters(pd)
-            elif turn % 2 or changes.has_many_regions:  # stores first, because they give the Region count
+            elif turn % 2 or changes.has_too_many_regions:  # stores first, because they give the Region count
                 log.add(changes.store_events(stores_of(pd.get("/stores")), time.time_ns()))
             else:
                 log.add(changes.region_events(regions_of(pd.get("/regions")), time.time_ns()))
@@ -166,7 +166,7 @@ class ChangeDetector:
         self._pd_problem = ""
 
     @property
-    def has_many_regions(self) -> bool:
+    def has_too_many_regions(self) -> bool:
         """Whether reading all Regions would cost PD too much."""
         return sum(store.leaders for store in (self._stores or {}).values()) > MAX_TRACKED_REGIONS
 
@@ -179,10 +179,10 @@ class ChangeDetector:
 
     def store_events(self, stores: Iterable[StoreFacts], now_ns: int) -> list[ClusterEvent]:
         """Return events for the stores that have joined, left or changed state since the last poll."""
-        before, had_many = self._stores, self.has_many_regions
+        before, had_many = self._stores, self.has_too_many_regions
         self._stores = now = {store.id: store for store in stores}
         events = []
-        if self.has_many_regions and not had_many:
+        if self.has_too_many_regions and not had_many:
             leaders = sum(store.leaders for store in now.values())
             text = f"PD has {leaders:,} Regions, too many to record the changes of single ones"
             events.append(ClusterEvent(now_ns, "pd", text))

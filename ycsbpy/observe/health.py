@@ -129,7 +129,7 @@ def replication(snapshot: Snapshot) -> Verdict:
     findings = [
         *_stores_problems(snapshot),
         *region_findings,
-        *_rule_problems(snapshot),
+        *_placement_rule_problems(snapshot),
         *_isolation_problems(snapshot),
     ]
     warnings = []
@@ -192,7 +192,7 @@ def _stores_problems(snapshot: Snapshot) -> Iterator[Finding]:
             seen[store.address] = store.id
 
 
-def _rule_problems(snapshot: Snapshot) -> Iterator[Finding]:
+def _placement_rule_problems(snapshot: Snapshot) -> Iterator[Finding]:
     state = snapshot.rules_state
     if state == "REPLICATED" or (snapshot.max_replicas and not state):
         return

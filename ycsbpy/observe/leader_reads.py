@@ -51,7 +51,7 @@ RETRY_PAUSE_S = 0.3
 READS_PER_BATCH = 256
 KEY_SPACE_STARTS = (b"r\0\0\0", b"x\0\0\0", b"m", b"t")
 """The first key of each key space with API V2: raw data, transactional data, and TiDB's metadata and tables."""
-API_MISMATCH = re.compile(r"api version in request does not match|ApiVersionNotMatched", re.IGNORECASE)
+API_MISMATCH_PATTERN = re.compile(r"api version in request does not match|ApiVersionNotMatched", re.IGNORECASE)
 
 
 def read_regions(
@@ -87,7 +87,7 @@ class _RegionReader:
 
     def __init__(self, tls: TlsFiles | None) -> None:
         self._tls = tls
-        self._api = kvrpcpb.V1
+        self._api_version = kvrpcpb.V1
         self.read_region_ids: set[int] = set()
         self.regions_without_key = 0
         self.store_errors: dict[int, str] = {}
@@ -110,9 +110,9 @@ class _RegionReader:
 
     def read(self, snapshot: Snapshot, timeout_s: float) -> None:
         """Read the Regions that have not been read yet, from all stores in parallel."""
-        region_keys, api = self._group_by_leader(snapshot), self._api
+        region_keys, api = self._group_by_leader(snapshot), self._api_version
         calls = [
-            _StoreReads(store_id, some or [(snapshot.regions[0], b"\0")], self._api)
+            _StoreReads(store_id, some or [(snapshot.regions[0], b"\0")], self._api_version)
             for store_id, some in region_keys.items()
         ]
         with ExitStack() as stack:
@@ -126,7 +126,7 @@ class _RegionReader:
         for call in calls:
             if region_keys[call.store_id]:
                 self._record_outcomes(call.outcomes)
-        if self._api != api and not self.store_errors:
+        if self._api_version != api and not self.store_errors:
             self.read(snapshot, timeout_s)
 
     def _group_by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:
@@ -151,12 +151,12 @@ class _RegionReader:
     def _record_outcomes(self, outcomes: Mapping[int, str]) -> None:
         self.read_region_ids |= {region for region, problem in outcomes.items() if not problem}
         self.region_errors |= {region: problem for region, problem in outcomes.items() if problem}
-        if any(API_MISMATCH.search(problem) for problem in self.region_errors.values()):
-            self._api = kvrpcpb.V2
+        if any(API_MISMATCH_PATTERN.search(problem) for problem in self.region_errors.values()):
+            self._api_version = kvrpcpb.V2
 
     def _valid_key_in(self, region: RegionFacts) -> bytes | None:
         """Return a key in the Region that is valid for TiKV's API version, or ``None`` if there is none."""
-        if self._api == kvrpcpb.V1:
+        if self._api_version == kvrpcpb.V1:
             return region.start or b"\0"
         try:
             start = from_memcomparable(region.start) if region.start else b""
@@ -179,8 +179,8 @@ class _StoreReads:
         self.problem = ""
         self.outcomes: dict[int, str] = {}
         self._region_keys = region_keys
-        self._api = api
-        self._probed = threading.Event()
+        self._api_version = api
+        self._first_read_done = threading.Event()
         self._done = threading.Event()
 
     def run(self, channel: grpc.Channel, timeout_s: float, tls: TlsFiles | None) -> None:
@@ -191,28 +191,30 @@ class _StoreReads:
             response_deserializer=tikvpb.BatchCommandsResponse.FromString,
         )
         try:
-            for batch in method(self._messages(), timeout=timeout_s):
+            for batch in method(self._batch_requests(), timeout=timeout_s):
                 for region_id, response in zip(batch.request_ids, batch.responses, strict=True):
                     self.outcomes[region_id] = _read_error(getattr(response, response.WhichOneof("cmd")))
                 if len(self.outcomes) == len(self._region_keys):
                     return
-                if self.outcomes and not self._probed.is_set():
-                    if self._api == kvrpcpb.V1 and any(map(API_MISMATCH.search, self.outcomes.values())):
+                if self.outcomes and not self._first_read_done.is_set():
+                    if self._api_version == kvrpcpb.V1 and any(
+                        map(API_MISMATCH_PATTERN.search, self.outcomes.values())
+                    ):
                         return
-                    self._probed.set()
+                    self._first_read_done.set()
             self.problem = "it closed the connection"
         except grpc.RpcError as error:
             self.problem = describe_rpc_error(error, timeout_s, tls=tls is not None)
         finally:
             self._done.set()
-            self._probed.set()
+            self._first_read_done.set()
 
-    def _messages(self) -> Iterator[tikvpb.BatchCommandsRequest]:
+    def _batch_requests(self) -> Iterator[tikvpb.BatchCommandsRequest]:
         first, key = self._region_keys[0]
         probe = self._read_request(first, key)
         getattr(probe, str(probe.WhichOneof("cmd"))).context.priority = kvrpcpb.High
         yield tikvpb.BatchCommandsRequest(requests=[probe], request_ids=[first.id])
-        self._probed.wait()
+        self._first_read_done.wait()
         if self._done.is_set():
             return
         for at in range(1, len(self._region_keys), READS_PER_BATCH):
@@ -229,9 +231,9 @@ class _StoreReads:
             region_id=region.id,
             region_epoch=metapb.RegionEpoch(conf_ver=region.conf_ver, version=region.version),
             peer=metapb.Peer(id=peer_id, store_id=self.store_id),
-            api_version=kvrpcpb.V1 if key[:1] in (b"m", b"t") else self._api,  # TiDB uses V1 in every cluster
+            api_version=kvrpcpb.V1 if key[:1] in (b"m", b"t") else self._api_version,  # TiDB uses V1 in every cluster
         )
-        if self._api == kvrpcpb.V1 or key[:1] == b"r":
+        if self._api_version == kvrpcpb.V1 or key[:1] == b"r":
             return tikvpb.BatchCommandsRequest.Request(raw_get={"context": context, "key": key})
         return tikvpb.BatchCommandsRequest.Request(get={"context": context, "key": key, "version": 1})
 

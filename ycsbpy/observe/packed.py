@@ -35,14 +35,14 @@ class PackedSequence(Sequence[Item]):
     """A read-only sequence that is stored as compressed pages, and builds each item on access."""
 
     pages: tuple[CompressedPage, ...] = field(repr=False)
-    build: Callable[[Any], Item]
+    build_item: Callable[[Any], Item]
 
     def __len__(self) -> int:
         return sum(page.length for page in self.pages)
 
     def __iter__(self) -> Iterator[Item]:
         for page in self.pages:
-            yield from map(self.build, _decompress(page))
+            yield from map(self.build_item, _decompress(page))
 
     def __getitem__(self, index: int | slice) -> Any:
         offset = range(len(self))[index]
@@ -52,4 +52,4 @@ class PackedSequence(Sequence[Item]):
             if offset < page.length:
                 break
             offset -= page.length
-        return self.build(_decompress(page)[offset])
+        return self.build_item(_decompress(page)[offset])

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 __all__ = ["PdHttp", "StoreView", "answer_or", "ssl_context"]
 
 TIMEOUT_S = 5.0
-SERVER_ERROR = 500
+MIN_SERVER_ERROR_STATUS = 500
 """The lowest HTTP status at which a GET is retried on another PD member, because the failing member may be cut off from
 PD's leader."""
 T = TypeVar("T")
@@ -146,7 +146,7 @@ class PdHttp:
                 except (OSError, HTTPException):  # the connection was lost during the response
                     text = ""
                 http_error = ClusterError(f"PD at {endpoint}: {_one_line(text) or f'status {error.code}'}")
-                if method != "GET" or error.code < SERVER_ERROR:
+                if method != "GET" or error.code < MIN_SERVER_ERROR_STATUS:
                     raise http_error from None
                 server_error = server_error or http_error
             except HTTPException:

@@ -37,7 +37,7 @@ __all__ = [
 REGIONS_PER_PAGE = 5000
 """The number of Regions to request at a time. PD allows 10,240."""
 MAX_UNCOMPRESSED_REGIONS = 50_000
-MAX_REREADS = 20
+MAX_PAGE_REREADS = 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,7 +205,7 @@ def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], 
     ).get("regions"):
         rows = list(map(_region_row, raw_regions))
         first, last = _region_from_row(rows[0]), _region_from_row(rows[-1])
-        if pages and first.start < start and rereads < MAX_REREADS:  # a merge has outdated the previous page
+        if pages and first.start < start and rereads < MAX_PAGE_REREADS:  # a merge has outdated the previous page
             start, _ = pages.popitem()
             rereads += 1
             continue

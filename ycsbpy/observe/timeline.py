@@ -32,7 +32,7 @@ MAX_SAMPLES = 1_800
 MAX_EVENTS = 200
 BALANCE_IDLE_S = 10.0
 """Balancing counts as finished once PD has moved nothing for this long."""
-SPLIT_GAP_S = 5.0
+SPLIT_GROUPING_S = 5.0
 """Splits that follow each other within this time are one event."""
 
 _now = partial(time.clock_gettime, time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic
@@ -99,7 +99,7 @@ class Timeline:
         self._events: list[Event] = []
         self._lock = threading.Lock()
         self._is_balancing = False
-        self._joining: set[int] = set()
+        self._joining_store_ids: set[int] = set()
         self._idle_since: float | None = None
         self._last_split_s = float("-inf")
         self._regions_before_splits = 0
@@ -159,7 +159,7 @@ class Timeline:
             old = previous.pop(store.id, None)
             if old is None:
                 self._add_event(Event(after.at_s, "store", f"store {store.id} joined ({store.address})"))
-                self._joining.add(store.id)
+                self._joining_store_ids.add(store.id)
             elif store._has_changed_state(old):  # noqa: SLF001  ours
                 self._add_event(Event(after.at_s, "store", f"store {store.id} is {store.state}"))
         for gone in previous.values():
@@ -170,20 +170,20 @@ class Timeline:
         """Record a split. Splits in quick succession extend the first event, which shows the latest number of
         Regions."""
         last = next((event for event in reversed(self._events) if event.kind == "split"), None)
-        if last is not None and after.at_s - self._last_split_s <= SPLIT_GAP_S:
-            text = _split_text(self._regions_before_splits, after.regions)
+        if last is not None and after.at_s - self._last_split_s <= SPLIT_GROUPING_S:
+            text = _format_split_event(self._regions_before_splits, after.regions)
             self._events[self._events.index(last)] = replace(last, text=text)
         else:
             self._regions_before_splits = before
-            self._add_event(Event(after.at_s, "split", _split_text(before, after.regions)))
+            self._add_event(Event(after.at_s, "split", _format_split_event(before, after.regions)))
         self._last_split_s = after.at_s
 
     def _detect_balance_end(self, before: Sample, after: Sample) -> None:
         """Record when PD has finished balancing. Moves are also detected by changed replica counts, because an operator
         may start and finish between two samples."""
         held = [{store.id: store.regions for store in sample.stores} for sample in (before, after)]
-        joining = bool(self._joining)  # balancing is not done while a new store is joining
-        self._joining -= {store.id for store in after.stores if store.up} | (held[0].keys() - held[1].keys())
+        joining = bool(self._joining_store_ids)  # balancing is not done while a new store is joining
+        self._joining_store_ids -= {store.id for store in after.stores if store.up} | (held[0].keys() - held[1].keys())
         moved = any(held[0][store] != count for store, count in held[1].items() if store in held[0])
         if after.operators or (before.regions == after.regions and moved):
             self._is_balancing, self._idle_since = True, None
@@ -240,5 +240,5 @@ class PdSampler:
             self._ended.wait(self._interval_s)
 
 
-def _split_text(before: int, after: int) -> str:
+def _format_split_event(before: int, after: int) -> str:
     return f"{format_count(before, 'Region')} split into {after}"

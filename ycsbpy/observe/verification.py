@@ -58,7 +58,7 @@ def verify_replication(
 
     def judge(snapshot: Snapshot) -> Verdict:
         verdict = replication(snapshot)
-        return _read_leaders(http, snapshot, verdict, notify) if verdict.good else verdict
+        return _check_leader_reads(http, snapshot, verdict, notify) if verdict.good else verdict
 
     return wait_for(fetch_snapshot, judge, timeout_s=timeout_s, progress=progress)
 
@@ -98,10 +98,10 @@ def verify_balance(
     )
     if not result.good:
         return result
-    return replace(result, verdict=_read_leaders(http, result.snapshot, result.verdict, notify))
+    return replace(result, verdict=_check_leader_reads(http, result.snapshot, result.verdict, notify))
 
 
-def _read_leaders(pd: PdHttp, snapshot: Snapshot, verdict: Verdict, notify: Callable[[str], None]) -> Verdict:
+def _check_leader_reads(pd: PdHttp, snapshot: Snapshot, verdict: Verdict, notify: Callable[[str], None]) -> Verdict:
     return with_reads(verdict, read_regions(snapshot, partial(snapshot_of_range, pd), pd.tls, notify=notify), snapshot)
 
 

@@ -130,7 +130,7 @@ class _SnapshotPoller:
     now: Callable[[], float]
     fetched_at: float = 0.0
     fetch_duration_s: float = 0.0
-    counts: list[tuple[int, int]] | None = None
+    store_region_counts: list[tuple[int, int]] | None = None
 
     def poll(self, last: VerificationResult | None) -> tuple[Snapshot, bool]:
         """Return the next snapshot, and whether it is a full one. Passing ``None`` forces a full snapshot."""
@@ -140,22 +140,22 @@ class _SnapshotPoller:
                 BUSY_SNAPSHOT_INTERVAL_S if last.snapshot.operators else SNAPSHOT_INTERVAL_S,
                 SNAPSHOT_PAUSE_FACTOR * self.fetch_duration_s,
             )
-            is_outdated = not last.verdict.good or _store_counts(last.snapshot) != self.counts
+            is_outdated = not last.verdict.good or _store_region_counts(last.snapshot) != self.store_region_counts
             if not is_outdated or began - self.fetched_at < pause:
                 return self.refresh_stores(last.snapshot), False
         snapshot = self.fetch_full()
         self.fetched_at = self.now()
-        self.fetch_duration_s, self.counts = self.fetched_at - began, _store_counts(snapshot)
+        self.fetch_duration_s, self.store_region_counts = self.fetched_at - began, _store_region_counts(snapshot)
         return snapshot, True
 
 
 def _fingerprint(snapshot: Snapshot) -> object:
     """Return a compact value that changes whenever a Region splits, moves or changes its leader."""
     hashes = array("q", (hash((each.id, each.conf_ver, each.version, each.leader)) for each in snapshot.regions))
-    return hashes, _store_counts(snapshot)
+    return hashes, _store_region_counts(snapshot)
 
 
-def _store_counts(snapshot: Snapshot) -> list[tuple[int, int]]:
+def _store_region_counts(snapshot: Snapshot) -> list[tuple[int, int]]:
     return [(store.regions, store.leaders) for store in snapshot.tikv_stores]
 
 
