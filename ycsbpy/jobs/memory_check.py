@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import conflict_error
 from ycsbpy.drivers.memory import MemoryDriver
-from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, free_memory, memory_shortage_message
+from ycsbpy.processes.memory_limit import RECORD_COPIES_PER_WRITE, free_memory, memory_shortage_message
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.registry import DriverChoice
@@ -38,7 +38,7 @@ def check_memory(job: Job, choice: DriverChoice | None) -> None:
     in_flight = min(
         max(1, settings.shard.local_count(settings.threadcount)) * settings.batch, settings.operations or math.inf
     )
-    if lack := memory_shortage_message("the records in flight", int(in_flight) * record * COPIES_IN_FLIGHT):
+    if lack := memory_shortage_message("the records in flight", int(in_flight) * record * RECORD_COPIES_PER_WRITE):
         raise conflict_error(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
     _check_stored_records_fit(job, kept, record)
 

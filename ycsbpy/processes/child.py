@@ -35,7 +35,7 @@ __all__ = ["Child", "ProcessSupervisor", "log_tail", "python_environment"]
 LOG_TAIL_LINES = 10
 OWNER_FD = "{owner_fd}"
 READY_FD = "{ready_fd}"
-KEEP_RUNNING = b"k"
+KEEP_RUNNING_MESSAGE = b"k"
 """Written to the owner's pipe to tell a child to keep running after its owner has ended."""
 
 
@@ -129,7 +129,9 @@ class ProcessSupervisor:
                     name, command, log, environment=marked, pass_fds=pass_fds, stop_signal=stop_signal, group=group
                 )
                 self._children.append(child)
-                self._notify_reaper_locked(_watch_message(child.pid, stop_signal=stop_signal, group=group))
+                self._notify_reaper_locked(
+                    _reaper_registration_message(child.pid, stop_signal=stop_signal, group=group)
+                )
             finally:
                 self._notify_reaper_locked({"starting": False})
         return child
@@ -140,7 +142,9 @@ class ProcessSupervisor:
         With ``session``, the process and the session that it leads are killed without a grace period.
         """
         self._notify_reaper(
-            _watch_message(pid, stop_signal=signal.SIGKILL, group=True) if session else _watch_message(pid)
+            _reaper_registration_message(pid, stop_signal=signal.SIGKILL, group=True)
+            if session
+            else _reaper_registration_message(pid)
         )
 
     def untrack(self, child: Child) -> None:
@@ -210,7 +214,7 @@ class ProcessSupervisor:
         )
 
 
-def _watch_message(pid: int, *, stop_signal: int = 0, group: bool = False) -> dict[str, Any]:
+def _reaper_registration_message(pid: int, *, stop_signal: int = 0, group: bool = False) -> dict[str, Any]:
     """Build the message that registers a process with the reaper, which kills it if the owner dies."""
     return {"child": pid, "start": reaper.start_time(pid), "signal": stop_signal, "group": group}
 
@@ -325,7 +329,7 @@ class Child:
         with self._lock:
             if self._owner_fd >= 0:
                 with contextlib.suppress(OSError):
-                    os.write(self._owner_fd, KEEP_RUNNING)
+                    os.write(self._owner_fd, KEEP_RUNNING_MESSAGE)
                 os.close(self._owner_fd)
                 self._owner_fd = -1
             self._process.returncode = (

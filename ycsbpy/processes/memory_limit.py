@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 __all__ = [
-    "COPIES_IN_FLIGHT",
+    "RECORD_COPIES_PER_WRITE",
     "MemoryGuard",
     "free_memory",
     "memory_limit",
@@ -23,7 +23,7 @@ __all__ = [
     "translate_memory_errors",
 ]
 
-COPIES_IN_FLIGHT = 4
+RECORD_COPIES_PER_WRITE = 4
 """The copies in memory of a record being written: its values, the row, the message, and the connection's buffer."""
 
 _CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")

@@ -136,16 +136,16 @@ def signal_process(pid: int, start: str, signum: int = signal.SIGKILL, *, group:
             os.close(handle)
 
 
-def kill_marked_processes(marker: str, wait_s: float = GRACE_S, *, expected: bool = False) -> None:
+def kill_marked_processes(marker: str, wait_s: float = GRACE_S, *, wait_for_first: bool = False) -> None:
     """Kill all processes whose environment has the marker, including any that they start meanwhile.
 
-    With ``expected``, wait for a process to appear: one that is just starting does not have its environment yet.
+    With ``wait_for_first``, wait for a process to appear: one that is just starting does not have its environment yet.
     """
     deadline = time.monotonic() + wait_s
-    while (found := find_marked_processes(marker)) or expected:
+    while (found := find_marked_processes(marker)) or wait_for_first:
         for pid, start in found:
             signal_process(pid, start)
-        expected = expected and not found
+        wait_for_first = wait_for_first and not found
         if time.monotonic() > deadline:
             return
         time.sleep(POLL_S)
@@ -171,10 +171,10 @@ class Reaper:
     def __init__(self, marker: str = "") -> None:
         self.marker = marker
         self.children: dict[int, str] = {}
-        self.signals: dict[int, tuple[int, bool]] = {}
+        self.stop_signals: dict[int, tuple[int, bool]] = {}
         self.folders: dict[str, list[int]] = {}
-        self.starting = False
-        self.done = False
+        self.is_child_starting = False
+        self.is_owner_done = False
 
     def handle_message(self, line: bytes) -> None:
         """Handle one JSON message from the owner process. Invalid lines are ignored."""
@@ -183,11 +183,11 @@ class Reaper:
         except ValueError:
             return
         if "starting" in message:
-            self.starting = bool(message["starting"])
+            self.is_child_starting = bool(message["starting"])
         elif "child" in message and message["start"]:  # else it has ended already
             self.children[message["child"]] = message["start"]
             if message.get("signal"):
-                self.signals[message["child"]] = (message["signal"], bool(message.get("group")))
+                self.stop_signals[message["child"]] = (message["signal"], bool(message.get("group")))
         elif "gone" in message:
             self.children.pop(message["gone"], None)
         elif "folder" in message:
@@ -195,7 +195,7 @@ class Reaper:
         elif "keep" in message:
             self.folders.pop(message["keep"], None)
         elif "done" in message:
-            self.done = True
+            self.is_owner_done = True
 
     def clean_up(self, grace_s: float = GRACE_S) -> None:
         """Kill the children and remove the folders."""
@@ -206,7 +206,7 @@ class Reaper:
         for pid, start in self._live_children():
             signal_process(pid, start)
         if self.marker:
-            kill_marked_processes(self.marker, grace_s, expected=self.starting)
+            kill_marked_processes(self.marker, grace_s, wait_for_first=self.is_child_starting)
         deadline = time.monotonic() + grace_s
         while self._live_children() and time.monotonic() < deadline:
             time.sleep(POLL_S)
@@ -217,7 +217,7 @@ class Reaper:
         """Send each child its stop signal. For a process group, first list the other processes in the session, which is
         only safe while the session leader is alive."""
         for pid, start in self._live_children():
-            signum, group = self.signals.get(pid, (0, False))
+            signum, group = self.stop_signals.get(pid, (0, False))
             if group:
                 self.children |= dict(session_processes(pid))
             if signum:
@@ -235,7 +235,7 @@ def wait_for_owner(reaper: Reaper, owner: int, owner_start: str) -> None:
             watched.append(os.pidfd_open(owner))
     gone = start_time(owner) != owner_start
     rest = b""
-    while not reaper.done:
+    while not reaper.is_owner_done:
         ready, _, _ = select.select(watched, [], [], 0.0 if gone else None)
         if watched[0] not in ready:
             return
@@ -259,7 +259,7 @@ def main() -> int:
         signal.signal(signum, signal.SIG_IGN)  # such signals are meant for the owner
     reaper = Reaper(arguments.mark)
     wait_for_owner(reaper, arguments.owner, arguments.owner_start)
-    if not reaper.done:
+    if not reaper.is_owner_done:
         reaper.clean_up(arguments.grace)
     return 0
 

@@ -275,7 +275,7 @@ def test_children_that_ended_are_forgotten() -> None:
     made.handle_message(b'{"gone": 7}')
     assert made.children == {}
     made.handle_message(b'{"done": true}')
-    assert made.done
+    assert made.is_owner_done
 
 
 def test_processes_that_are_not_there() -> None:
