@@ -51,7 +51,7 @@ def test_marks_are_in_order_and_within_the_chart() -> None:
 
 def test_intervals_limits_and_estimates() -> None:
     line = ChartLine("a", [(1, 2), (2, 3)], intervals=[(1, 3), (2, 4)], hollow=[False, True])
-    panel = Panel("P", [line], dots=True, levels=[ReferenceLine(5, "limit")])
+    panel = Panel("P", [line], dots=True, reference_lines=[ReferenceLine(5, "limit")])
     data = data_of(render_chart("f", "F", [panel], begin=0, end=3, axis="rate", bands=[AxisBand(1, 2, "answer")]))
     assert data["bands"] == [[1, 2, "answer"]]
     assert data["panels"][0]["levels"] == [[5, "limit"]]

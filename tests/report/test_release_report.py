@@ -20,7 +20,7 @@ from ycsbpy.report.document import Document, from_json, to_json
 from ycsbpy.report.export.comparison_formats import comparison_json, comparison_lines
 from ycsbpy.report.named_document import NamedDocument
 from ycsbpy.report.page.sweep_report import sweep_report
-from ycsbpy.report.sweep.server_comparison import change_table, server_changes
+from ycsbpy.report.sweep.server_comparison import server_changes, server_comparison_table
 from ycsbpy.report.sweep.variants import Point, Variant
 from ycsbpy.report.sweep_result import SweepResult, with_server_names
 from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
@@ -129,7 +129,7 @@ def test_a_sweep_of_one_row_and_a_comparison_have_the_same_interval():
 
 def test_tpcc_is_compared_by_tpmc_and_its_csv_by_the_rate():
     result = one_row(*(scaled(Point.of(report()), tpmc=factor, rate=factor / 27) for factor in (1, 0.5)))
-    _, tpmc, p95 = change_table(server_changes(result.variants))
+    _, tpmc, p95 = server_comparison_table(server_changes(result.variants))
     assert ([*tpmc[:4], tpmc[-1]], p95[0]) == (["tpmC (unofficial)", "1,000,000", "500,000", "-50%", "slower"], "p95")
     assert [name for name in records(result)[1] if name.endswith("_verdict")] == ["rate_verdict", "p95_verdict"]
     assert result.best == [result.variants[0]]

@@ -19,7 +19,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.table_queries import fetch_manifest, is_table_empty
 from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
 from ycsbpy.ops import Phase
-from ycsbpy.report.sweep.state import OwnTable
+from ycsbpy.report.sweep.state import SweepOwnedTable
 from ycsbpy.report.sweep.variants import variant_name
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.workload.core import CoreWorkload
@@ -167,7 +167,7 @@ class SweepTables:
 
     def _has_hardcoded_table(self, config: Config) -> bool:
         """Whether a workload class ignores the table name that the sweep sets. Its table then belongs to the user."""
-        named = self._config_with_table(config, OwnTable(0, "loading"))
+        named = self._config_with_table(config, SweepOwnedTable(0, "loading"))
         return named.text("table") not in make_workload(named, 0).table
 
     async def _load_hardcoded_table(self, case: SweepCase, config: Config) -> None:
@@ -190,7 +190,7 @@ class SweepTables:
         )
         if key not in self._state.tables:
             self._state.loads += 1
-            self._state.tables[key] = OwnTable(self._state.loads, "loading")
+            self._state.tables[key] = SweepOwnedTable(self._state.loads, "loading")
         config = config_for_load(self._config_with_table(config, self._save_table_state(key, "loading")))
         if not case.job.workload.operation_names(Phase.LOAD):
             return
@@ -214,16 +214,16 @@ class SweepTables:
         if (error := exit_error(document)) is not None:
             raise type(error)(f"its table was not loaded: {error}")
 
-    def _save_table_state(self, key: str, state: str) -> OwnTable:
+    def _save_table_state(self, key: str, state: str) -> SweepOwnedTable:
         """Record in ``sweep.json`` that a table is ``loading``, ``ready`` or ``changed``.
 
         Call this before modifying the table, so that a killed sweep does not later mistake it for a fresh one.
         """
-        table = self._state.tables[key] = OwnTable(self._state.tables[key].number, state)
+        table = self._state.tables[key] = SweepOwnedTable(self._state.tables[key].number, state)
         self._folder.save()
         return table
 
-    def _config_with_table(self, config: Config, table: OwnTable) -> Config:
+    def _config_with_table(self, config: Config, table: SweepOwnedTable) -> Config:
         return with_default_table(config, self._state.table_name(table), _SWEEP_ORIGIN)
 
 

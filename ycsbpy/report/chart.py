@@ -91,7 +91,7 @@ class Panel:
     log: bool = False
     dots: bool = False
     filled: bool = False
-    levels: Sequence[ReferenceLine] = ()
+    reference_lines: Sequence[ReferenceLine] = ()
     bars: bool = False
     unordered: bool = False
     stacked: bool = False
@@ -121,7 +121,7 @@ class AxisBand:
 
 
 @dataclass(slots=True)
-class _PositionLists:
+class _SharedXCoordinates:
     """Deduplicates the lists of x positions in a chart, because many lines share the same list."""
 
     digits: int
@@ -150,7 +150,7 @@ def render_chart(
     ``date`` axis, positions are seconds since 1970. On a ``names`` axis, ``names`` labels the positions 0, 1, …
     """
     digits = {"percentile": 5, "names": 2}.get(axis, 1)
-    axes = _PositionLists(digits)
+    axes = _SharedXCoordinates(digits)
     data: dict[str, Any] = {
         "title": title,
         "x": axis,
@@ -174,17 +174,17 @@ def render_chart(
     )
 
 
-def _panel_to_json(panel: Panel, axes: _PositionLists) -> dict[str, Any]:
+def _panel_to_json(panel: Panel, axes: _SharedXCoordinates) -> dict[str, Any]:
     data: dict[str, Any] = {"title": panel.title, "unit": panel.unit}
     flags = ("stepped", "log", "dots", "filled", "bars", "unordered", "stacked")
     data |= {name: True for name in flags if getattr(panel, name)}
-    if panel.levels:
-        data["levels"] = [[_rounded_value(level.value), level.text] for level in panel.levels]
+    if panel.reference_lines:
+        data["levels"] = [[_rounded_value(level.value), level.text] for level in panel.reference_lines]
     data["lines"] = [_line_to_json(line, panel, axes) for line in panel.lines if line.points]
     return data
 
 
-def _line_to_json(line: ChartLine, panel: Panel, axes: _PositionLists) -> dict[str, Any]:
+def _line_to_json(line: ChartLine, panel: Panel, axes: _SharedXCoordinates) -> dict[str, Any]:
     exact = panel.unit == "count"
     data: dict[str, Any] = {
         "name": line.name,

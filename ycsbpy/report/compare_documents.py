@@ -23,18 +23,18 @@ from ycsbpy.report.formatting.caveats import (
     describe_detectable_change,
     engine_mismatch_warning,
     engine_threads_warning,
-    format_first_names,
+    format_truncated_list,
     hit_ratio_warning,
     is_limited_by_client,
 )
 from ycsbpy.report.formatting.durability import (
     differing_server_settings,
     durability_mismatch_warning,
+    get_server_settings,
     has_writes,
-    setup_of,
 )
 from ycsbpy.report.legacy import legacy_redis_warnings
-from ycsbpy.report.named_document import NamedDocument, differing_settings, with_unset_variables
+from ycsbpy.report.named_document import NamedDocument, differing_settings, fill_default_session_variables
 from ycsbpy.statistics.comparison import EQUIVALENCE_MARGIN, THROUGHPUT_SIGNIFICANCE, Speed, compare, significance_level
 from ycsbpy.wording import format_rate, format_seconds
 
@@ -120,7 +120,7 @@ def compare_documents(
     for condition in conditions:
         if rows and not _match_conditions([condition], rows):
             raise UsageError(f"--fail-on '{condition}': the runs have only {', '.join(row.name for row in rows)}")
-    before, now = ([failure for each in side if (failure := _failure_problem(each))] for side in (old, new))
+    before, now = ([failure for each in side if (failure := _worst_problem_of_run(each))] for side in (old, new))
     failed = tuple(failure for failure in now if failure.exit_code)
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _capacity_search_warnings(runs) if is_search else _comparability_warnings(runs)
@@ -129,11 +129,11 @@ def compare_documents(
         warnings.append(text)
     warnings += _client_warnings(runs)
     warnings += _server_differences(runs)
-    warnings += _embedded_warnings(runs)
+    warnings += _embedded_cluster_warnings(runs)
     warnings += legacy_redis_warnings({each.name: each.document.driver for each in runs})
     old_label, new_label = _common_label(old), _common_label(new)
     repetitions = min(len(old), len(new))
-    notes = [_statement_note(old, new, rows)]
+    notes = [_describe_most_changed_statement(old, new, rows)]
     if is_search or is_service:
         notes.append(describe_detectable_change([row.change for row in rows[:1]], repetitions))
     else:  # the throughput is just the target
@@ -224,7 +224,7 @@ def _overall_rows(
     old: Sequence[NamedDocument],
     new: Sequence[NamedDocument],
     levels: dict[str, float],
-    narrow: float,
+    margin: float,
     *,
     service: bool,
 ) -> Iterator[ComparisonRow]:
@@ -233,7 +233,7 @@ def _overall_rows(
         if all(name in run for side in sides for run in side):
             before, after = ([run[name] for run in side] for side in sides)
             yield ComparisonRow(
-                name, None, compare(before, after, level, more_is_faster=name in THROUGHPUT_TITLES, margin=narrow)
+                name, None, compare(before, after, level, more_is_faster=name in THROUGHPUT_TITLES, margin=margin)
             )
 
 
@@ -268,7 +268,7 @@ def _common_label(side: Sequence[NamedDocument]) -> str:
     return labels.pop() if len(labels) == 1 else ""
 
 
-def _failure_problem(named: NamedDocument) -> Problem | None:
+def _worst_problem_of_run(named: NamedDocument) -> Problem | None:
     """Return the worst problem of a failed run, or a warning if it had tolerated errors."""
     if worst := named.failure:
         return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
@@ -311,7 +311,7 @@ def _capacity_search_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
 
 
 def _client_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
-    if names := format_first_names(each.name for each in runs if each.has_metrics and is_limited_by_client(each)):
+    if names := format_truncated_list(each.name for each in runs if each.has_metrics and is_limited_by_client(each)):
         yield f"the client limited {names}: the database may do better, so a change may be the client's"
     if paths := engine_mismatch_warning((each.name, ClientEngine.of(each)) for each in runs):
         yield f"the runs took different paths: {paths}"
@@ -323,7 +323,7 @@ def _client_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield threads
 
 
-def _embedded_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _embedded_cluster_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
     names = [each.name for each in runs if each.document.is_embedded]
     if len(names) == len(runs):
         yield "the stores were embedded ones: this is not a benchmark"
@@ -342,7 +342,9 @@ def _setting_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
         settings = [each.settings for each in runs]
     unused = [unused_settings(each.document) for each in runs]
     for name in differing_settings(settings):
-        values = dict.fromkeys(each[name] or "unset" for each in with_unset_variables(settings) if name in each)
+        values = dict.fromkeys(
+            each[name] or "unset" for each in fill_default_session_variables(settings) if name in each
+        )
         text = f"the runs differ in {name}: {', '.join(values)}"
         if all(name in each for each in unused):
             text += f", which has no effect ({unused[0][name]})"
@@ -353,7 +355,9 @@ def _setting_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
 
 
 def _server_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
-    if unequal := durability_mismatch_warning((each.name, setup_of(each.run)) for each in runs if has_writes(each.run)):
+    if unequal := durability_mismatch_warning(
+        (each.name, get_server_settings(each.run)) for each in runs if has_writes(each.run)
+    ):
         yield unequal
     diagnoses = [each.run.diagnosis for each in runs]  # TiKV's settings are compared separately
     for name, values in differing_server_settings(
@@ -371,7 +375,9 @@ def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str
         yield f"the clusters also differ in {', '.join(name for name, _, _ in found[_MAX_DIFFERENCES_SHOWN:])}"
 
 
-def _statement_note(old: Sequence[NamedDocument], new: Sequence[NamedDocument], rows: Sequence[ComparisonRow]) -> str:
+def _describe_most_changed_statement(
+    old: Sequence[NamedDocument], new: Sequence[NamedDocument], rows: Sequence[ComparisonRow]
+) -> str:
     """Return a note that names the statement whose time changed most between the old and the new runs.
 
     If no metric changed significantly, the statement is named only if its time has at least doubled or halved.

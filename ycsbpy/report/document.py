@@ -71,7 +71,7 @@ register_field_types(Capacity, ClusterEvent, Summary)
 _WINDOWS_JSON_PREFIX = '\n   "windows": ['
 """The text that opens a phase's list of windows in the JSON file."""
 
-_PACKAGES = ("hdrhistogram", "uvloop", "grpcio", "tikv-client", "protobuf", "rocksdict")
+_REPORTED_PACKAGES = ("hdrhistogram", "uvloop", "grpcio", "tikv-client", "protobuf", "rocksdict")
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,7 +202,7 @@ def environment(secret: Collection[str] = ()) -> dict[str, Any]:
 def _versions() -> dict[str, str]:
     """Return the versions of ycsbpy and its libraries. Cached, because reading them takes as long as a small load."""
     versions = {"ycsbpy": __version__}
-    for name in _PACKAGES:
+    for name in _REPORTED_PACKAGES:
         try:
             versions[name] = version(name)
         except PackageNotFoundError:

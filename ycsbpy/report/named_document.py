@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.statistics.comparison import MetricKey
 
-__all__ = ["NamedDocument", "differing_settings", "with_unset_variables"]
+__all__ = ["NamedDocument", "differing_settings", "fill_default_session_variables"]
 
 _MIN_FULL_WINDOW_S = 0.9
 """The minimum length of a complete window, in seconds. Only a run's last window is shorter."""
@@ -195,7 +195,7 @@ class NamedDocument:
         return estimate_run_metrics(RunWindows(windows, rates, percentile_ns), ranks, level)
 
 
-def with_unset_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str, str]]:
+def fill_default_session_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str, str]]:
     """Give all runs' settings the same ``mysql.session.*`` keys, using ``DEFAULT`` where a run did not set one.
 
     A variable that only some runs set then shows up as a difference.
@@ -207,6 +207,6 @@ def with_unset_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str
 
 def differing_settings(settings: Sequence[Mapping[str, str]]) -> list[str]:
     """Return the names of the settings whose values differ. A setting missing from an older report is no difference."""
-    settings = with_unset_variables(settings)
+    settings = fill_default_session_variables(settings)
     names = sorted({name for each in settings for name in each})
     return [name for name in names if len({each[name] for each in settings if name in each}) > 1]

@@ -34,18 +34,18 @@ def html(summary: Summary) -> str:
     return "".join([
         *(f'<div style="color:#d1242f"><b>{escape(str(problem))}</b></div>' for problem in summary.problems),
         f'<div style="margin:4px 0">{"&emsp;".join(metrics)}</div>',
-        _table(rows, numbers=range(1, 1 + len(columns))),
-        _table(stages, numbers=range(1, len(stages[0]))) if stages else "",
+        _table(rows, numeric_columns=range(1, 1 + len(columns))),
+        _table(stages, numeric_columns=range(1, len(stages[0]))) if stages else "",
         _table(pairs),
     ])  # fmt: skip
 
 
-def _table(rows: Iterable[Sequence[str]], numbers: Container[int] = ()) -> str:
-    """Render a table from HTML cells. If ``numbers`` lists any numeric columns, the first row is the header."""
+def _table(rows: Iterable[Sequence[str]], numeric_columns: Container[int] = ()) -> str:
+    """Render a table from HTML cells. If ``numeric_columns`` lists any numeric columns, the first row is the header."""
     lines = []
     for number, row in enumerate(rows):
-        tag = "th" if numbers and number == 0 else "td"
-        sides = ("right" if column in numbers else "left" for column in range(len(row)))
+        tag = "th" if numeric_columns and number == 0 else "td"
+        sides = ("right" if column in numeric_columns else "left" for column in range(len(row)))
         styles = (f"text-align:{side};vertical-align:top;padding:2px 14px 2px 0" for side in sides)
         cells = (f'<{tag} style="{style}">{cell}</{tag}>' for style, cell in zip(styles, row, strict=True))
         lines.append(f"<tr>{''.join(cells)}</tr>")

@@ -34,7 +34,7 @@ from ycsbpy.report.formatting.caveats import (
     assumed_variance_warning,
     describe_detectable_change,
     engine_mismatch_warning,
-    format_first_names,
+    format_truncated_list,
 )
 from ycsbpy.report.formatting.durability import (
     describe_durability,
@@ -46,10 +46,10 @@ from ycsbpy.report.named_document import NamedDocument, differing_settings
 from ycsbpy.report.sweep.comparability import find_equivalent_variants, group_by_test
 from ycsbpy.report.sweep.server_comparison import (
     ServerChange,
-    change_table,
-    change_title,
-    change_verdicts,
     server_changes,
+    server_comparison_table,
+    server_comparison_title,
+    summarize_server_verdicts,
 )
 from ycsbpy.report.sweep.variants import SERVER_VARIABLE, Point, Variant, format_metric, run_info_of
 from ycsbpy.report.sweep.winner import WinnerDecision, limited_by_client, pick_winners, ranking_metric
@@ -63,10 +63,10 @@ if TYPE_CHECKING:
 
 __all__ = ["SweepResult", "overall_table", "traffic_by_variant", "with_server_names"]
 
-_NUMBER = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
-_MISREAD_BY_SPREADSHEETS = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
+_NUMBER_PATTERN = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
+_SPREADSHEET_UNSAFE_PATTERN = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
 """Matches text that a spreadsheet would misread as a formula, a date or a different number."""
-_URL = re.compile(r".*?://(.*@)?(?P<place>(?P<address>(?P<host>\[.*?\]|[^:/?]*)[^/?]*)/?(?P<path>.*))")
+_URL_PATTERN = re.compile(r".*?://(.*@)?(?P<place>(?P<address>(?P<host>\[.*?\]|[^:/?]*)[^/?]*)/?(?P<path>.*))")
 _TREND_BASELINE_RUNS = 10
 """The number of earlier runs with which the latest is compared, when one configuration is tracked over time."""
 
@@ -124,7 +124,7 @@ class SweepResult:
         """
         if self.is_trend:
             return list(self._describe_trend())
-        counts = list(change_verdicts(self._changes))
+        counts = list(summarize_server_verdicts(self._server_changes))
         is_in_table = bool(counts) and len(self._winner_decisions) > 1  # the table already shows tests without a winner
         return [*counts, *(each.text for each in self._winner_decisions if each.best or not is_in_table)]
 
@@ -152,12 +152,12 @@ class SweepResult:
         if not self.is_trend:
             return self.variants
         return tuple(
-            Variant({"run": f"{_date(each):%Y-%m-%d %H:%M} {each.label or Path(each.file).stem}"}, (each,))
+            Variant({"run": f"{_run_start_time(each):%Y-%m-%d %H:%M} {each.label or Path(each.file).stem}"}, (each,))
             for each in self.points
         )
 
     @cached_property
-    def _changes(self) -> list[ServerChange]:
+    def _server_changes(self) -> list[ServerChange]:
         return server_changes(self.variants)
 
     @cached_property
@@ -169,18 +169,18 @@ class SweepResult:
         measured = [point for point in self.points if point.figures]
         rate = "capacity" if measured and all(point.capacity for point in measured) else "ops/s"
         names = "run (UTC)" if self.is_trend else ", ".join(self.variants[0].values)
-        return [[names, "runs", rate, "", "p50", "p99", "limited by"], *map(_cells, self.rows)]
+        return [[names, "runs", rate, "", "p50", "p99", "limited by"], *map(_variant_table_row, self.rows)]
 
     def to_pandas(self, *, runs: bool = False) -> Any:
         """Return a ``pandas.DataFrame`` with a row for each variant, or with ``runs`` for each run."""
-        return notebook.to_data_frame(self._records(runs=runs), None)
+        return notebook.to_data_frame(self._export_rows(runs=runs), None)
 
     def to_csv(self) -> str:
         """Return CSV text with a row for each variant, or for each run of a trend.
 
         Text that a spreadsheet would evaluate is prefixed with an apostrophe.
         """
-        records, file = self._records(runs=self.is_trend), io.StringIO()
+        records, file = self._export_rows(runs=self.is_trend), io.StringIO()
         names = list(dict.fromkeys(name for record in records for name in record))
         rows: list[Sequence[object]] = [names, *([record.get(name) for name in names] for record in records)]
         csv.writer(file, quoting=csv.QUOTE_NONNUMERIC).writerows(
@@ -196,9 +196,12 @@ class SweepResult:
         texts = [*(f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems), *self.verdicts]
         texts += [f"note: {note}" for note in self.notes]
         parts = [[line for text in texts for line in wrap_text(text)]]
-        if changes := self._changes:
+        if changes := self._server_changes:
             parts.append(
-                [*wrap_text(change_title(changes)), *table_lines(change_table(changes), numeric_columns=(1, 2, 3))]
+                [
+                    *wrap_text(server_comparison_title(changes)),
+                    *table_lines(server_comparison_table(changes), numeric_columns=(1, 2, 3)),
+                ]
             )
             parts.append(wrap_text(_bottlenecks_text(self.rows)))
         else:
@@ -209,10 +212,10 @@ class SweepResult:
 
     def _detectable_change(self, runs: int) -> str:
         is_paced = ranking_metric(self.rows) != RATE  # then the throughput is just the target
-        if not self._changes:
-            changes = [change for each in self._winner_decisions for change in each.close_changes]
+        if not self._server_changes:
+            changes = [change for each in self._winner_decisions for change in each.inconclusive_comparisons]
             return describe_detectable_change(changes, runs, "p99" if is_paced else "")
-        rows = [each for each in self._changes if each.is_shown and (each.metric == "p95") == is_paced]
+        rows = [each for each in self._server_changes if each.is_shown and (each.metric == "p95") == is_paced]
         return describe_detectable_change(
             [each.change for each in rows if each.change], runs, "p95" if is_paced else ""
         )
@@ -235,26 +238,28 @@ class SweepResult:
             (name, warning), *more = found.items()
             others = f" (also {', '.join(dict(more))})" if more else ""
             yield replace(warning, title=f"{name}: {warning.title}", text=warning.text + others)
-        yield from self._unfair_differences()
+        yield from self._comparability_warnings()
 
-    def _unfair_differences(self) -> Iterator[Problem]:
+    def _comparability_warnings(self) -> Iterator[Problem]:
         """Yield a warning for each difference that makes comparing the runs unfair."""
         for text in self._scenario_change_warnings():
             yield make_problem(ProblemKind.UNEQUAL_RUNS, text)
         for reason in dict.fromkeys(find_equivalent_variants(self.rows).values()):
             yield make_problem(ProblemKind.SAME_WORK, f"{reason}, so the differences between its values are noise")
         if limited := limited_by_client(self.rows):
-            names = format_first_names(row.name for row in limited)
+            names = format_truncated_list(row.name for row in limited)
             text = "the database may do better; give the client more cores or a machine of its own"
             yield make_problem(ProblemKind.LIMITED_BY_THE_CLIENT, f"{names}: {text}")
         if crowded := [row.name for row in self.rows if row.limit_rule == "other_programs"]:
-            names = "all variants" if len(crowded) == len(self.rows) else format_first_names(crowded)
+            names = "all variants" if len(crowded) == len(self.rows) else format_truncated_list(crowded)
             text = "the server ran on the client's machine, which had no core left, so it can do better"
             yield make_problem(ProblemKind.BUSY_MACHINE, f"{names}: {text}")
         infos = [(row.name, run_info_of(point)) for row in self.rows for point in row.points]
-        if unequal := durability_mismatch_warning((name, each.server) for name, each in infos if each.has_writes):
+        if unequal := durability_mismatch_warning(
+            (name, each.server_settings) for name, each in infos if each.has_writes
+        ):
             yield make_problem(ProblemKind.UNEQUAL_WRITES, unequal)
-        if settings := differing_server_settings([each.server for _, each in infos]):
+        if settings := differing_server_settings([each.server_settings for _, each in infos]):
             listed = "; ".join(f"{name} ({', '.join(values)})" for name, values in settings.items())
             yield make_problem(ProblemKind.UNEQUAL_SERVERS, f"they differ in {listed}")
         yield from self._engine_mismatch_problems()
@@ -276,7 +281,7 @@ class SweepResult:
         """Yield a warning for each test whose variants ran partly in the native engine and partly in Python."""
         for rivals in group_by_test([row for row in self.rows if row.figures]):
             if paths := engine_mismatch_warning(
-                (row.name, run_info_of(point).path) for row in rivals for point in row.points
+                (row.name, run_info_of(point).client_engine) for row in rivals for point in row.points
             ):
                 yield make_problem(ProblemKind.DIFFERENT_PATHS, paths)
 
@@ -296,11 +301,11 @@ class SweepResult:
                 words.append(f"{change.speed.value} ({name} {change_text(change.change)})")
         yield f"The last run against the {len(points) - 1} before it: {', '.join(words) or 'no change is proven'}"
 
-    def _records(self, *, runs: bool) -> list[dict[str, object]]:
+    def _export_rows(self, *, runs: bool) -> list[dict[str, object]]:
         rows = self.variants
         if runs:
             rows = tuple(Variant(variant.values, (point,)) for variant in rows for point in variant.points)
-        texts = {name for row in rows for name, value in row.values.items() if not _NUMBER.fullmatch(value)}
+        texts = {name for row in rows for name, value in row.values.items() if not _NUMBER_PATTERN.fullmatch(value)}
         records = []
         for row in rows:
             record: dict[str, object] = {
@@ -311,10 +316,10 @@ class SweepResult:
                 record |= {
                     "report": point.file,
                     "label": point.label,
-                    "started": _date(point).isoformat("T", "seconds"),
+                    "started": _run_start_time(point).isoformat("T", "seconds"),
                 }
             records.append(record | _variant_columns(row))
-        changes = [] if runs else [each for each in self._changes if each.metric != "tpmc"]
+        changes = [] if runs else [each for each in self._server_changes if each.metric != "tpmc"]
         reasons, scenario_changes = find_equivalent_variants(self.variants), self._scenario_change_warnings()
         empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
         for index, row in enumerate(rows):
@@ -352,7 +357,7 @@ def with_server_names(result: SweepResult) -> SweepResult:
     servers = dict(pairs)
     urls = {variant.values.get("database", "") for variant in result.variants}
     if not len(urls) == len(pairs) == len(servers) == len(set(servers.values())):
-        servers = _short_names(urls)
+        servers = _short_server_names(urls)
     if len(servers) < 2:
         return result
 
@@ -363,9 +368,9 @@ def with_server_names(result: SweepResult) -> SweepResult:
     return replace(result, variants=tuple(variants))
 
 
-def _short_names(urls: Collection[str]) -> dict[str, str]:
+def _short_server_names(urls: Collection[str]) -> dict[str, str]:
     """Map each URL to the first component (host, address, path) that is unique among them; empty if none is."""
-    matches = [match for url in urls if (match := _URL.match(url))]
+    matches = [match for url in urls if (match := _URL_PATTERN.match(url))]
     for part in ("host", "address", "path", "place"):
         if len({match[part] for match in matches} - {""}) == len(urls):
             return {match.string: match[part] for match in matches}
@@ -413,11 +418,11 @@ def _parse_number(text: str) -> float:
     return int(text) if text.isdecimal() else float(text)
 
 
-def _date(point: Point) -> datetime:
+def _run_start_time(point: Point) -> datetime:
     return datetime.fromtimestamp(point.started_s, UTC)
 
 
-def _cells(row: Variant) -> list[str]:
+def _variant_table_row(row: Variant) -> list[str]:
     name = ", ".join(row.values.values()) or row.name
     planned = len(row.points) + row.missing
     runs = f"{len(row.points)}/{planned}" if row.missing else str(planned)
@@ -441,7 +446,7 @@ def _variant_columns(row: Variant) -> dict[str, object]:
     record |= _metric_columns(row, [name for name in row.figures if name not in OVERALL_METRICS])
     record |= {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
     if writes := "; ".join(
-        filter(None, dict.fromkeys(describe_durability(run_info_of(each).server) for each in row.points))
+        filter(None, dict.fromkeys(describe_durability(run_info_of(each).server_settings) for each in row.points))
     ):
         record["writes"] = writes
     return record | {name: float(f"{value:.6g}") for name, value in traffic_metrics(*_total_calls(row)).items()}
@@ -475,4 +480,4 @@ def _spreadsheet_cell(cell: object) -> object:
     if not isinstance(cell, str):
         return cell
     text = re.sub(r";(?=\s*[=+\-@])", ",", printable(cell, 1000))  # some spreadsheets divide rows at semicolons
-    return f"'{text}" if _MISREAD_BY_SPREADSHEETS.fullmatch(text) else text
+    return f"'{text}" if _SPREADSHEET_UNSAFE_PATTERN.fullmatch(text) else text

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["distinct_runs", "failed_report_path", "parse_conditions", "select_baseline_runs"]
 
-_FAILED_REPORT_SUFFIX = re.compile(r"\.failed(-[0-9]+)?\.json$")
+_FAILED_REPORT_PATTERN = re.compile(r"\.failed(-[0-9]+)?\.json$")
 
 
 def parse_conditions(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]:
@@ -36,7 +36,7 @@ def select_baseline_runs(
     runs = [each for each in distinct_runs(old) if _real_path(each) not in known and each.has_metrics] or distinct_runs(
         old
     )
-    runs = [each for each in runs if not _FAILED_REPORT_SUFFIX.search(each.name)] or runs
+    runs = [each for each in runs if not _FAILED_REPORT_PATTERN.search(each.name)] or runs
     runs = sorted(runs, key=lambda each: each.started_s)
     return runs[-last:] if last else runs
 

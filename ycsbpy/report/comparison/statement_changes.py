@@ -28,14 +28,14 @@ _MAX_STATEMENT_CHARS = 160
 class RunGroupCalls(NamedTuple):
     """The summed database calls of one group of runs in a comparison.
 
-    ``name`` labels the group's values, as in ``2 ms before``. ``blocking`` is the command that blocked all others in
+    ``name`` labels the group's values, as in ``2 ms before``. ``blocking_command`` is the command that blocked all others in
     the server, if any.
     """
 
     name: str
     calls: CallCounts
     operations: int
-    blocking: str = ""
+    blocking_command: str = ""
 
     @classmethod
     def of(cls, name: str, runs: Iterable[Summary]) -> RunGroupCalls:
@@ -53,7 +53,7 @@ class RunGroupCalls(NamedTuple):
         timed = timed_calls(self.calls).items()
         return sum_statement_groups(added({legacy_statement_name(text): each} for text, each in timed), keep_slow=False)
 
-    def times_ns(self) -> dict[str, float]:
+    def statement_ns_per_operation(self) -> dict[str, float]:
         """Return each statement's mean time per operation."""
         return {text: counts.sum_ns / self.operations for text, counts in self.timed_statements.items()}
 
@@ -69,9 +69,9 @@ def describe_largest_change(sides: Sequence[RunGroupCalls], *, min_factor: float
     sides = [side for side in sides if side.operations and side.timed_statements]
     if len(sides) < 2:
         return ""
-    times_by_side = [side.times_ns() for side in sides]
+    times_by_side = [side.statement_ns_per_operation() for side in sides]
     times = {text: [each.get(text, 0.0) for each in times_by_side] for known in times_by_side for text in known}
-    blocking = [side.blocking for side in sides if side.blocking in times]
+    blocking = [side.blocking_command for side in sides if side.blocking_command in times]
     changed = [text for text, ns in times.items() if max(ns) >= min_factor * min(ns)]
     if not changed:
         return ""
@@ -85,11 +85,11 @@ def describe_largest_change(sides: Sequence[RunGroupCalls], *, min_factor: float
         (side.timed_statements[text].places for side in reversed(extremes) if text in side.timed_statements), ()
     )
     where = f" ({locations[0]})" if locations else ""
-    values = ", ".join(f"{_time_text(side, text, extremes)} {side.name}" for side in extremes)
+    values = ", ".join(f"{_format_statement_time(side, text, extremes)} {side.name}" for side in extremes)
     return f"the time of this call{where} differs most, {values}: {printable(text, _MAX_STATEMENT_CHARS)}"
 
 
-def _time_text(side: RunGroupCalls, text: str, both: Sequence[RunGroupCalls]) -> str:
+def _format_statement_time(side: RunGroupCalls, text: str, both: Sequence[RunGroupCalls]) -> str:
     """Format a statement's mean time, with its executions per operation if these differ between the groups."""
     counts = side.timed_statements.get(text)
     if counts is None:

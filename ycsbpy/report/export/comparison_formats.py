@@ -31,9 +31,9 @@ __all__ = [
 ]
 
 _MAX_COLUMN_TITLE_CHARS = 12
-_MARKUP = re.compile(r"[\\`*_\[\]|~$#!]|^[-+=]|(?<=\d)[.)](?= )")
-_ENTITIES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
-_LINKS = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
+_MARKDOWN_SYNTAX_PATTERN = re.compile(r"[\\`*_\[\]|~$#!]|^[-+=]|(?<=\d)[.)](?= )")
+_HTML_ESCAPES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
+_AUTOLINK_PATTERN = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
 """Matches text that GitHub turns into a mention or link even if escaped. An invisible character prevents that."""
 
 
@@ -166,5 +166,5 @@ def comparison_cells(row: ComparisonRow) -> Sequence[str]:
 
 
 def _escape_markdown(text: str) -> str:
-    text = _LINKS.sub("\\g<0>\N{WORD JOINER}", printable(text, 2000).strip())
-    return _MARKUP.sub(r"\\\g<0>", text).translate(_ENTITIES)
+    text = _AUTOLINK_PATTERN.sub("\\g<0>\N{WORD JOINER}", printable(text, 2000).strip())
+    return _MARKDOWN_SYNTAX_PATTERN.sub(r"\\\g<0>", text).translate(_HTML_ESCAPES)

@@ -33,7 +33,7 @@ __all__ = [
 ]
 
 _NAME_WIDTH = 6
-_GO_OUTCOMES = {Outcome.NOT_FOUND: "_NOT_FOUND", Outcome.FAILED: "_ERROR", Outcome.UNKNOWN: "_ERROR"}
+_GO_YCSB_OUTCOME_SUFFIXES = {Outcome.NOT_FOUND: "_NOT_FOUND", Outcome.FAILED: "_ERROR", Outcome.UNKNOWN: "_ERROR"}
 
 
 class SeriesRow(NamedTuple):
@@ -90,7 +90,7 @@ def go_ycsb_name(name: str) -> str:
     """
     kind, _, outcome = name.partition("-")
     kind = OpKind.READ.name if kind == "READ_ABSENT" else kind
-    return kind + _GO_OUTCOMES[Outcome[outcome]] if outcome else kind
+    return kind + _GO_YCSB_OUTCOME_SUFFIXES[Outcome[outcome]] if outcome else kind
 
 
 def java_name(name: str) -> str:

@@ -30,11 +30,11 @@ if TYPE_CHECKING:
 
 __all__ = ["IntervalLog", "SeriesLogs"]
 
-_VERSION = "1.3"
+_LOG_FORMAT_VERSION = "1.3"
 _MAX_VALUE_UNIT_RATIO = 1_000_000
 _UNITS = {"ns": "nanoseconds", "us": "microseconds"}
 _NO_SERIES: Mapping[str, Series] = {}
-_LEGEND = '"StartTimestamp","Interval_Length","Interval_Max","Interval_Compressed_Histogram"'
+_COLUMN_HEADER = '"StartTimestamp","Interval_Length","Interval_Max","Interval_Compressed_Histogram"'
 
 
 class _HdrLogWriter:
@@ -139,12 +139,12 @@ def _format_header(title: str, started_wall_ns: int, unit: str) -> str:
     when = datetime.fromtimestamp(started, UTC).isoformat(timespec="milliseconds")
     comments = (
         f"[Logging for: {title}]",
-        f"[Histogram log format version {_VERSION}]",
+        f"[Histogram log format version {_LOG_FORMAT_VERSION}]",
         f"[StartTime: {started:.3f} (seconds since epoch), {when}]",
         f"[BaseTime: {started:.3f} (seconds since epoch)]",
         f"[Values: {_UNITS[unit]}]",
     )
-    return "".join(f"#{comment}\n" for comment in comments) + _LEGEND + "\n"
+    return "".join(f"#{comment}\n" for comment in comments) + _COLUMN_HEADER + "\n"
 
 
 def _histograms_by_tag(series: Mapping[str, Series]) -> Iterator[tuple[str, LatencyCounts]]:

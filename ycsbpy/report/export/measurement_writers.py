@@ -59,8 +59,8 @@ class MeasurementWriters:
 
     def __init__(self, settings: OutputSettings, show: Latency, names: Sequence[str] = KIND_NAMES) -> None:
         self._settings = settings
-        self._show = show
-        self._open: list[tuple[Callable[[], None], StreamedOutputFiles]] = []
+        self._latency_mode = show
+        self._open_writers: list[tuple[Callable[[], None], StreamedOutputFiles]] = []
         self._raw: RawLatencyWriter | None = None
         self.history: HistoryFile | None = None
         sinks: list[WindowSink] = []
@@ -83,21 +83,21 @@ class MeasurementWriters:
     def _open_writer(self, make: Callable[[StreamedOutputFiles], _Writer]) -> _Writer:
         files = StreamedOutputFiles()
         writer = make(files)
-        self._open.append((writer.close, files))
+        self._open_writers.append((writer.close, files))
         return writer
 
     def finish(self, summary: Summary) -> OutputMessages:
         """Write the files that need the results of the whole phase, and close all files. Errors are returned, not
         raised, so that the result of the run is not lost."""
         messages = OutputMessages()
-        while self._open:
-            close, files = self._open.pop()
+        while self._open_writers:
+            close, files = self._open_writers.pop()
             try:
                 close()
                 files.complete()
             except RunError as error:
                 messages.problems.append(str(error))
-        for write in (self._write_percentile_files, self._write_tables):
+        for write in (self._write_percentile_files, self._write_summary_file):
             try:
                 write(summary, messages)
             except RunError as error:
@@ -120,9 +120,9 @@ class MeasurementWriters:
             written = write_percentile_files(series, settings.hgrm, ".hgrm", format_hgrm)
             messages.written += [f"latency spectrum of {name}: {path}" for name, path in written]
 
-    def _write_tables(self, summary: Summary, _done: OutputMessages) -> None:
+    def _write_summary_file(self, summary: Summary, _done: OutputMessages) -> None:
         if self._settings.tables_file and self._settings.summary:
-            write_file(self._settings.tables_file, format_final_metrics(self._settings, summary, self._show))
+            write_file(self._settings.tables_file, format_final_metrics(self._settings, summary, self._latency_mode))
 
     def stop_waiting(self) -> None:
         """Make ``finish`` and ``close`` stop waiting if the raw output's pipe is blocked. Thread-safe."""
@@ -131,8 +131,8 @@ class MeasurementWriters:
 
     def close(self) -> None:
         """Close and discard the files that ``finish`` has not completed. Existing files are kept."""
-        while self._open:
-            close, files = self._open.pop()
+        while self._open_writers:
+            close, files = self._open_writers.pop()
             with suppress(RunError):  # a more important exception is being raised
                 close()
             files.discard()

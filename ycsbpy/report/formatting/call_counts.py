@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
-    "call_lines",
-    "call_rows",
+    "call_statistics_table",
+    "describe_notable_calls",
     "event_rows",
     "format_traffic",
     "statement_rows",
@@ -28,25 +28,25 @@ __all__ = [
     "traffic_metrics",
 ]
 
-_NOTABLE_CONFLICT_FRACTION = 0.05
+_MIN_SHOWN_CONFLICT_FRACTION = 0.05
 """Failed compare-and-swaps and transaction retries are mentioned only above this fraction."""
-_NOTABLE_SCENARIO_TIME_FRACTION = 0.2
-_NOTABLE_SCENARIO_TIME_NS = 1_000_000
-_NOTABLE_MB_S = 1.0
+_MIN_SHOWN_SCENARIO_TIME_FRACTION = 0.2
+_MIN_SHOWN_SCENARIO_TIME_NS = 1_000_000
+_MIN_SHOWN_MB_PER_S = 1.0
 """Data rates below this many MB/s are not shown, because they limit neither a network nor a disk."""
 _MAX_EVENTS_SHOWN = 5
-_HIT_RATIO = "hit ratio"
-_TRAFFIC_TITLES = {"hit_ratio": _HIT_RATIO, "read_mb_s": "MB/s read", "written_mb_s": "MB/s written"}
+_HIT_RATIO_TITLE = "hit ratio"
+_TRAFFIC_TITLES = {"hit_ratio": _HIT_RATIO_TITLE, "read_mb_s": "MB/s read", "written_mb_s": "MB/s written"}
 
 
-def call_lines(summary: Summary) -> list[tuple[str, str]]:
+def describe_notable_calls(summary: Summary) -> list[tuple[str, str]]:
     """Return (title, sentence) pairs on anything notable in a scenario's database calls.
 
     Examples are frequent retries, expected errors and ``db.count`` events. Most runs have none.
     """
     lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
-        if remarks := "; ".join(_remarks(summary, name, counts)):
+        if remarks := "; ".join(_describe_call_anomalies(summary, name, counts)):
             lines.append((DetailTitle.CALLS, f"{name}: {remarks}"))
     for name, counts in sorted(summary.calls.items()):
         if outcomes := ", ".join(f"{count:,} x {outcome}" for outcome, count in sorted(counts.expected.items())):
@@ -61,7 +61,7 @@ def call_lines(summary: Summary) -> list[tuple[str, str]]:
     return lines
 
 
-def call_rows(summary: Summary) -> list[list[str]]:
+def call_statistics_table(summary: Summary) -> list[list[str]]:
     """Return the table of call statistics: a header, and a row per operation. All-zero columns are omitted."""
     names = sorted(summary.calls)
     counts = [summary.calls[name] for name in names]
@@ -122,7 +122,7 @@ def traffic_lines(summary: Summary) -> list[tuple[str, str]]:
     for name, counts in sorted(summary.calls.items()):
         cells = _traffic_cells(counts, summary.seconds)
         if not counts.keys_absent:
-            cells.pop(_HIT_RATIO, None)
+            cells.pop(_HIT_RATIO_TITLE, None)
         if cells:
             lines.append((DetailTitle.DATA, f"{name}: {_join_traffic_cells(cells)}"))
     return lines
@@ -146,25 +146,29 @@ def format_traffic(counts: CallCounts, seconds: float) -> str:
 
 
 def _join_traffic_cells(cells: dict[str, str]) -> str:
-    return ", ".join(f"{title} {cell}" if title == _HIT_RATIO else f"{cell} {title}" for title, cell in cells.items())
+    return ", ".join(
+        f"{title} {cell}" if title == _HIT_RATIO_TITLE else f"{cell} {title}" for title, cell in cells.items()
+    )
 
 
 def _traffic_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
     cells = {}
     for name, value in traffic_metrics(counts, seconds).items():
         if name == "hit_ratio":  # rounded down, so that only a run without a miss has 100 %
-            cells[_HIT_RATIO] = f"{1000 * counts.keys_found // (counts.keys_found + counts.keys_absent) / 10:.1f}%"
-        elif value >= _NOTABLE_MB_S:
+            cells[_HIT_RATIO_TITLE] = (
+                f"{1000 * counts.keys_found // (counts.keys_found + counts.keys_absent) / 10:.1f}%"
+            )
+        elif value >= _MIN_SHOWN_MB_PER_S:
             cells[_TRAFFIC_TITLES[name]] = format_rate(value)
     return cells
 
 
-def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
+def _describe_call_anomalies(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
     if counts.finds_nothing and counts.bytes_written and summary.phase != "load":  # without writes, it is a problem
         yield "no query returned a row" if reads_rows(counts) else "no read found its key"
-    if counts.lost_swaps > _NOTABLE_CONFLICT_FRACTION * counts.swaps > 0:
+    if counts.lost_swaps > _MIN_SHOWN_CONFLICT_FRACTION * counts.swaps > 0:
         yield f"{counts.lost_swaps / counts.swaps:.0%} of {format_count(counts.swaps, 'swap')} found another value"
-    if counts.repeated_transactions > _NOTABLE_CONFLICT_FRACTION * first_attempts(counts):
+    if counts.repeated_transactions > _MIN_SHOWN_CONFLICT_FRACTION * first_attempts(counts):
         times = format_count(counts.repeated_transactions, "time")
         yield f"{format_count(first_attempts(counts), 'transaction')}, retried {times} after conflicts"
     if OTHER_STATEMENTS in counts.statements:
@@ -173,8 +177,8 @@ def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
     scenario_ns = _mean_scenario_time_ns(summary, name)
     is_explained = any(each.operation == name and each.of("scenario") for each in shown_breakdowns(summary))
     if (
-        scenario_ns >= _NOTABLE_SCENARIO_TIME_NS
-        and counts.own_ns >= _NOTABLE_SCENARIO_TIME_FRACTION * service_ns
+        scenario_ns >= _MIN_SHOWN_SCENARIO_TIME_NS
+        and counts.own_ns >= _MIN_SHOWN_SCENARIO_TIME_FRACTION * service_ns
         and not is_explained
     ):
         yield f"{format_latency(scenario_ns)} of each are the scenario's own code or sleep"

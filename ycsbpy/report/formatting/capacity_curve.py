@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.capacity import Limit
 from ycsbpy.report.formatting.diagnosis import diagnosis_lines
-from ycsbpy.report.formatting.durability import describe_durability, has_writes, setup_of
+from ycsbpy.report.formatting.durability import describe_durability, get_server_settings, has_writes
 from ycsbpy.report.formatting.text_table import format_titled_lines, wrap_text
 from ycsbpy.wording import format_count, format_latency
 
@@ -35,7 +35,7 @@ def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[s
 
     The lines have the rate, its interval, a table with a bar chart, and the bottlenecks diagnosed in ``phases``.
     """
-    pairs = [("Writes", describe_durability(setup_of(phase))) for phase in phases if has_writes(phase)]
+    pairs = [("Writes", describe_durability(get_server_settings(phase))) for phase in phases if has_writes(phase)]
     pairs += [pair for phase in phases for pair in diagnosis_lines(phase)]
     why = format_titled_lines([(title, text) for title, text in pairs if text])
     sentences = [

@@ -10,7 +10,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import missing_share
 from ycsbpy.measure.capacity import Limit
 from ycsbpy.measure.problems import ProblemKind, has_problem
-from ycsbpy.report.formatting.diagnosis import is_too_short
+from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -26,16 +26,16 @@ __all__ = [
     "describe_detectable_change",
     "engine_mismatch_warning",
     "engine_threads_warning",
-    "format_first_names",
+    "format_truncated_list",
     "hit_ratio_warning",
     "is_limited_by_client",
 ]
 
 _MIN_RUNS_FOR_VARIANCE = 3
-_SMALL_REGRESSION = 0.05
+_TYPICAL_REGRESSION_FRACTION = 0.05
 """The relative slowdown for which reports advise a repetition count. It is typical between two database releases."""
 _MAX_ADVISED_RUNS = 30
-_MAX_HIT_DIFFERENCE = 0.02
+_MAX_HIT_RATIO_DIFFERENCE = 0.02
 _MAX_NAMES_SHOWN = 4
 _ENGINE_PHRASES = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
 
@@ -69,7 +69,7 @@ def engine_mismatch_warning(runs: Iterable[tuple[str, ClientEngine]]) -> str:
             names.setdefault(path, []).append(name)
     if len({path.engine for path in names}) < 2:
         return ""
-    phrases = "; ".join(f"{format_first_names(names[path])} ran {path}" for path in sorted(names, reverse=True))
+    phrases = "; ".join(f"{format_truncated_list(names[path])} ran {path}" for path in sorted(names, reverse=True))
     return f"{phrases}; Python adds more of its own time to each operation"
 
 
@@ -105,7 +105,7 @@ def hit_ratio_warning(sides: Iterable[Sequence[HitRatio]]) -> str:
     ]
     low, high = min(totals, default=HitRatio()), max(totals, default=HitRatio())
     error = math.sqrt(sum(share * (1 - share) / operations for share, operations in (low, high)))
-    if high.fraction - low.fraction <= max(_MAX_HIT_DIFFERENCE * high.fraction, 4 * error):
+    if high.fraction - low.fraction <= max(_MAX_HIT_RATIO_DIFFERENCE * high.fraction, 4 * error):
         return ""
     return f"different work: some runs found {low.fraction:.1%} of their rows, and others {high.fraction:.1%}"
 
@@ -118,7 +118,7 @@ def is_limited_by_client(named: NamedDocument) -> bool:
     if has_problem(run.problems, ProblemKind.DELAYED_BY_PYTHON):
         return True
     loads = [run.client_load, *(generator.load for generator in run.load_generators)]
-    return not is_too_short(run) and any(load is not None and load.is_limit for load in loads)
+    return not is_too_short_to_diagnose(run) and any(load is not None and load.is_limit for load in loads)
 
 
 def assumed_variance_warning(runs: int) -> str:
@@ -145,14 +145,14 @@ def describe_detectable_change(changes: Iterable[Change], runs: int, latency: st
     text = f"the smallest {regression} that these runs could detect is {best}"
     if best != worst:
         text += f" to {worst}, depending on the row"
-    if sizes[-1] <= _SMALL_REGRESSION:
+    if sizes[-1] <= _TYPICAL_REGRESSION_FRACTION:
         return text
-    needed = max(runs + 1, *(math.ceil(each.runs_to_show(_SMALL_REGRESSION)) for each in bounded))
-    text += f"; {_SMALL_REGRESSION:.0%} would need about {float(f'{needed:.2g}'):,.0f} repetitions"
+    needed = max(runs + 1, *(math.ceil(each.runs_to_show(_TYPICAL_REGRESSION_FRACTION)) for each in bounded))
+    text += f"; {_TYPICAL_REGRESSION_FRACTION:.0%} would need about {float(f'{needed:.2g}'):,.0f} repetitions"
     return text if needed <= _MAX_ADVISED_RUNS else f"{text}, so try longer runs or quieter machines"
 
 
-def format_first_names(names: Iterable[str]) -> str:
+def format_truncated_list(names: Iterable[str]) -> str:
     """Format the first few names: ``a, b, c, d and 2 more``."""
     distinct = list(dict.fromkeys(names))
     text = ", ".join(distinct[:_MAX_NAMES_SHOWN])

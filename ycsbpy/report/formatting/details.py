@@ -12,12 +12,17 @@ from ycsbpy.measure.count_types import format_client_load
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text, sql_throughputs
-from ycsbpy.report.formatting.call_counts import call_lines, traffic_lines
+from ycsbpy.report.formatting.call_counts import describe_notable_calls, traffic_lines
 from ycsbpy.report.formatting.detail_titles import DetailTitle
-from ycsbpy.report.formatting.diagnosis import is_too_short
-from ycsbpy.report.formatting.durability import describe_durability, has_writes, layout_text, setup_of
+from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
+from ycsbpy.report.formatting.durability import (
+    describe_durability,
+    describe_table_layout,
+    get_server_settings,
+    has_writes,
+)
 from ycsbpy.report.formatting.plan_cache import plan_cache_lines
-from ycsbpy.report.formatting.table_regions import store_lines
+from ycsbpy.report.formatting.table_regions import describe_regions_per_store
 from ycsbpy.wording import format_count, format_latency, format_rate, format_seconds
 
 if TYPE_CHECKING:
@@ -26,7 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = ["document_details", "measured_servers", "overall_text", "phase_details", "run_context_lines", "stop_reason"]
 
-_SLOW_SHARD_RATIO, _MAX_OUTLIERS = 0.8, 3
+_SLOW_SHARD_RATIO, _MAX_SLOW_SHARDS_SHOWN = 0.8, 3
 _NEGLIGIBLE_MISS_RATIO = 0.001
 
 
@@ -46,8 +51,8 @@ def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[
         wrong = format_count(summary.integrity_violations, "read")
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
     lines += traffic_lines(summary)
-    lines += call_lines(summary)
-    lines.append(("Latency", _latency_text(summary, show)))
+    lines += describe_notable_calls(summary)
+    lines.append(("Latency", _describe_latency_definition(summary, show)))
     lines += [(DetailTitle.SLOS, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
     if summary.attempts is not None and summary.attempts.failed:
         failed = summary.attempts.failed
@@ -56,20 +61,22 @@ def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[
         lines.append(("Requests", f"{summary.attempts.requests:,}, some retried after {reasons}"))
     if summary.recovery is not None:
         lines.append(("Recovery", summary.recovery.text))
-    if has_writes(summary) and (writes := describe_durability(setup_of(summary))):
+    if has_writes(summary) and (writes := describe_durability(get_server_settings(summary))):
         lines.append(("Writes", writes))
-    if layout := layout_text(setup_of(summary)):
+    if layout := describe_table_layout(get_server_settings(summary)):
         lines.append(("Layout", layout))
-    lines += store_lines(summary)
+    lines += describe_regions_per_store(summary)
     lines += plan_cache_lines(summary)
-    if client := _client_text(summary):
+    if client := _describe_client_cpu_usage(summary):
         lines.append(("Client", client))
     return lines + _shard_lines(summary)
 
 
 def _shard_lines(summary: Summary) -> list[tuple[str, str]]:
     """Return one summary line for all load generators, and a line for each of the slowest outliers."""
-    generators = [replace(one, load=None) if is_too_short(summary) else one for one in summary.load_generators]
+    generators = [
+        replace(one, load=None) if is_too_short_to_diagnose(summary) else one for one in summary.load_generators
+    ]
     if len(generators) < 2:
         return [("Shard", one.text) for one in generators]
     hosts, rates = {one.host for one in generators}, [one.throughput for one in generators]
@@ -82,7 +89,7 @@ def _shard_lines(summary: Summary) -> list[tuple[str, str]]:
     slow_rate = _SLOW_SHARD_RATIO * median_high(rates) * floor(clients) / ceil(clients)
     outliers = [one for one in generators if one.throughput < slow_rate or (one in limited and limited != generators)]
     outliers.sort(key=lambda one: one.throughput)
-    return [("Shards", text), *(("Shard", one.text) for one in outliers[:_MAX_OUTLIERS])]
+    return [("Shards", text), *(("Shard", one.text) for one in outliers[:_MAX_SLOW_SHARDS_SHOWN])]
 
 
 def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:
@@ -175,12 +182,12 @@ def _format_outcomes(done: Accounting, dropped: str) -> str:
     return ", ".join(f"{count:,} {outcome}" for outcome, count in outcomes.items() if count)
 
 
-def _latency_text(summary: Summary, show: Latency) -> str:
+def _describe_latency_definition(summary: Summary, show: Latency) -> str:
     if summary.target is None:
         return "from sending an operation to its response"
     if show is Latency.OP:
         return "from sending an operation to its response, without the time that it waited for a free client"
-    text = f"from the time at which an operation was due, at {_target_text(summary, summary.target)} per second"
+    text = f"from the time at which an operation was due, at {_format_target_rate(summary, summary.target)} per second"
     series = summary.series.get(TOTAL)
     if show is Latency.INTENDED or series is None:
         return text
@@ -188,16 +195,16 @@ def _latency_text(summary: Summary, show: Latency) -> str:
     return f"{text}; from sending it: p50 {format_latency(sent[50.0])}, p99 {format_latency(sent[99.0])}"
 
 
-def _target_text(summary: Summary, average: float) -> str:
+def _format_target_rate(summary: Summary, average: float) -> str:
     rates = [rate for _, rate in summary.targets]
     return f"{format_rate(min(rates))} to {format_rate(max(rates))}" if rates else format_rate(average)
 
 
-def _client_text(summary: Summary) -> str:
+def _describe_client_cpu_usage(summary: Summary) -> str:
     parts = []
     if summary.client_load is not None:
         parts.append(format_client_load(summary.client_load))
-        if summary.client_load.is_limit and not is_too_short(summary):
+        if summary.client_load.is_limit and not is_too_short_to_diagnose(summary):
             parts.append("which limited the throughput")
     unreported = summary.accounting.unknown - sum(ended.unknown for ended in summary.by_kind.values())
     if (done := summary.accounting.done - unreported) and summary.cpu_ns:

@@ -36,12 +36,12 @@ __all__ = [
     "describe_latency_breakdown",
     "describe_measurement_gap",
     "diagnosis_lines",
-    "is_too_short",
+    "is_too_short_to_diagnose",
     "shown_breakdowns",
     "shown_findings",
 ]
 
-_LATENCY_PART_GROUPS = {
+_LATENCY_CATEGORIES = {
     "waiting in the client": ("client", *CLIENT_WAIT_PARTS),
     "in the scenario's own code or sleep": ("scenario",),
     "in the network": ("network",),
@@ -71,8 +71,8 @@ _WAIT_PHRASES = {
 }
 _ALL_UNATTRIBUTED_PARTS = (*UNATTRIBUTED_PARTS, "rest", "calls")
 _MIN_SHOWN_FRACTION = 0.1
-_MAX_PART_GROUPS_SHOWN = 3
-_NOTABLE_UNATTRIBUTED_NS = 2_000_000
+_MAX_LATENCY_CATEGORIES_SHOWN = 3
+_MIN_SHOWN_UNATTRIBUTED_NS = 2_000_000
 _SERVER_WORK_PARTS, _LONG_SERVER_WORK_NS = ("running", "tidb"), 2_000_000
 _RULES_UNRELATED_TO_CALLS = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
 _RULES_WITHOUT_ROOT_CAUSE = (*_RULES_UNRELATED_TO_CALLS, UNEXPLAINED_TIME, SLOW_STORES)
@@ -83,12 +83,12 @@ _MAX_SOURCE_LOCATIONS = 3
 class DiagnosisIntro(NamedTuple):
     """The opening text of a diagnosis, on where the time went.
 
-    ``statement`` is shown on its own line, between ``before`` and ``after``.
+    ``statement`` is shown on its own line, between ``text_before_statement`` and ``text_after_statement``.
     """
 
-    before: str
+    text_before_statement: str
     statement: str = ""
-    after: str = ""
+    text_after_statement: str = ""
 
 
 def diagnosis_lines(summary: Summary) -> list[tuple[str, str]]:
@@ -111,7 +111,7 @@ def describe_measurement_gap(summary: Summary) -> str:
     if diagnosis is None or any(each.rule not in _RULES_WITHOUT_ROOT_CAUSE for each in diagnosis.findings):
         return ""
     times = diagnosis.missed or diagnosis.breakdowns
-    min_ns = 0 if get_server_counters(diagnosis) is None else _NOTABLE_UNATTRIBUTED_NS
+    min_ns = 0 if get_server_counters(diagnosis) is None else _MIN_SHOWN_UNATTRIBUTED_NS
     unknown = (
         (_sum_parts_ns(each, (*_ALL_UNATTRIBUTED_PARTS, *IN_STORES, *TIDB_STORE_WAIT_PARTS, "tidb")), each.mean_ns)
         for each in times
@@ -124,7 +124,7 @@ def _intro_lines(summary: Summary) -> list[str]:
     return [before, f"  {statement}", after] if statement else [before]
 
 
-def is_too_short(summary: Summary) -> bool:
+def is_too_short_to_diagnose(summary: Summary) -> bool:
     """Whether the phase was too short to show a bottleneck. During start-up, the client always looks busy."""
     return summary.seconds < MIN_DIAGNOSED_DURATION_S or (summary.diagnosis is not None and summary.diagnosis.is_short)
 
@@ -212,24 +212,24 @@ def _format_breakdown(breakdown: Breakdown, rate: str) -> str:
         1 - _MIN_SHOWN_FRACTION / 2
     ) * breakdown.mean_ns and not breakdown.of("unexplained"):
         return text
-    groups = sorted(_LATENCY_PART_GROUPS, key=lambda group: -_sum_parts_ns(breakdown, _LATENCY_PART_GROUPS[group]))[
-        :_MAX_PART_GROUPS_SHOWN
+    groups = sorted(_LATENCY_CATEGORIES, key=lambda group: -_sum_parts_ns(breakdown, _LATENCY_CATEGORIES[group]))[
+        :_MAX_LATENCY_CATEGORIES_SHOWN
     ]
     shown = [
         group
         for group in groups
-        if _sum_parts_ns(breakdown, _LATENCY_PART_GROUPS[group]) >= _MIN_SHOWN_FRACTION * breakdown.mean_ns
+        if _sum_parts_ns(breakdown, _LATENCY_CATEGORIES[group]) >= _MIN_SHOWN_FRACTION * breakdown.mean_ns
     ]
     if breakdown.of("client") > breakdown.service_ns:  # the second-largest part explains why no client is free
         shown = groups[:2]
-    return f"{text}: " + ", ".join(_format_part_group(breakdown, group) for group in shown or groups[:1])
+    return f"{text}: " + ", ".join(_format_latency_category(breakdown, group) for group in shown or groups[:1])
 
 
-def _format_part_group(breakdown: Breakdown, group: str) -> str:
+def _format_latency_category(breakdown: Breakdown, group: str) -> str:
     """Format one group of latency parts, as in ``27 ms waiting in the server for locks``."""
     ns, largest = (
-        _sum_parts_ns(breakdown, _LATENCY_PART_GROUPS[group]),
-        max(_LATENCY_PART_GROUPS[group], key=breakdown.of),
+        _sum_parts_ns(breakdown, _LATENCY_CATEGORIES[group]),
+        max(_LATENCY_CATEGORIES[group], key=breakdown.of),
     )
     text = f"{format_latency(ns)} {'unexplained' if largest == 'rest' and breakdown.of('network') else group}"
     if largest not in _WAIT_PHRASES or breakdown.of(largest) < ns / 2:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import safe_text
 from ycsbpy.ops import READING_KINDS
-from ycsbpy.report.formatting.caveats import format_first_names
+from ycsbpy.report.formatting.caveats import format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -17,18 +17,18 @@ if TYPE_CHECKING:
 __all__ = [
     "describe_acknowledgement",
     "describe_durability",
+    "describe_table_layout",
     "differing_server_settings",
     "durability_mismatch_warning",
+    "get_server_settings",
     "has_writes",
-    "layout_text",
     "settings_text",
-    "setup_of",
 ]
 
 _SYNC_PHRASES = {True: "after a sync", False: "before a sync"}
 
 
-def setup_of(summary: Summary) -> Setup | None:
+def get_server_settings(summary: Summary) -> Setup | None:
     """Return the server's durability and performance settings during a phase, if they were recorded."""
     return summary.diagnosis.setup if summary.diagnosis else None
 
@@ -66,7 +66,7 @@ def _only_leader_syncs(setup: Setup) -> bool:
     return bool(setup.syncs) and setup.only_leader_syncs and setup.copies != 1
 
 
-def layout_text(setup: Setup | None) -> str:
+def describe_table_layout(setup: Setup | None) -> str:
     """Describe the table's sharding, indexes or engine: ``sharded by a hashed _id``. Empty for ycsbpy's default
     table."""
     return safe_text(setup.layout or "") if setup else ""
@@ -90,9 +90,9 @@ def durability_mismatch_warning(runs: Iterable[tuple[str, Setup | None]]) -> str
     leaders = {_only_leader_syncs(each) for each in known if each.syncs and each.copies > 1}
     if len(syncs) < 2 and len(copies) < 2 and len(leaders) < 2:
         return ""
-    parts = [f"{text} ({format_first_names(names[text])})" for text in sorted(names)]
+    parts = [f"{text} ({format_truncated_list(names[text])})" for text in sorted(names)]
     if unknown:
-        parts.append(f"it is not known when ({format_first_names(unknown)})")
+        parts.append(f"it is not known when ({format_truncated_list(unknown)})")
     return f"a write is acknowledged {'; '.join(parts)}"
 
 
@@ -108,5 +108,5 @@ def differing_server_settings(setups: Sequence[Setup | None]) -> dict[str, list[
         for name, value in {**setup.write_settings, **setup.settings}.items():
             values.setdefault(name, {})[value] = None
         if setup.layout is not None:
-            values.setdefault("the table's layout", {})[_quoted_layout(layout_text(setup))] = None
+            values.setdefault("the table's layout", {})[_quoted_layout(describe_table_layout(setup))] = None
     return {name: list(found) for name, found in values.items() if len(found) > 1}

@@ -14,19 +14,19 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_info import RegionCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["regions_of", "store_lines"]
+__all__ = ["describe_regions_per_store", "get_region_counts"]
 
 _MAX_STORES_LISTED = 8
 
 
-def regions_of(summary: Summary) -> Sequence[RegionCounts]:
+def get_region_counts(summary: Summary) -> Sequence[RegionCounts]:
     counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     return counters.regions if counters else ()
 
 
-def store_lines(summary: Summary) -> list[tuple[str, str]]:
+def describe_regions_per_store(summary: Summary) -> list[tuple[str, str]]:
     """Return a (title, sentence) pair on the Regions per store, if TiDB keeps its data in TiKV."""
-    diagnosis, counts = summary.diagnosis, regions_of(summary)
+    diagnosis, counts = summary.diagnosis, get_region_counts(summary)
     if diagnosis is None or diagnosis.setup is None or diagnosis.setup.settings.get(TIDB_STORE_SETTING) != "tikv":
         return []
     if not diagnosis.stores and not counts:

@@ -38,7 +38,7 @@ def overlaid_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str:
         return ""
     title = ", ".join(dict.fromkeys(objective.name for objective in objectives))
     levels = [ReferenceLine(objective.limit / 1e3, str(objective)) for objective in objectives]
-    panel = Panel(title, lines, unit="us", log=True, dots=True, levels=levels)
+    panel = Panel(title, lines, unit="us", log=True, dots=True, reference_lines=levels)
     end = 1.05 * max(line.end for line in lines)
     return render_chart("curves", "Latency at each rate", [panel], begin=0, end=end, axis="rate")
 
@@ -58,7 +58,7 @@ def _capacity_chart(capacity: Capacity) -> str:
         for name, rank, shade in ((objective.figure, float(objective.figure[1:]), "p99"), ("p50", 50.0, "p50"))
     ]
     limit = ReferenceLine(objective.limit / 1e3, str(objective))
-    panel = Panel(f"{capacity.kind} latency", lines, unit="us", log=True, dots=True, levels=[limit])
+    panel = Panel(f"{capacity.kind} latency", lines, unit="us", log=True, dots=True, reference_lines=[limit])
     end = 1.05 * points[-1].rate
     is_certain = capacity.high is not None and not capacity.stalls
     low, high = (capacity.low, capacity.high or end) if is_certain else (capacity.rate, capacity.rate)

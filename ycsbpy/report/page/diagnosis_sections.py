@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["diagnosis_section", "key_map_section", "sessions_section", "store_settings_section"]
+__all__ = ["diagnosis_section", "key_heat_map_section", "sessions_section", "store_settings_section"]
 
 _MIN_LEGEND_FRACTION = 0.01
 """Parts of a latency bar below this fraction appear only in a tooltip, not in the legend."""
@@ -41,13 +41,13 @@ def diagnosis_section(summary: Summary) -> str:
     )
     bars = {each.operation: each for each in (*diagnosis.missed, *diagnosis.breakdowns)}
     parts = [
-        f"<h2>Why</h2>\n<p>{escape(lead.before)}</p>",
+        f"<h2>Why</h2>\n<p>{escape(lead.text_before_statement)}</p>",
         lead.statement and f'<p class="statement"><code>{escape(lead.statement)}</code></p>',
-        lead.after and f"<p>{escape(lead.after)}</p>",
+        lead.text_after_statement and f"<p>{escape(lead.text_after_statement)}</p>",
         findings and f'<ol class="findings">{findings}</ol>',
         *(f"<p><b>{title}:</b> {escape(text)}</p>" for title, text in plan_cache_lines(summary)),
         (gap := describe_measurement_gap(summary)) and f'<p class="warn">Not measured: {escape(gap)}.</p>',
-        *(_breakdown_bar(each) for each in bars.values() if _has_several_parts(each)),
+        *(_breakdown_bar(each) for each in bars.values() if _has_several_latency_components(each)),
     ]
     return "\n".join(filter(None, parts))
 
@@ -89,7 +89,7 @@ def sessions_section(summary: Summary) -> str:
     )
 
 
-def _has_several_parts(breakdown: Breakdown) -> bool:
+def _has_several_latency_components(breakdown: Breakdown) -> bool:
     return sum(ns > 0 for ns in breakdown.parts_ns.values()) > 1
 
 
@@ -111,7 +111,7 @@ def _breakdown_bar(breakdown: Breakdown) -> str:
     )
 
 
-def key_map_section(summary: Summary) -> str:
+def key_heat_map_section(summary: Summary) -> str:
     """Render the heat map of requests by key range and time. Adjacent cells of one shade are merged."""
     keys = summary.diagnosis.keys if summary.diagnosis else None
     max_rate = max((rate for column in keys.rates for rate in column), default=0.0) if keys else 0.0

@@ -11,17 +11,22 @@ from ycsbpy.measure.overview import result_columns
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.report.document import non_problem_warnings, write_whole
-from ycsbpy.report.formatting.call_counts import call_lines, call_rows, event_rows, statement_rows
+from ycsbpy.report.formatting.call_counts import (
+    call_statistics_table,
+    describe_notable_calls,
+    event_rows,
+    statement_rows,
+)
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
 from ycsbpy.report.formatting.detail_titles import DetailTitle
 from ycsbpy.report.formatting.details import overall_text, phase_details, run_context_lines
-from ycsbpy.report.formatting.durability import settings_text, setup_of
+from ycsbpy.report.formatting.durability import get_server_settings, settings_text
 from ycsbpy.report.formatting.report_title import Subject, subject_text
 from ycsbpy.report.formatting.stages import stage_rows
 from ycsbpy.report.page.capacity_chart import capacity_section
 from ycsbpy.report.page.diagnosis_sections import (
     diagnosis_section,
-    key_map_section,
+    key_heat_map_section,
     sessions_section,
     store_settings_section,
 )
@@ -30,7 +35,7 @@ from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.spectrum_chart import percentile_chart
 from ycsbpy.report.page.template import standalone_page
 from ycsbpy.report.page.time_charts import IMPORTANT_EVENT_KINDS, time_series_chart
-from ycsbpy.report.sweep.run_info import client_setup
+from ycsbpy.report.sweep.run_info import describe_client_environment
 from ycsbpy.wording import format_clock, format_count, format_latency
 
 if TYPE_CHECKING:
@@ -48,7 +53,7 @@ _MAX_EVENTS = 1000
 """Above this number of cluster events, the page shows only the important ones."""
 _MAX_EXPANDED_EVENTS = 12
 """A list with more events than this is collapsed by default."""
-_TOPICS_WITH_SECTIONS = (
+_DETAILS_WITH_OWN_SECTION = (
     DetailTitle.CALLS,
     DetailTitle.EXPECTED,
     DetailTitle.EVENTS,
@@ -139,11 +144,11 @@ def _phase_section(summary: Summary, events: Sequence[ClusterEvent], number: int
     if rows := stage_rows(summary):
         parts.append(f"<h2>Stages</h2>\n{table(rows[0], rows[1:], kind='operations')}")
     if chart := time_series_chart(f"time{name}", summary, events):
-        parts.append(f"<h2>Over time</h2>\n{_time_notes(summary)}\n{chart}\n{_events_list(summary, events)}")
+        parts.append(f"<h2>Over time</h2>\n{_time_chart_captions(summary)}\n{chart}\n{_events_list(summary, events)}")
     parts += [
         sessions_section(summary),
         _calls_section(summary),
-        key_map_section(summary),
+        key_heat_map_section(summary),
         _stores_section(summary),
         _errors_section(summary),
     ]
@@ -157,7 +162,7 @@ _SPECTRUM_CAPTION = (
 )
 
 
-def _time_notes(summary: Summary) -> str:
+def _time_chart_captions(summary: Summary) -> str:
     notes = []
     if summary.recovery is not None:
         notes.append(f"<p>Recovery: {escape(summary.recovery.text)}.</p>")
@@ -180,13 +185,17 @@ def _operations_table(total: Glance, kinds: Sequence[Glance]) -> str:
 def _calls_section(summary: Summary) -> str:
     if not summary.calls:
         return ""
-    cells = [[escape(cell) for cell in row] for row in call_rows(summary)]
+    cells = [[escape(cell) for cell in row] for row in call_statistics_table(summary)]
     if len(cells) < len(cells[0]):  # a column for each operation fits a phone better
         cells = [list(column) for column in zip(*cells, strict=True)]
     head, *rows = cells
-    remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title is DetailTitle.CALLS]
+    remarks = [
+        f"<p>{escape(text)}.</p>" for title, text in describe_notable_calls(summary) if title is DetailTitle.CALLS
+    ]
     remarks += [
-        f"<p>{title} in {escape(text)}.</p>" for title, text in call_lines(summary) if title is DetailTitle.EXPECTED
+        f"<p>{title} in {escape(text)}.</p>"
+        for title, text in describe_notable_calls(summary)
+        if title is DetailTitle.EXPECTED
     ]
     parts = [*_statements_section(summary), "<h2>Database calls</h2>", *remarks, table(head, rows, kind="operations")]
     if events := [[escape(cell) for cell in row] for row in event_rows(summary)]:
@@ -277,10 +286,12 @@ def environment_section(document: Document) -> str:
         (title, text)
         for phase in document.phases
         for title, text in phase_details(phase)
-        if title not in _TOPICS_WITH_SECTIONS
+        if title not in _DETAILS_WITH_OWN_SECTION
     ]
     pairs += run_context_lines(document)
-    setups = [setup for summary in document.phases if (setup := setup_of(summary)) is not None]
+    setups = [setup for summary in document.phases if (setup := get_server_settings(summary)) is not None]
     pairs += [("Server settings", text) for text in dict.fromkeys(settings_text(setup.settings) for setup in setups)]
     stores = "".join(dict.fromkeys(map(store_settings_section, document.phases)))
-    return setup_section([*pairs, *client_setup(document)], document.config, "all have their default values", stores)
+    return setup_section(
+        [*pairs, *describe_client_environment(document)], document.config, "all have their default values", stores
+    )

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.server_info import Setup
 from ycsbpy.report.chart import BARS_WIDTH, ChartLine, Panel, render_chart
-from ycsbpy.report.formatting.caveats import format_first_names
+from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.formatting.detail_titles import DetailTitle
 from ycsbpy.report.formatting.durability import (
     describe_acknowledgement,
     describe_durability,
-    layout_text,
+    describe_table_layout,
     settings_text,
 )
 from ycsbpy.report.formatting.report_title import join_names, subject_text
@@ -22,7 +22,7 @@ from ycsbpy.report.page.capacity_chart import overlaid_curves
 from ycsbpy.report.page.elements import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import standalone_page
-from ycsbpy.report.sweep.server_comparison import change_table, change_title, server_changes
+from ycsbpy.report.sweep.server_comparison import server_changes, server_comparison_table, server_comparison_title
 from ycsbpy.report.sweep.variants import SERVER_VARIABLE, WORKLOAD_VARIABLE, Variant, run_info_of, variant_name
 from ycsbpy.report.sweep.winner import ranking_metric
 from ycsbpy.report.sweep_result import overall_table, traffic_by_variant, with_server_names
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.sweep_result import SweepResult
 
-    _DotsByLine = Mapping[str, Sequence["_VariantDot"]]
+    _ChartPointsByLine = Mapping[str, Sequence["_VariantChartPoint"]]
     """The points of each chart line, by the line's name."""
 
 __all__ = ["sweep_report"]
@@ -42,7 +42,7 @@ __all__ = ["sweep_report"]
 _INTERVALS_CAPTION = (
     "Vertical lines are 95 % intervals. They assume how much runs differ, and each further run corrects that."
 )
-_NOT_KNOWN = "not known"
+_UNKNOWN_DURABILITY_TEXT = "not known"
 _MAX_COMMANDS_SHOWN = 5
 _MAX_TITLE_CHARS = 110
 _METRIC_TITLES = {RATE: "Operations per second", "p99": "p99", "p50": "p50"}
@@ -52,7 +52,7 @@ _COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
 """The palette indexes of successive chart lines. The palette has two blues, so one of them is used last."""
 
 
-class _VariantDot(NamedTuple):
+class _VariantChartPoint(NamedTuple):
     """One point in a sweep's chart: a variant and its x coordinate."""
 
     position: float
@@ -86,7 +86,9 @@ def sweep_report(result: SweepResult) -> str:
         *(f'<p class="soft">Note: {escape(note)}.</p>' for note in result.notes),
     ]
     if changes := server_changes(result.variants):
-        parts.append(f"<h2>{escape(change_title(changes))}</h2>\n{_table(change_table(changes), 'comparison')}")
+        parts.append(
+            f"<h2>{escape(server_comparison_title(changes))}</h2>\n{_table(server_comparison_table(changes), 'comparison')}"
+        )
         others = overall_table(result, ("qps", "mean", "p50", "p99"))
         rows = [[*cells, runs, limit] for cells, (_, runs, *_, limit) in zip(others, result.table(), strict=False)]
         tables = _table(rows, "operations") if rows else ""
@@ -150,13 +152,14 @@ def _charts_by_varied_value(variants: Sequence[Variant]) -> list[str]:
     step = BARS_WIDTH / len(groups) if has_bars else min(0.02 * len(names), 0.5 / len(groups))  # side by side
     series = {
         name: [
-            _VariantDot(names.index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each) for each in group
+            _VariantChartPoint(names.index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each)
+            for each in group
         ]
         for at, (name, group) in enumerate(groups.items())
     }
     charts: list[str] = []
     for name in dict.fromkeys([ranking_metric(variants), *_METRIC_TITLES]):
-        panel, title = _panel(series, name, bars=has_bars), f"{_METRIC_TITLES[name]} against {axis}"
+        panel, title = _metric_panel(series, name, bars=has_bars), f"{_METRIC_TITLES[name]} against {axis}"
         notes = [] if charts else [_INTERVALS_CAPTION]
         if not charts and any(variant.failures and variant.figures for variant in variants):
             notes.append(f"A hollow {'bar' if has_bars else 'dot'} has a failed run.")
@@ -185,7 +188,7 @@ def _latency_throughput_chart(groups: Mapping[str, Sequence[Variant]]) -> str:
     if len(searches) == len(variants):
         return overlaid_curves([(name, colour, found) for colour, (name, found) in enumerate(searches.items())])
     series = {
-        name: [_VariantDot(each.figures[RATE].value, each) for each in group if each.figures]
+        name: [_VariantChartPoint(each.figures[RATE].value, each) for each in group if each.figures]
         for name, group in groups.items()
     }
     panel = Panel("p99", _chart_lines(series, "p99"), unit="us", log=True, dots=True, unordered=True)
@@ -199,17 +202,19 @@ def _trend_section(variants: Sequence[Variant]) -> str:
     for variant in variants:
         if len(variant.points) > 1 and variant.figures:
             title = variant.name if variant.values else ""
-            series[title] = [_VariantDot(run.started_s, Variant({}, (run,))) for run in variant.points if run.started_s]
+            series[title] = [
+                _VariantChartPoint(run.started_s, Variant({}, (run,))) for run in variant.points if run.started_s
+            ]
     dates = [dot.position for dots in series.values() for dot in dots]
     if not dates:
         return ""
     margin = max(1.0, (max(dates) - min(dates)) / 30)
-    panels = [_panel(series, name) for name in _METRIC_TITLES]
+    panels = [_metric_panel(series, name) for name in _METRIC_TITLES]
     chart = render_chart("trend", "Trend", panels, begin=min(dates) - margin, end=max(dates) + margin, axis="date")
     return f'<h2>Trend</h2>\n<p class="soft">Each dot is a run, with its 95 % interval.</p>\n{chart}'
 
 
-def _panel(series: _DotsByLine, name: str, *, bars: bool = False) -> Panel:
+def _metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = False) -> Panel:
     lines = _chart_lines({title: sorted(dots, key=lambda dot: dot.position) for title, dots in series.items()}, name)
     if name != RATE:
         return Panel(name, lines, unit="us", log=not bars, dots=True, bars=bars)
@@ -218,7 +223,7 @@ def _panel(series: _DotsByLine, name: str, *, bars: bool = False) -> Panel:
     return Panel(_METRIC_TITLES[name], lines, log=is_wide, dots=True, bars=bars)
 
 
-def _chart_lines(series: _DotsByLine, name: str) -> list[ChartLine]:
+def _chart_lines(series: _ChartPointsByLine, name: str) -> list[ChartLine]:
     size, lines = 1.0 if name == RATE else 1e3, []
     for colour, (title, placed) in enumerate(series.items()):
         shown = [(at, each.figures[name], bool(each.failures)) for at, each in placed if each.figures]
@@ -244,16 +249,16 @@ def _durability_section(rows: Sequence[Variant]) -> str:
     for row in rows:
         for point in row.points:
             if point.figures and point.subject is not None:
-                setup = run_info_of(point).server or Setup()
-                writes = describe_acknowledgement(setup) if describe_durability(setup) else _NOT_KNOWN
+                setup = run_info_of(point).server_settings or Setup()
+                writes = describe_acknowledgement(setup) if describe_durability(setup) else _UNKNOWN_DURABILITY_TEXT
                 settings = settings_text({**setup.write_settings, **setup.settings})
-                settings = "; ".join(filter(None, [layout_text(setup), settings]))
+                settings = "; ".join(filter(None, [describe_table_layout(setup), settings]))
                 names.setdefault((point.subject.database, writes, settings), []).append(row.name)
-    if all(writes == _NOT_KNOWN and not settings for _, writes, settings in names):
+    if all(writes == _UNKNOWN_DURABILITY_TEXT and not settings for _, writes, settings in names):
         return ""
     servers, cells = [server for server, _, _ in names], []
     for (server, writes, settings), variants in names.items():
-        name = server if servers.count(server) == 1 else f"{server} ({format_first_names(variants)})"
+        name = server if servers.count(server) == 1 else f"{server} ({format_truncated_list(variants)})"
         cells.append([escape(text) for text in (name, writes, settings)])
     head = ["Server", "A write is acknowledged", "Settings"]
     return f"<h2>Durability</h2>\n{table(head, cells, kind='servers', text_columns=3)}"
@@ -264,7 +269,7 @@ def _bottlenecks_section(rows: Sequence[Variant]) -> str:
     for row in rows:
         for point in [point for point in row.points if point.limit == row.limit][-1:]:
             text = point.why
-            if gap := run_info_of(point).gap:
+            if gap := run_info_of(point).missing_diagnosis_data:
                 text = f"{text} Not measured: {gap}.".strip()
             if text:
                 names.setdefault(text, []).append(row.name)
@@ -284,10 +289,13 @@ def _sweep_setup_section(result: SweepResult) -> str:
     ends = (f"{datetime.fromtimestamp(point.started_s, UTC):%Y-%m-%d %H:%M}" for point in (points[0], points[-1]))
     found: dict[str, dict[str, None]] = {title: {} for title in (DetailTitle.COMMAND, DetailTitle.SERVER)}
     for point in points:
-        for title, text in run_info_of(point).setup:
+        for title, text in run_info_of(point).environment_details:
             if title == DetailTitle.CLUSTER:
                 found[DetailTitle.SERVER][f"TiKV: {text}"] = None
-            elif title in (DetailTitle.DRIVER, DetailTitle.LIBRARY) and run_info_of(point).path.engine == "native":
+            elif (
+                title in (DetailTitle.DRIVER, DetailTitle.LIBRARY)
+                and run_info_of(point).client_engine.engine == "native"
+            ):
                 # The library only prepared the table.
                 found.setdefault(DetailTitle.DRIVER, {})["ycsbpy's native engine"] = None
             else:

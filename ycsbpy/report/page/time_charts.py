@@ -9,7 +9,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import Window, without_short_end
 from ycsbpy.report.chart import ChartLine, EventMarker, Panel, ReferenceLine, render_chart
-from ycsbpy.report.formatting.table_regions import regions_of
+from ycsbpy.report.formatting.table_regions import get_region_counts
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -25,7 +25,7 @@ _MAX_CHART_VALUES = 100_000
 """The maximum number of values in a chart. Beyond it, windows are merged, so that a page stays below 1 MB."""
 IMPORTANT_EVENT_KINDS = {"store", "lost", "back", "replicas", "fault", "ddl"}
 """The kinds of cluster events that get a label in charts, because they explain most visible changes."""
-_MAX_DOTS = 12
+_MAX_POINTS_DRAWN_AS_DOTS = 12
 _MIN_OPERATIONS_FOR_P999 = 1000
 """The minimum operations per window for charting the p99.9. With fewer, it is just the maximum."""
 
@@ -75,7 +75,7 @@ def _throughput_panel(summary: Summary, windows: Sequence[Window]) -> Panel:
         lines.append(ChartLine("target", targets, "target dashed", summary_value=summary.target))
     elif summary.target is not None:
         levels.append(ReferenceLine(summary.target, "target"))
-    return Panel("Records per second" if sizes else "Operations per second", lines, filled=True, levels=levels)
+    return Panel("Records per second" if sizes else "Operations per second", lines, filled=True, reference_lines=levels)
 
 
 def _latency_panel(kind: str, summary: Summary, windows: Sequence[Window]) -> Panel:
@@ -95,7 +95,7 @@ def _latency_panel(kind: str, summary: Summary, windows: Sequence[Window]) -> Pa
         for verdict in summary.objectives
         if verdict.objective.kind == kind and verdict.objective.figure.startswith("p")
     ]
-    return Panel(f"{kind} latency", lines, unit="us", log=True, levels=levels)
+    return Panel(f"{kind} latency", lines, unit="us", log=True, reference_lines=levels)
 
 
 def _percentiles(counts: Iterable[tuple[float, CoarseCounts | None]], rank: float) -> list[tuple[float, float | None]]:
@@ -141,8 +141,8 @@ def _store_metrics_panels(summary: Summary, windows: Sequence[Window]) -> list[P
         if store.count("sync"):
             points = [(point.second, point.sync_ns and point.sync_ns / 1e3) for point in store.points]
             syncs.append(ChartLine(name, points, colour, store.mean_ns("sync") / 1e3))
-    dots = all(len(store.points) <= _MAX_DOTS for store in stores)
-    counts = regions_of(summary)
+    dots = all(len(store.points) <= _MAX_POINTS_DRAWN_AS_DOTS for store in stores)
+    counts = get_region_counts(summary)
     held, led = [], []
     for store_id in sorted({store_id for each in counts for store_id in each.replicas}) if counts[1:] else ():
         name, colour = f"store {store_id}", colours.get(store_id, 0)

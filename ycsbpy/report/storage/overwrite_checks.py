@@ -31,7 +31,7 @@ __all__ = [
 
 FileName = str | os.PathLike[str] | None
 
-_STREAMS = {"standard output": 1, "standard error": 2}
+_STANDARD_STREAM_FDS = {"standard output": 1, "standard error": 2}
 SWEEP_STATE_ROLE = "the state of a sweep"
 _PROTECTED_CONTENT_PATTERNS = {
     "a key or a certificate": re.compile(rb"^-----BEGIN [A-Z0-9 ]+-----", re.MULTILINE),
@@ -76,7 +76,7 @@ def check_files(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> No
 def check_distinct(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> None:
     """Raise ``UsageError`` if an output would overwrite an input, another output, or redirected stdout or stderr."""
     read = {_existing_file_id(0 if file.path == "-" else _resolve_input_path(file.path)): file for file in inputs}
-    printed = {_existing_file_id(descriptor): name for name, descriptor in _STREAMS.items()}
+    printed = {_existing_file_id(descriptor): name for name, descriptor in _STANDARD_STREAM_FDS.items()}
     written: dict[Hashable, NamedFile] = {}
     for output in outputs:
         identity, name = _output_file_id(output.path), printable(output.path)

@@ -22,7 +22,7 @@ __all__ = ["Source", "Sources", "folders_in", "read_reports"]
 Source = str | os.PathLike[str] | Document | Summary
 Sources = Source | Sequence[Source]
 
-_REPORT_SIGNATURE = re.compile(rb'"tool":\s*"ycsbpy"')
+_REPORT_SIGNATURE_PATTERN = re.compile(rb'"tool":\s*"ycsbpy"')
 
 
 def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]:
@@ -92,4 +92,4 @@ def _is_damaged_report(path: Path) -> bool:
             beginning = file.read(200)
     except OSError:
         return True
-    return not beginning or bool(_REPORT_SIGNATURE.search(beginning))
+    return not beginning or bool(_REPORT_SIGNATURE_PATTERN.search(beginning))

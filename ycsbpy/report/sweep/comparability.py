@@ -25,17 +25,17 @@ if TYPE_CHECKING:
 __all__ = [
     "DATA_SIZE_PROPERTIES",
     "describe_work_difference",
+    "estimate_pooled_noise",
     "find_equivalent_variants",
     "group_by_test",
     "server_pairs",
     "server_significance_level",
     "server_variable",
-    "shared_noise",
     "throughput_metric",
 ]
 
 _LATENCY_SIGNIFICANCE = 0.005
-_TEST_PROPERTIES = {
+_WORKLOAD_DEFINING_PROPERTIES = {
     "command",
     WORKLOAD_VARIABLE,
     *PROPORTION_PROPERTIES,
@@ -49,12 +49,14 @@ DATA_SIZE_PROPERTIES = {"recordcount", "fieldcount", "fieldlength", "minfieldlen
 def group_by_test(variants: Sequence[Variant]) -> list[list[Variant]]:
     """Group measured variants by their test and the size of their data."""
     points = [variant.points[-1] for variant in variants]
-    defining = _TEST_PROPERTIES.union(DATA_SIZE_PROPERTIES, *(run_info_of(point).test_parameters for point in points))
+    defining = _WORKLOAD_DEFINING_PROPERTIES.union(
+        DATA_SIZE_PROPERTIES, *(run_info_of(point).test_parameters for point in points)
+    )
     names = differing_settings([point.settings for point in points])
     names = [name for name in names if name in defining or name.startswith("weight.")]
     groups: dict[object, list[Variant]] = {}
     for variant, point in zip(variants, points, strict=True):
-        values = ((name, point.settings.get(name)) for name in names if name not in run_info_of(point).unused)
+        values = ((name, point.settings.get(name)) for name in names if name not in run_info_of(point).unused_settings)
         groups.setdefault((variant.values.get(WORKLOAD_VARIABLE), *values), []).append(variant)
     return list(groups.values())
 
@@ -63,19 +65,19 @@ def describe_work_difference(variants: Sequence[Variant]) -> str:
     """Describe how variants of the same test differed in their statements or hit ratios, or return an empty string."""
     if has_changed_statements(variants):
         return "the runs sent different statements"
-    return hit_ratio_warning([run_info_of(point).hits for point in each.points] for each in variants)
+    return hit_ratio_warning([run_info_of(point).hit_ratio for point in each.points] for each in variants)
 
 
 def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
     """Find variants that differ from another only in ineffective settings. Return the reason by variant name."""
     points = {variant.name: (variant, point) for variant in variants for point in variant.points if point.figures}
-    reasons = {name: text for _, point in points.values() for name, text in run_info_of(point).unused.items()}
+    reasons = {name: text for _, point in points.values() for name, text in run_info_of(point).unused_settings.items()}
     groups: dict[object, dict[str, dict[str, str]]] = {}
     for variant, point in points.values():
         facts, settings = run_info_of(point), {**variant.values, **point.settings}
         settings.pop("file", None)  # the properties in the file are among the settings
         # A run reports an unused setting only if the user set it. For defaults, rely on the other runs.
-        ignored = facts.unused.keys() | (reasons.keys() - facts.properties.keys())
+        ignored = facts.unused_settings.keys() | (reasons.keys() - facts.properties.keys())
         effective = frozenset(item for item in settings.items() if item[0] not in ignored)
         groups.setdefault((point.subject and point.subject.database, effective), {})[variant.name] = settings
     found: dict[str, str] = {}
@@ -110,7 +112,7 @@ def server_significance_level(variants: Sequence[Variant], metric: str) -> float
     return level / pairs if (pairs := len(server_pairs(variants))) else SIGNIFICANCE_LEVEL
 
 
-def shared_noise(variants: Sequence[Variant], metric: str) -> PooledNoise:
+def estimate_pooled_noise(variants: Sequence[Variant], metric: str) -> PooledNoise:
     """Estimate a metric's run-to-run noise from the repetitions of all variants."""
     variable = server_variable(variants)
     rows: dict[str, list[Variant]] = {}

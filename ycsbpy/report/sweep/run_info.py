@@ -14,7 +14,7 @@ from ycsbpy.report.formatting.caveats import ClientEngine, HitRatio, is_limited_
 from ycsbpy.report.formatting.detail_titles import DetailTitle
 from ycsbpy.report.formatting.details import measured_servers
 from ycsbpy.report.formatting.diagnosis import describe_measurement_gap
-from ycsbpy.report.formatting.durability import has_writes, setup_of
+from ycsbpy.report.formatting.durability import get_server_settings, has_writes
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -24,16 +24,16 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.named_document import NamedDocument
 
-__all__ = ["RunInfo", "client_setup"]
+__all__ = ["RunInfo", "describe_client_environment"]
 
 
 @dataclass(frozen=True, slots=True)
 class RunInfo:
     """The environment and settings of one run, used to check that a sweep's runs are comparable."""
 
-    path: ClientEngine = field(default_factory=ClientEngine)
+    client_engine: ClientEngine = field(default_factory=ClientEngine)
     is_limited_by_client: bool = False
-    setup: tuple[tuple[str, str], ...] = ()
+    environment_details: tuple[tuple[str, str], ...] = ()
     """The server, the client's machine and the command, as pairs of a title and a text."""
     properties: Mapping[str, str] = field(default_factory=dict)
     """The run's properties that differ from their defaults."""
@@ -41,14 +41,14 @@ class RunInfo:
     """The database call statistics, summed over all of a scenario's operations; ``None`` for other workloads."""
     seconds: float = 0.0
     operations: int = 0
-    hits: HitRatio = field(default_factory=HitRatio)
+    hit_ratio: HitRatio = field(default_factory=HitRatio)
     blocking_command: str = ""
-    server: Setup | None = None
+    server_settings: Setup | None = None
     """The settings of the database."""
     has_writes: bool = False
-    gap: str = ""
+    missing_diagnosis_data: str = ""
     """A description of the data that the diagnosis could not collect."""
-    unused: Mapping[str, str] = field(default_factory=dict)
+    unused_settings: Mapping[str, str] = field(default_factory=dict)
     """Maps each setting that had no effect on the run to the reason."""
     test_parameters: tuple[str, ...] = ()
     """The scenario parameters that select the test or the data size."""
@@ -56,29 +56,29 @@ class RunInfo:
     @classmethod
     def of(cls, named: NamedDocument) -> RunInfo:
         document = named.document
-        setup = (*measured_servers(document), *client_setup(document))
+        setup = (*measured_servers(document), *describe_client_environment(document))
         if not named.has_metrics:
-            return cls(ClientEngine.of(named), setup=setup, properties=document.config)
+            return cls(ClientEngine.of(named), environment_details=setup, properties=document.config)
         run = named.run
         return cls(
-            path=ClientEngine.of(named),
+            client_engine=ClientEngine.of(named),
             is_limited_by_client=is_limited_by_client(named),
-            setup=setup,
+            environment_details=setup,
             properties=document.config,
             calls=sum(run.calls.values(), CallCounts()) if run.calls else None,
             seconds=run.seconds,
             operations=run.accounting.done,
-            hits=HitRatio.of(run),
+            hit_ratio=HitRatio.of(run),
             blocking_command=blocking_command(run),
-            server=setup_of(run),
+            server_settings=get_server_settings(run),
             has_writes=has_writes(run),
-            gap=describe_measurement_gap(run),
-            unused=unused_settings(document),
+            missing_diagnosis_data=describe_measurement_gap(run),
+            unused_settings=unused_settings(document),
             test_parameters=workload_defining_parameters(document),
         )
 
 
-def client_setup(document: Document) -> list[tuple[str, str]]:
+def describe_client_environment(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the driver, machine, versions and command. A text may be empty."""
     environment = document.environment
     if not environment:  # users may strip private details, such as the host name

@@ -10,12 +10,12 @@ from ycsbpy.report.comparison.rows import change_text, format_max_change, interv
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
     describe_work_difference,
+    estimate_pooled_noise,
     find_equivalent_variants,
     group_by_test,
     server_pairs,
     server_significance_level,
     server_variable,
-    shared_noise,
     throughput_metric,
 )
 from ycsbpy.report.sweep.variants import Variant, format_metric, variant_name
@@ -25,7 +25,13 @@ from ycsbpy.statistics.comparison import RATE, Change, PooledNoise, Speed, compa
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["ServerChange", "change_table", "change_title", "change_verdicts", "server_changes"]
+__all__ = [
+    "ServerChange",
+    "server_changes",
+    "server_comparison_table",
+    "server_comparison_title",
+    "summarize_server_verdicts",
+]
 
 
 class ServerChange(NamedTuple):
@@ -55,7 +61,7 @@ def server_changes(variants: Sequence[Variant]) -> list[ServerChange]:
     changes = []
     for metric, compared in ((RATE, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
         if compared:
-            level, noise = server_significance_level(variants, metric), shared_noise(variants, metric)
+            level, noise = server_significance_level(variants, metric), estimate_pooled_noise(variants, metric)
             for old, new in compared:
                 changes.append(ServerChange(variable, old, new, metric, *_compare(old, new, metric, level, noise)))
     return changes
@@ -80,7 +86,7 @@ def _compare(old: Variant, new: Variant, metric: str, level: float, noise: Poole
     return change, change.speed.value
 
 
-def change_title(changes: Sequence[ServerChange]) -> str:
+def server_comparison_title(changes: Sequence[ServerChange]) -> str:
     """Return a title that names the compared servers: ``db2 (new) against db1 (old)``."""
     variable = changes[0].variable
     new = ", ".join(dict.fromkeys(row.new.values[variable] for row in changes))
@@ -90,7 +96,7 @@ def change_title(changes: Sequence[ServerChange]) -> str:
     )
 
 
-def change_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
+def summarize_server_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
     """Yield a summary for each metric, such as ``p95 of db2 (new) against db1 (old): 2 slower, 1 faster``.
 
     Metrics with only one comparison are skipped.
@@ -101,10 +107,10 @@ def change_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
             if same := [row.change for row in rows if row.change and row.verdict == Speed.SAME.value]:
                 counts[f"within ±{format_max_change(*same)}"] = counts.pop(Speed.SAME.value)
             worst_first = sorted(counts, key=lambda verdict: (verdict != "failed", verdict != Speed.SLOWER.value))
-            yield f"{title} of {change_title(rows)}: {', '.join(f'{counts[each]} {each}' for each in worst_first)}"
+            yield f"{title} of {server_comparison_title(rows)}: {', '.join(f'{counts[each]} {each}' for each in worst_first)}"
 
 
-def change_table(changes: Sequence[ServerChange]) -> list[list[str]]:
+def server_comparison_table(changes: Sequence[ServerChange]) -> list[list[str]]:
     """Return the header and rows of the server comparison. A metric with several rows gets a subheading."""
     names = differing_settings([row.new.values for row in changes])
     names = [name for name in changes[0].new.values if name in names]  # in the user's order

@@ -17,7 +17,7 @@ from ycsbpy.report.files import write_whole
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["CSV_FILE", "PAGE_FILE", "STATE_FILE", "OwnTable", "PlannedVariant", "SweepState"]
+__all__ = ["CSV_FILE", "PAGE_FILE", "STATE_FILE", "PlannedVariant", "SweepOwnedTable", "SweepState"]
 
 STATE_FILE, CSV_FILE, PAGE_FILE = "sweep.json", "sweep.csv", "sweep.html"
 _FORMAT = Format("sweep")
@@ -32,7 +32,7 @@ class PlannedVariant:
 
 
 @dataclass(frozen=True, slots=True)
-class OwnTable:
+class SweepOwnedTable:
     """A table that the sweep created, and may therefore drop.
 
     ``number`` is the suffix of its name. ``state`` is ``loading``, ``ready``, or ``changed`` if it must be reloaded
@@ -54,7 +54,7 @@ class SweepState:
     variants: tuple[PlannedVariant, ...] = ()
     checksums: dict[str, str] = field(default_factory=dict)
     failures: dict[str, Problem] = field(default_factory=dict)
-    tables: dict[str, OwnTable] = field(default_factory=dict)
+    tables: dict[str, SweepOwnedTable] = field(default_factory=dict)
     loads: int = 0
 
     @classmethod
@@ -76,7 +76,7 @@ class SweepState:
         text = json.dumps({**_FORMAT.version_field, **to_json_value(self)}, indent=1)
         write_whole(str(folder / STATE_FILE), [text, "\n"], private=False)
 
-    def table_name(self, table: OwnTable) -> str:
+    def table_name(self, table: SweepOwnedTable) -> str:
         """Return the name of one of the sweep's tables.
 
         The name is built from numbers only, so that an edited state file cannot make a sweep drop a user's table.

@@ -15,7 +15,7 @@ from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
 from ycsbpy.report.formatting.caveats import is_limited_by_client
-from ycsbpy.report.formatting.diagnosis import is_too_short
+from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 from ycsbpy.report.formatting.report_title import Subject
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.run_info import RunInfo
@@ -148,7 +148,7 @@ def _find_bottleneck(named: NamedDocument) -> tuple[str, str]:
         return capacity.objective, ""
     if run.target and not named.missed_target:
         return "The target rate", ""
-    limit = "too short to tell" if is_too_short(run) else "unknown"
+    limit = "too short to tell" if is_too_short_to_diagnose(run) else "unknown"
     return limit, ""
 
 

@@ -7,14 +7,14 @@ from functools import cache, partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.report.comparison.rows import change_text
-from ycsbpy.report.formatting.caveats import format_first_names
+from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
     describe_work_difference,
+    estimate_pooled_noise,
     find_equivalent_variants,
     group_by_test,
     server_significance_level,
-    shared_noise,
     throughput_metric,
 )
 from ycsbpy.report.sweep.variants import SIGNIFICANCE_LEVEL, Variant, run_info_of, variant_name
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 __all__ = ["WinnerDecision", "limited_by_client", "pick_winners", "ranking_metric"]
 
-_NUMBER_WITH_UNIT = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kKMGT])i?B?|([^\d:.]*))")
+_NUMBER_WITH_UNIT_PATTERN = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kKMGT])i?B?|([^\d:.]*))")
 
 
 class WinnerDecision(NamedTuple):
@@ -34,7 +34,7 @@ class WinnerDecision(NamedTuple):
     best: Variant | None
     text: str
     notes: tuple[str, ...] = ()
-    close_changes: Sequence[Change] = ()
+    inconclusive_comparisons: Sequence[Change] = ()
     """The differences between the leading variant and each other one. Set only if the lead was not significant."""
 
 
@@ -47,7 +47,7 @@ def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
         yield WinnerDecision(None, f"No best {title}: the variants are different tests or data sizes")
     varied = differing_settings([variant.values for variant in measured])
     contests = [rivals for rivals in contests if len(rivals) > 1]
-    noise_of = cache(partial(shared_noise, variants))
+    noise_of = cache(partial(estimate_pooled_noise, variants))
     for rivals in contests:
         within = differing_settings([variant.values for variant in rivals])
         test = {name: value for name, value in rivals[0].values.items() if name in varied and name not in within}
@@ -93,10 +93,10 @@ def _pick_winner(
                 None, f"No best {subject}: the client limited all variants, so each {title} is {bound}"
             )
         text = f"the client limited {len(limited)} of {len(rivals)} variants, whose {title} is {bound}"
-        return WinnerDecision(None, f"No best {subject}: {text} ({format_first_names(map(name, limited))})")
+        return WinnerDecision(None, f"No best {subject}: {text} ({format_truncated_list(map(name, limited))})")
     if unbounded := [each for each in others if any(run.at_least for run in each.estimates(metric))]:
         text = f"a search that ends below the database's limit gives {bound}"
-        return WinnerDecision(None, f"No best {subject}: {text} ({format_first_names(map(name, unbounded))})")
+        return WinnerDecision(None, f"No best {subject}: {text} ({format_truncated_list(map(name, unbounded))})")
     changes = [
         compare(each.estimates(metric), first.estimates(metric), level, more_is_faster=by_rate, shared=noise)
         for each in others
@@ -107,10 +107,10 @@ def _pick_winner(
     if limited_by_client([first]):
         best += f"; the client limited it, so its {title} is {bound}"
     if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
-        text = f"Best {subject}: too close to call ({format_first_names(map(name, [first, *close]))})"
-        return WinnerDecision(None, text, close_changes=changes)
+        text = f"Best {subject}: too close to call ({format_truncated_list(map(name, [first, *close]))})"
+        return WinnerDecision(None, text, inconclusive_comparisons=changes)
     text = f"Best {subject}: {best} ({change_text(changes[0].change)} against {name(others[0])})"
-    return WinnerDecision(first, text, tuple(_notes_on_extremes(first, rivals)))
+    return WinnerDecision(first, text, tuple(_notes_if_best_at_range_edge(first, rivals)))
 
 
 def _metric_title(metric: str) -> str:
@@ -119,10 +119,14 @@ def _metric_title(metric: str) -> str:
 
 def _sync_modes(variant: Variant) -> set[bool | None]:
     """Return the distinct values of ``Setup.syncs`` (whether writes wait for a disk sync) in a variant's runs."""
-    return {info.server.syncs for info in map(run_info_of, variant.points) if info.server and info.has_writes}
+    return {
+        info.server_settings.syncs
+        for info in map(run_info_of, variant.points)
+        if info.server_settings and info.has_writes
+    }
 
 
-def _notes_on_extremes(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
+def _notes_if_best_at_range_edge(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
     """Yield a note for each setting whose best value is at the edge of the tested range, so a better one may exist."""
     for name, value in best.values.items():
         sizes = _parse_amounts({each.values[name] for each in rivals})
@@ -138,7 +142,7 @@ def _parse_amounts(values: set[str]) -> dict[str, float]:
     """Parse values such as ``8``, ``512MB`` or ``30s`` as numbers; empty unless all have the same unit."""
     sizes, units = {}, set()
     for value in values:
-        if not (found := _NUMBER_WITH_UNIT.fullmatch(value)):
+        if not (found := _NUMBER_WITH_UNIT_PATTERN.fullmatch(value)):
             return {}
         number, prefix, unit = found.groups()
         sizes[value] = float(number) * 1024 ** " KMGT".index((prefix or " ").upper())

@@ -34,7 +34,7 @@ __all__ = ["ResultView", "as_text", "render_notices", "show"]
 _WIDE_TERMINAL_COLUMNS = 96
 """The minimum terminal width at which the table also shows p99.9 and the maximum latency."""
 _MIN_SPARKLINE_POINTS, _MAX_SPARKLINE_POINTS = 4, 60
-_GAP = "    "
+_METRIC_SEPARATOR = "    "
 _STYLES = {"main": "bold", "plain": "", "warn": "yellow", "bad": "bold red"}
 
 
@@ -112,7 +112,7 @@ def _finished_line(summary: Summary) -> Text:
 
 def _metrics_line(glance: Glance) -> Text:
     parts = (Text.assemble(one.prefix, (one.value, _STYLES[one.tone]), one.suffix) for one in headline_metrics(glance))
-    return Text(_GAP).join(parts)
+    return Text(_METRIC_SEPARATOR).join(parts)
 
 
 def _operations_table(rows: Sequence[Glance], width: int) -> Table:
