@@ -29,7 +29,7 @@ from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.ops import Phase
 from ycsbpy.processes import shared_limits
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.process_count import advice_on_processes
+from ycsbpy.runner.process_count import python_bottleneck_advice
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import load_config_with_scenario
 
@@ -406,14 +406,14 @@ def test_a_copy_of_a_built_in_scenario_uses_workers_too(monkeypatch, tmp_path):
 )
 def test_auto_is_advised_where_it_helps(plan, cores, advice, monkeypatch):
     monkeypatch.setattr("ycsbpy.runner.process_count.max_processes", lambda: cores)
-    assert re.search(advice, advice_on_processes(PhasePlan(Phase.RUN, None, **plan), driver_of_pd("pd.invalid:1")))
+    assert re.search(advice, python_bottleneck_advice(PhasePlan(Phase.RUN, None, **plan), driver_of_pd("pd.invalid:1")))
 
 
 @pytest.mark.parametrize(("cores", "is_advised"), [(2, False), (4, True)])
 def test_auto_is_not_advised_if_the_local_server_would_keep_the_other_core(cores, is_advised, monkeypatch):
     monkeypatch.setattr("os.cpu_count", lambda: cores)
     monkeypatch.setattr("ycsbpy.runner.process_count.max_processes", lambda: cores)
-    advice = advice_on_processes(PhasePlan(Phase.RUN, None, clients=8), driver_of_pd("127.0.0.1:1"))
+    advice = python_bottleneck_advice(PhasePlan(Phase.RUN, None, clients=8), driver_of_pd("127.0.0.1:1"))
     assert ("--workers auto" in advice) == is_advised
 
 

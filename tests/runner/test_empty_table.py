@@ -7,7 +7,7 @@ from ycsbpy.config import load_config
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Outcome, Result
-from ycsbpy.runner.client_estimate import too_few_clients
+from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.stop import MISSING_RECORDS
 from ycsbpy.testing import VirtualClock
 
@@ -36,7 +36,7 @@ def test_it_stops_and_advises_a_load(properties, succeeding, seconds):
     [problem] = summary.problems
     assert (problem.kind, problem.exit_code) == ("records_not_found", 1)
     assert "load the table first" in problem.text
-    assert too_few_clients(summary) is None
+    assert diagnose_too_few_clients(summary) is None
 
 
 @pytest.mark.parametrize("allowed", ["100%", "20%", "5000"])

@@ -16,7 +16,7 @@ from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
 from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore, counts_of, summary_of
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
-from ycsbpy.runner.client_estimate import _format_max_rate, is_unsteady
+from ycsbpy.runner.client_estimate import _format_max_rate, has_stall_or_slowdown
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.run_problems import commonest_error, describe_top_error, find_problems
@@ -218,7 +218,7 @@ def test_a_slower_step_of_a_load_does_not_show_that_the_cluster_has_become_slowe
 
     one_step = go(clock, PhasePlan(Phase.LOAD, 1000, target=100), answer)
     steps = {"customers": Accounting(planned=200, ok=200), "purchases": Accounting(planned=800, ok=800)}
-    assert (is_unsteady(one_step), is_unsteady(replace(one_step, by_kind=steps))) == (True, False)
+    assert (has_stall_or_slowdown(one_step), has_stall_or_slowdown(replace(one_step, by_kind=steps))) == (True, False)
 
 
 def test_the_reach_of_clients_with_batches_names_their_size() -> None:
@@ -349,7 +349,7 @@ def test_a_store_that_cannot_be_reached_is_reported_at_once_and_in_the_end() -> 
     line = "Store unreachable: store 4 at 127.0.0.1:20161 has been unreachable for 1 s; 16 operations affected"
     assert told.lines == [line]
     look(9, LostStore(5, "127.0.0.1:20162", 5 * SECOND, 1))
-    assert [problem.text for problem in watch.lost_stores(10 * SECOND)] == [
+    assert [problem.text for problem in watch.store_outage_problems(10 * SECOND)] == [
         "store 4 at 127.0.0.1:20161 was unreachable for 8 s; 20 operations affected",
         "store 5 at 127.0.0.1:20162 has been unreachable for 5 s; 1 operation affected",
     ]

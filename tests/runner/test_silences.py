@@ -13,9 +13,9 @@ from ycsbpy.measure.server_info import LivenessProbe, ServerCounters
 from ycsbpy.measure.stalls import stall_warning
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.runner.client_estimate import too_few_clients
+from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import cpu_advice, find_problems, reword_after_client_warning, with_diagnosis
+from ycsbpy.runner.run_problems import cpu_advice, find_problems, refer_to_few_clients_warning, with_diagnosis
 from ycsbpy.testing import VirtualClock
 
 PLAN = PhasePlan(Phase.RUN, None, clients=4, target=50, seconds=8)
@@ -50,7 +50,7 @@ def test_a_silence_is_named_and_no_clients_are_advised(times, text):
         True
     ) == 1
     assert not any(advice in str(summary.problems) for advice in ("queue", "--threads"))
-    assert too_few_clients(summary) is None
+    assert diagnose_too_few_clients(summary) is None
 
 
 def test_each_silence_is_counted_without_a_target_too():
@@ -147,7 +147,7 @@ def test_a_busy_machine_is_shown_beside_too_few_clients():
         summary = replace(summary, client_load=ClientLoad(1, 0.1, waiting))
         (missed,) = find_problems(plan, summary)
         assert (missed.kind, missed.cause) == ("target_missed", "few_clients")
-        for text in (missed.text, reword_after_client_warning(missed, summary).text):
+        for text in (missed.text, refer_to_few_clients_warning(missed, summary).text):
             assert ("Busy machine: the client waited for a core 40% of the time" in text) == is_shown
 
 

@@ -29,7 +29,7 @@ from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_SYNC_S, THRE
 from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, FEW_CLIENTS, SLOW_NETWORK, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE, ProblemKind, has_problem
 from ycsbpy.measure.stalls import has_outage
-from ycsbpy.runner.client_estimate import too_few_clients
+from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.contention import conflict_costs, count_conflict_failures, count_conflicts
 from ycsbpy.runner.run_problems import cpu_advice, is_client_bound
 from ycsbpy.wording import format_count, format_latency, format_seconds
@@ -142,7 +142,7 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
     has_capacity = True if run.hosts else None
     if run.time_in(*_QUEUE_STAGES).ns > run.service_ns / 2:
         has_capacity = False
-    finding = too_few_clients(
+    finding = diagnose_too_few_clients(
         summary,
         len(run.requests_by_store),
         has_headroom=has_capacity,

@@ -18,7 +18,7 @@ from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import non_problem_warnings, revise_document
 from ycsbpy.runner.engine_choice import engine_unsupported_reason
-from ycsbpy.runner.process_count import max_auto_processes, useful_processes
+from ycsbpy.runner.process_count import max_auto_processes, useful_process_count
 from ycsbpy.scenario.workers_property import AUTO, WORKERS_PROPERTY, workers_setting
 from ycsbpy.wording import format_count
 
@@ -177,7 +177,7 @@ def _max_useful_workers(job: Job, database: Database) -> int:
         return 1  # the engine uses all cores by itself
     if job.search is not None:  # a search chooses its own clients and rates
         return max_auto_processes(driver)
-    return useful_processes(plan, driver)
+    return useful_process_count(plan, driver)
 
 
 def _adjust_job_for_workers(job: Job, count: int, workers_spec: str) -> Job:

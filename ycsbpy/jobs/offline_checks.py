@@ -16,8 +16,8 @@ from ycsbpy.jobs.memory_check import check_memory
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.workload_checks import validate_check_option
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.runner.batches import check_batches
-from ycsbpy.runner.engine_choice import check_python_allowed, engine_unsupported_reason, phase_operation_names
+from ycsbpy.runner.batches import check_batch_support
+from ycsbpy.runner.engine_choice import check_python_fallback_allowed, engine_unsupported_reason, phase_operation_names
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.workload.legacy import settings_of
 
@@ -49,7 +49,7 @@ def check_job(
     if is_local:
         check_memory(job, database.choice if job.driver is None else None)
     if settings.batch > 1:
-        check_batches(job.driver or database.choice.driver_class, job.workload)
+        check_batch_support(job.driver or database.choice.driver_class, job.workload)
     if settings.start_at_ns is None and not is_worker:
         _check_shard_inserts(job)
     _check_data_limits(job, capabilities.data_limits)
@@ -81,7 +81,7 @@ def check_driver(job: Job, driver: DriverBase, intent: JobIntent) -> None:
     if reason := engine_unsupported_reason(driver, workload, plan):
         if workload.strict_data is not None:
             raise job.config.error("dataintegrity", f"strict needs the driver native, but {reason}")
-        check_python_allowed(reason, workload, plan)
+        check_python_fallback_allowed(reason, workload, plan)
     if capabilities.check_job is not None:
         capabilities.check_job(driver, intent)
 

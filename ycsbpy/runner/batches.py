@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Phase
 
-__all__ = ["BatchedWorkload", "check_batches", "combine_results", "generate_batch"]
+__all__ = ["BatchedWorkload", "check_batch_support", "combine_results", "generate_batch"]
 
 
-def check_batches(driver: DriverBase | type[DriverBase], workload: Workload) -> None:
+def check_batch_support(driver: DriverBase | type[DriverBase], workload: Workload) -> None:
     """Raise ``NotSupportedError`` if the driver or the workload does not support batches."""
     if not workload.batches:
         raise NotSupportedError(f"batch.size: the workload {type(workload).__name__} generates no batches; write 1")

@@ -44,16 +44,16 @@ if TYPE_CHECKING:
 __all__ = [
     "ClientCountCheck",
     "clients_needed",
+    "diagnose_too_few_clients",
     "has_slow_writes",
-    "is_unsteady",
+    "has_stall_or_slowdown",
     "records_per_call",
-    "too_few_clients",
 ]
 
 _MIN_WINDOW_OPERATIONS = 20
 """The minimum number of operations for a window's mean service time to be used."""
-_EARLY_WINDOWS = 60
-_STALL_NS = NS_PER_SECOND
+_MAX_BASELINE_WINDOWS = 60
+_MIN_STALL_LATENCY_NS = NS_PER_SECOND
 """A latency this high counts as a stall, which makes the mean unrepresentative."""
 _SLOWDOWN_FACTOR = 1.5
 """The cluster has slowed down if the mean service time exceeds its initial value by this factor."""
@@ -68,14 +68,14 @@ _SLOW_WRITE_NS = 4_000_000
 _SLOW_WRITES_FRACTION = 0.4
 """If slow writes take this fraction of the service time, more clients are advised only if the server's metrics show
 what the writes wait for."""
-_HEAVY_OPERATION_CALLS = 20
+_MIN_CALLS_PER_HEAVY_OPERATION = 20
 """The number of calls or keys from which an operation counts as heavy. Heavy operations get no early warning about too
 few clients, because they may have another bottleneck."""
 _MAX_MEAN_LAG_NS = 100_000_000
-_QUEUEING_LATENCY_RATIO, _QUEUEING_RATIO_WITH_HEADROOM = 2, 6
+_QUEUEING_LATENCY_RATIO, _QUEUEING_LATENCY_RATIO_IF_SERVER_IDLE = 2, 6
 """The ratios of median to minimum latency that indicate queueing. The higher ratio applies if the server's metrics show
 no queue."""
-_UNPACED_CLIENTS_FACTOR = 4
+_CLIENT_MULTIPLIER_WITHOUT_TARGET = 4
 """Without a target rate, the advised client count is the current count times this factor."""
 
 
@@ -91,7 +91,7 @@ def records_per_call(summary: Summary) -> float:
     return records / summary.accounting.ok if records and summary.accounting.ok else summary.batch
 
 
-def too_few_clients(
+def diagnose_too_few_clients(
     summary: Summary, stores: int = 1, *, has_headroom: bool | None = None, has_write_metrics: bool = False
 ) -> Finding | None:
     """Return a finding that advises more clients, if there is evidence that they would help.
@@ -100,7 +100,7 @@ def too_few_clients(
     is whether the server measured what its writes wait for. The caller has already ruled out that the client was
     CPU-bound or that the target rate was met.
     """
-    mean_ns, rate = _mean_ns(summary), _highest_rate(summary)
+    mean_ns, rate = _mean_service_ns(summary), _peak_target_rate(summary)
     is_worthless = not summary.accounting.ok or has_problem(summary.problems, ProblemKind.RECORDS_NOT_FOUND)
     if not mean_ns or is_worthless or describe_contention(summary):
         return None
@@ -108,7 +108,7 @@ def too_few_clients(
     if busy < _BUSY_CLIENTS_FRACTION * summary.clients:
         return None
     if not _is_script_bound(summary) and (
-        is_unsteady(summary) or _may_queue(summary, stores, has_headroom=has_headroom)
+        has_stall_or_slowdown(summary) or _may_be_queueing_in_cluster(summary, stores, has_headroom=has_headroom)
     ):
         return None
     if has_slow_writes(summary) and not has_write_metrics:
@@ -116,7 +116,9 @@ def too_few_clients(
     if total_stall_ns(summary) >= _MAX_STALL_FRACTION * summary.elapsed_ns > 0:
         return None
     enough = (
-        max(clients_needed(rate, mean_ns), summary.clients + 1) if rate else _UNPACED_CLIENTS_FACTOR * summary.clients
+        max(clients_needed(rate, mean_ns), summary.clients + 1)
+        if rate
+        else _CLIENT_MULTIPLIER_WITHOUT_TARGET * summary.clients
     )
     evidence = _format_max_rate(summary.clients, mean_ns, records_per_call(summary))
     return Finding(FEW_CLIENTS, TOO_FEW_CLIENTS, evidence, f"Try --threads {enough}")
@@ -140,9 +142,9 @@ def _is_write(summary: Summary, kind: str) -> bool:
     return kind not in READING_KINDS
 
 
-def is_unsteady(summary: Summary) -> bool:
+def has_stall_or_slowdown(summary: Summary) -> bool:
     """Whether a stall or slowdown of the cluster, rather than too few clients, explains a missed target rate."""
-    rate, mean_ns, latencies = _highest_rate(summary), _mean_ns(summary), _service_times(summary)
+    rate, mean_ns, latencies = _peak_target_rate(summary), _mean_service_ns(summary), _service_times(summary)
     if not rate or not mean_ns:
         return False
     completed = [
@@ -152,11 +154,13 @@ def is_unsteady(summary: Summary) -> bool:
     median_ns = sum(counts.value_at_percentile(50) * counts.total for counts in completed) / count
     if rate * median_ns / NS_PER_SECOND < _BUSY_CLIENTS_FRACTION * summary.clients:
         return True
-    if max(counts.max_ns for counts in latencies) >= _STALL_NS and mean_ns > 2 * median_ns:
+    if max(counts.max_ns for counts in latencies) >= _MIN_STALL_LATENCY_NS and mean_ns > 2 * median_ns:
         return True
     if summary.phase == "load" and len(summary.by_kind) > 1:  # a later step does other work than the first
         return False
-    early_ns = next(filter(None, map(_steady_mean_ns, islice(summary.windows, _EARLY_WINDOWS))), math.inf)
+    early_ns = next(
+        filter(None, map(_reliable_mean_service_ns, islice(summary.windows, _MAX_BASELINE_WINDOWS))), math.inf
+    )
     return mean_ns > _SLOWDOWN_FACTOR * early_ns
 
 
@@ -168,13 +172,13 @@ class ClientCountCheck:
         self._plan = plan
         self._observer = observer
         self._current_summary = current_summary
-        self._is_decided = False
+        self._has_checked = False
 
     def check_window(self, window: Window) -> None:
         """Check the client count once, at the first window that has a reliable mean service time."""
-        if self._is_decided or not (service_ns := _steady_mean_ns(window)):
+        if self._has_checked or not (service_ns := _reliable_mean_service_ns(window)):
             return
-        self._is_decided = True
+        self._has_checked = True
         problem = self._find_problem(service_ns)
         if problem is not None and self._would_more_clients_help(window):
             self._observer.problem(problem)
@@ -200,11 +204,11 @@ class ClientCountCheck:
 
     def _would_more_clients_help(self, window: Window) -> bool:
         current_summary = self._current_summary()
-        if _needs_diagnosis(current_summary):
+        if _may_have_other_bottleneck(current_summary):
             return False
         service_ns = sum(part.service.sum_ns for part in window.series.values())
         if service_ns >= _BUSY_CLIENTS_FRACTION * self._plan.clients * (window.end_ns - window.start_ns):
-            return too_few_clients(current_summary) is not None
+            return diagnose_too_few_clients(current_summary) is not None
         # With free clients, the cluster is not full yet. If operations wait all the same, the client lacks CPU time.
         waited_ns = sum(part.latencies().sum_ns for part in window.series.values()) - service_ns
         return waited_ns < _MAX_MEAN_LAG_NS * sum(
@@ -212,7 +216,7 @@ class ClientCountCheck:
         ) and not describe_contention(current_summary)
 
 
-def _needs_diagnosis(summary: Summary) -> bool:
+def _may_have_other_bottleneck(summary: Summary) -> bool:
     """Whether to skip the early warning about too few clients. A scenario may instead be limited by locks, scans or too
     many calls, which only the diagnosis after the run can show."""
     counts = sum(summary.calls.values(), CallCounts())
@@ -221,7 +225,7 @@ def _needs_diagnosis(summary: Summary) -> bool:
     has_custom_statements = bool(counts.statements) and not counts.key_calls
     return (
         has_custom_statements
-        or max(counts.calls, counts.keys_found) >= _HEAVY_OPERATION_CALLS * summary.accounting.done
+        or max(counts.calls, counts.keys_found) >= _MIN_CALLS_PER_HEAVY_OPERATION * summary.accounting.done
     )
 
 
@@ -231,7 +235,7 @@ def _format_max_rate(clients: int, service_ns: float, batch: float) -> str:
     return f"{format_count(clients, 'client')} at {format_latency(service_ns)} {unit} can reach {max_rate} per second"
 
 
-def _may_queue(summary: Summary, stores: int, *, has_headroom: bool | None) -> bool:
+def _may_be_queueing_in_cluster(summary: Summary, stores: int, *, has_headroom: bool | None) -> bool:
     """Whether operations may be queueing in the cluster. The minimum latency is the baseline, because a phase starts
     with no queue."""
     if summary.clients <= max(1, stores):
@@ -239,15 +243,15 @@ def _may_queue(summary: Summary, stores: int, *, has_headroom: bool | None) -> b
     successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]
     if not successful or has_headroom is False:
         return True
-    spread = _QUEUEING_RATIO_WITH_HEADROOM if has_headroom else _QUEUEING_LATENCY_RATIO
+    spread = _QUEUEING_LATENCY_RATIO_IF_SERVER_IDLE if has_headroom else _QUEUEING_LATENCY_RATIO
     return any(counts.value_at_percentile(50) >= spread * counts.min_ns for counts in successful if counts.total)
 
 
-def _steady_mean_ns(window: Window) -> float:
+def _reliable_mean_service_ns(window: Window) -> float:
     """Return a window's mean service time, or 0 if it is unreliable: few operations, a stall, or the first window (cold
     caches)."""
     total = window.get() if window.start_ns and window.has_histograms else None
-    if total is None or total.count < _MIN_WINDOW_OPERATIONS or total.service.max_ns >= _STALL_NS:
+    if total is None or total.count < _MIN_WINDOW_OPERATIONS or total.service.max_ns >= _MIN_STALL_LATENCY_NS:
         return 0.0
     return max(1.0, total.service.sum_ns / total.count)
 
@@ -260,7 +264,7 @@ def _total_service_ns(summary: Summary) -> int:
     return sum(counts.sum_ns for counts in _service_times(summary))
 
 
-def _mean_ns(summary: Summary) -> float:
+def _mean_service_ns(summary: Summary) -> float:
     return _total_service_ns(summary) / max(1, sum(counts.total for counts in _service_times(summary)))
 
 
@@ -274,6 +278,6 @@ def _is_script_bound(summary: Summary) -> bool:
     )
 
 
-def _highest_rate(summary: Summary) -> float:
+def _peak_target_rate(summary: Summary) -> float:
     """Return the peak target rate in calls per second, or 0 without a target."""
     return max((rate for _, rate in summary.targets), default=summary.target or 0.0) / records_per_call(summary)

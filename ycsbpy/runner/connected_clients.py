@@ -13,7 +13,7 @@ from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
 from ycsbpy.drivers.engine_adapter import NeedsPythonError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.runner.blocking import run_to_completion
-from ycsbpy.runner.engine_choice import check_python_allowed, engine_unsupported_reason
+from ycsbpy.runner.engine_choice import check_python_fallback_allowed, engine_unsupported_reason
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -47,9 +47,9 @@ class ConnectedClients:
     """Generates operations in Python for the native engine; ``None`` if the engine generates them itself."""
     why_python: str = ""
 
-    async def use_python(self, reason: str) -> None:
+    async def connect_python_clients(self, reason: str) -> None:
         """Connect clients in Python. Raises ``NotSupportedError`` if the phase needs the engine."""
-        check_python_allowed(reason, self.workload, self.plan)
+        check_python_fallback_allowed(reason, self.workload, self.plan)
         self.why_python = reason
         if self.look_ahead is not None:
             self.workload = self.look_ahead.remaining_workload()
@@ -58,7 +58,7 @@ class ConnectedClients:
         if not await self.stop.unless_requested(connect) and capabilities_of(driver).has_expect_clients_method:
             await self.stop.unless_requested(_announce_client_count(driver, self.plan.busy_clients))
 
-    async def start_serving_engine(self) -> EngineCountsReader | None:
+    async def start_engine_for_python_clients(self) -> EngineCountsReader | None:
         """Start a native engine that sends the requests of the Python clients, if the driver supports this."""
         if self.adapter is None:
             return None
@@ -90,7 +90,7 @@ async def connected_clients(
             if adapter is not None and not reason:
                 reason = await _connect_engine(clients, adapter, sinks, stack, prefill=prefill)
             if clients.engine is None:
-                await clients.use_python(reason)
+                await clients.connect_python_clients(reason)
         yield clients
 
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.workload import ClientLoop, DirectResumeCoroutine, OperationCaller
 from ycsbpy.runner.driver_calls import (
     interrupted_result,
-    method_table,
+    make_dispatch_table,
     require_result,
     result_from_exception,
     with_custom_calls,
@@ -45,12 +45,12 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     A stop wakes the clients that wait for their next operation. A second stop also cancels the operations in flight.
     """
     plan = phase.plan
-    driver_methods = with_read_update_timing(method_table(driver, phase.workload), phase)
+    driver_methods = with_read_update_timing(make_dispatch_table(driver, phase.workload), phase)
     with override_client_count(plan.all_clients or plan.clients):
         methods = with_custom_calls(driver_methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):
         if isinstance(step := getattr(method, "__self__", None), OperationCaller):
-            phase.tallies[phase.workload.kind_names[kind]] = step.tally
+            phase.call_counters[phase.workload.kind_names[kind]] = step.tally
     if phase.retries is not None:
         custom_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
         methods = phase.retries.wrap_async(methods, custom_kinds)
@@ -71,7 +71,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     finally:
         if watchdog is not None:
             watchdog.cancel()
-    return ClientsResult(clients.ended_ns, client_load=watch.load, delays=watch)
+    return ClientsResult(clients.ended_ns, client_load=watch.load, python_delay_watch=watch)
 
 
 class _CoroutineClients(ClientLoop):
@@ -99,7 +99,7 @@ class _CoroutineClients(ClientLoop):
         """Start one client's task. A scenario's client is wrapped in ``DirectResumeCoroutine``, which makes awaiting
         native engine calls cheaper."""
         client = self.run_one(number)
-        if self._phase.tallies and all(hasattr(asyncio, name) for name in _ASYNCIO_PRIVATE_FUNCTIONS):
+        if self._phase.call_counters and all(hasattr(asyncio, name) for name in _ASYNCIO_PRIVATE_FUNCTIONS):
             return asyncio.create_task(DirectResumeCoroutine(client))
         return asyncio.create_task(client)
 
@@ -113,7 +113,7 @@ class _CoroutineClients(ClientLoop):
         slot = None if order is None else order.place()
         try:
             with (
-                detect_missing_awaits() if self._phase.tallies else nullcontext() as client
+                detect_missing_awaits() if self._phase.call_counters else nullcontext() as client
             ):  # only a scenario has tallies
                 if client is not None:
                     self._phase.scenario_clients.append(client)

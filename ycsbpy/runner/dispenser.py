@@ -71,4 +71,4 @@ class OperationDispenser(DispenserBase):
         if self.schedule is None:
             return ()
         numbers = self.shard.global_numbers(self.begun + self.dropped, self.count_unstarted().dropped - self.dropped)
-        return self.schedule.waits(numbers, self.stopped_ns)
+        return self.schedule.backlog_waits(numbers, self.stopped_ns)

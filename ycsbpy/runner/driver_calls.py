@@ -21,7 +21,7 @@ __all__ = [
     "MethodTable",
     "get_custom_calls",
     "interrupted_result",
-    "method_table",
+    "make_dispatch_table",
     "require_result",
     "result_from_exception",
     "with_custom_calls",
@@ -37,7 +37,7 @@ MethodTable = tuple["Callable[[Operation], Any]", ...]
 _READ_KINDS = (OpKind.READ, OpKind.SCAN, OpKind.BATCH_READ)
 
 
-def method_table(driver: Driver | SyncDriver, workload: Workload) -> MethodTable:
+def make_dispatch_table(driver: Driver | SyncDriver, workload: Workload) -> MethodTable:
     """Return a dispatch table with one function per operation kind, which calls the matching driver method."""
     if isinstance(workload, BatchedWorkload):
         return _batch_methods(driver, workload)
@@ -45,7 +45,9 @@ def method_table(driver: Driver | SyncDriver, workload: Workload) -> MethodTable
     methods = bind_driver_methods(
         workload.table, driver.read, update, driver.insert, driver.scan, driver.read_modify_write, driver.delete
     )
-    return tuple(_checked_scan(driver, call) if kind == OpKind.SCAN else call for kind, call in enumerate(methods))
+    return tuple(
+        _scan_with_not_found(driver, call) if kind == OpKind.SCAN else call for kind, call in enumerate(methods)
+    )
 
 
 def with_custom_calls(
@@ -66,7 +68,7 @@ def get_custom_calls(
     return custom
 
 
-def _checked_scan(driver: Driver | SyncDriver, scan: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
+def _scan_with_not_found(driver: Driver | SyncDriver, scan: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
     async def call_async(op: Operation) -> Result:
         return _not_found_if_empty(await scan(op))
 

@@ -63,10 +63,10 @@ async def ready_engine(
     """
     native = _make_engine(plan, adapter, workload, sinks, queue)
     try:
-        await _prepare(native, stop)
+        await _connect_unless_stopped(native, stop)
         yield ReadyEngine(native, stop)
     finally:
-        _cancel(native)
+        _cancel_engine(native)
 
 
 async def start_call_engine(
@@ -78,20 +78,20 @@ async def start_call_engine(
     """
     if (native := adapter.create_call_engine(table, clients)) is None:
         return None
-    await _prepare(native, stop)
+    await _connect_unless_stopped(native, stop)
     if stop.reason:
         return None
     await adapter.route_calls_through(native)
     return EngineCountsReader(native.engine)
 
 
-async def _prepare(native: NativeEngine, stop: StopSignal) -> None:
-    cancel = partial(_cancel, native)
+async def _connect_unless_stopped(native: NativeEngine, stop: StopSignal) -> None:
+    cancel = partial(_cancel_engine, native)
     with stop.listening(cancel):
         await run_to_completion(partial(native.connect, _CONNECT_TIMEOUT_S), cancel=cancel)
 
 
-def _cancel(native: NativeEngine) -> None:
+def _cancel_engine(native: NativeEngine) -> None:
     native.engine.stop()
     native.cancel()
 
@@ -99,17 +99,17 @@ def _cancel(native: NativeEngine) -> None:
 class EngineCounts(NamedTuple):
     """The engine's counters since the start of the phase. Latencies are in the recorders."""
 
-    begun: int
-    violations: int
+    started_operations: int
+    integrity_violations: int
     violation_example: str
     errors: Sequence[tuple[int, int, str, int, str]]
     """The operation kind, outcome, name, count and an example message of each error."""
     lost_stores: Sequence[LostStore]
-    stores: Mapping[int, StoreWindow]
+    store_metrics: Mapping[int, StoreWindow]
     """The latencies and failures of each leader store since the last collection."""
-    times: Sequence[tuple[int, str, int]] = ()
+    latency_breakdown: Sequence[tuple[int, str, int]] = ()
     """The latency breakdown since the last collection, as (operation kind, latency component, total time)."""
-    keys: Sequence[tuple[bytes, int, int]] = ()
+    sampled_keys: Sequence[tuple[bytes, int, int]] = ()
     """A sample of the requests since the last collection, as (key, Region id, store id)."""
 
 
@@ -120,7 +120,7 @@ class EngineResult(NamedTuple):
     """
 
     clients: ClientsResult
-    begun: int
+    started_operations: int
     dropped: int
     stopped_by: str
     stopped_ns: int
@@ -136,7 +136,7 @@ class EngineCountsReader:
     def attempts(self) -> Attempts:
         return Attempts(int(self._engine.totals()["requests"]), self._engine.attempts())
 
-    def collect_counts(self, recorder: Recorder, inner_recorder: Recorder) -> EngineCounts:
+    def collect_latencies_and_counters(self, recorder: Recorder, inner_recorder: Recorder) -> EngineCounts:
         """Add the latencies since the last call to the recorders, and return the other counts."""
         engine = self._engine
         engine.merge_into(recorder)
@@ -153,7 +153,7 @@ class EngineCountsReader:
             begun, violations, example, errors, lost, stores, engine.take_latency_breakdown(), engine.take_key_sample()
         )
 
-    def addresses(self) -> dict[int, str]:
+    def store_addresses(self) -> dict[int, str]:
         """Return the addresses of the leader stores, by their id."""
         return self._engine.addresses()
 
@@ -166,9 +166,9 @@ class ReadyEngine(EngineCountsReader):
         self._native = native
         self._stop = stop
 
-    async def keep_alive_until(self, begins: Callable[[], Coroutine[Any, Any, int]]) -> int:
+    async def keep_alive_until(self, wait_for_start: Callable[[], Coroutine[Any, Any, int]]) -> int:
         """Wait for the phase to start. Meanwhile respond to PINGs, or the stores would close the connections."""
-        waiting = asyncio.create_task(begins())
+        waiting = asyncio.create_task(wait_for_start())
         try:
             while True:
                 done, _ = await asyncio.wait([waiting], timeout=_PING_POLL_INTERVAL_S)

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["check_python_allowed", "engine_unsupported_reason", "phase_operation_names"]
+__all__ = ["check_python_fallback_allowed", "engine_unsupported_reason", "phase_operation_names"]
 
 
 def engine_unsupported_reason(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
@@ -68,7 +68,7 @@ def _underlying_function(method: object) -> object:
     return getattr(method, "__func__", None)
 
 
-def check_python_allowed(reason: str, workload: Workload, plan: PhasePlan) -> None:
+def check_python_fallback_allowed(reason: str, workload: Workload, plan: PhasePlan) -> None:
     """Raise ``NotSupportedError`` if the phase must not fall back to Python. ``reason`` is why the native engine cannot
     run it."""
     if workload.strict_data is not None:

@@ -43,7 +43,7 @@ __all__ = ["LookAhead"]
 
 MAX_QUEUE_BYTES = 4 << 20
 """The queue size at which generation pauses: about 40,000 reads, or 3,000 YCSB inserts."""
-_TRIAL_OPERATIONS = 1000
+_OPERATIONS_TO_PRECHECK = 1000
 """The number of operations inspected before a phase. If the native engine cannot send one of them, the whole phase runs
 in Python."""
 _PREFILL_TIMEOUT_S = 0.2
@@ -79,7 +79,7 @@ class LookAhead:
             has_ttls=statements is None and bool(workload.own_calls(driver, plan.phase)),  # only in a trace replay
             due_ns=None if plan.trace_schedule is None else plan.trace_schedule.due_ns,
         )
-        self._count = self._needed_count()
+        self._count = self._count_operations_to_generate()
         self._generate_once: Callable[[Phase, int], Any] = workload.draw if plan.batch == 1 else self._generate_batch
         self._generate: Callable[[Phase, int], Any] = self._generate_once
         is_trace = workload.key_order is not None  # a trace is read only once, and its keys are given
@@ -89,13 +89,13 @@ class LookAhead:
             self._generate = self._generate_until_first_insert
         self._order_dependent_inserts: list[Any] = []
         """Both versions of the first insert, if generating it twice gave different keys; otherwise empty."""
-        self._is_over = False
+        self._is_generation_done = False
         self._error: Exception | None = None
-        self._not_sent: list[Any] = []
+        self._unsent_operations: list[Any] = []
         """Operations that were generated but that the engine will not send."""
         self._watch = GenerationLagWatch(is_paced=self._times is not None)
 
-    def _needed_count(self) -> int:
+    def _count_operations_to_generate(self) -> int:
         """Return how many operations to generate for the phase.
 
         With a time limit and a schedule, this includes one operation that is due after the limit. Without that extra
@@ -118,7 +118,7 @@ class LookAhead:
         if self._generate is self._generate_once or not (keys := _inserted_keys(generated)):
             return generated
         self._generate = self._generate_once
-        first = _snapshot(generated)
+        first = _copy_operations(generated)
         second = self._generate_once(phase, number)
         if _inserted_keys(second) == keys:
             return first
@@ -133,20 +133,25 @@ class LookAhead:
 
         def generate_and_keep(phase: Phase, number: int) -> Any:
             generated = self._generate(phase, number)
-            self._not_sent.append(_snapshot(generated))
+            self._unsent_operations.append(_copy_operations(generated))
             return generated
 
-        self._generate_before_start(generate_and_keep, min(_TRIAL_OPERATIONS, self._count))
+        self._generate_before_start(generate_and_keep, min(_OPERATIONS_TO_PRECHECK, self._count))
         return self._unsupported_reason()
 
     def prefill_queue(self) -> None:
         """Fill the queue, now that the engine is connected."""
-        self._not_sent.clear()
+        self._unsent_operations.clear()
         self._generate_before_start(self._generate, self._count)
 
     def _generate_before_start(self, generate: Callable[[Phase, int], Any], count: int) -> None:
         until = time.monotonic() + _PREFILL_TIMEOUT_S
-        while not self._is_over and self.queue.count < count and not self.queue.is_full() and time.monotonic() < until:
+        while (
+            not self._is_generation_done
+            and self.queue.count < count
+            and not self.queue.is_full()
+            and time.monotonic() < until
+        ):
             self._generate_chunk(generate, count)
 
     async def run_and_feed_engine(
@@ -162,20 +167,20 @@ class LookAhead:
             await asyncio.wait([feeder])
         if not feeder.cancelled():
             feeder.result()
-        return ended._replace(clients=replace(ended.clients, delays=self._watch))
+        return ended._replace(clients=replace(ended.clients, python_delay_watch=self._watch))
 
     async def _keep_queue_filled(self, state: PhaseState) -> None:
         loop, has_space = asyncio.get_running_loop(), asyncio.Event()
         loop.add_reader(self.queue.free_space_fd(), has_space.set)
         try:
-            while not self._is_over and not _has_ended(state):
+            while not self._is_generation_done and not _has_phase_ended(state):
                 if self.queue.is_full():
                     has_space.clear()
                     await has_space.wait()
                     continue
                 first = self.queue.count
                 if waiting_since_ns := self._generate_chunk(self._generate, self._count):
-                    self._count_delay(state, first, waiting_since_ns)
+                    self._record_generation_lag(state, first, waiting_since_ns)
                 await asyncio.sleep(0)
         finally:
             self.queue.close()
@@ -195,17 +200,19 @@ class LookAhead:
             pass  # ``_unsupported_reason`` reports it
         except Exception as error:  # noqa: BLE001  ``fallback_reason`` raises it, if the phase gets that far
             self._error = error
-        self._is_over = self._error is not None or bool(self._unsupported_reason()) or queue.count == self._count
+        self._is_generation_done = (
+            self._error is not None or bool(self._unsupported_reason()) or queue.count == self._count
+        )
         return queue.put_block()
 
-    def _count_delay(self, state: PhaseState, index: int, waiting_since_ns: int) -> None:
+    def _record_generation_lag(self, state: PhaseState, index: int, waiting_since_ns: int) -> None:
         """Record how long a client waited for the operation at this queue index to be generated."""
         schedule, deadline_ns = state.dispenser.schedule, state.dispenser.deadline_ns
-        due_ns = 0 if schedule is None else schedule.due_ns(self._number_at(index))
+        due_ns = 0 if schedule is None else schedule.due_ns(self._operation_number_at(index))
         now_ns = state.clock.now_ns()
         self._watch.late_ns += max(0, min(now_ns, deadline_ns or now_ns) - max(waiting_since_ns, due_ns))
 
-    def _number_at(self, index: int) -> int:
+    def _operation_number_at(self, index: int) -> int:
         return self._plan.shard.global_numbers(index, 1)[0]
 
     # -- after the engine has ended
@@ -221,28 +228,30 @@ class LookAhead:
             return ""
         if self._error is not None:
             raise self._error
-        return "" if _has_ended(state) else self._unsupported_reason()
+        return "" if _has_phase_ended(state) else self._unsupported_reason()
 
     def remaining_workload(self) -> Workload:
         """Return the workload for continuing in Python. It starts with the operations that were generated but not
         sent."""
-        generated = self._not_sent
+        generated = self._unsent_operations
         if not generated and self.queue.unsupported_reason:
             generated = [self.queue.rejected_operation]
         generated = [*generated, *self._order_dependent_inserts]
         if self._plan.batch > 1:
             generated = [operation for batch in generated for operation in batch]
-        return _ContinuedWorkload(self._workload, generated, generates_on_demand=bool(self._order_dependent_inserts))
+        return _WorkloadWithUnsentOperations(
+            self._workload, generated, generates_on_demand=bool(self._order_dependent_inserts)
+        )
 
     def _unsupported_reason(self) -> str:
         if self._order_dependent_inserts:
             return "the workload's inserts depend on the order of generation, and a timed run must leave none unsent"
         if not self.queue.unsupported_reason:
             return ""
-        return f"operation {self._number_at(self.queue.count):,} {self.queue.unsupported_reason}"
+        return f"operation {self._operation_number_at(self.queue.count):,} {self.queue.unsupported_reason}"
 
 
-class _ContinuedWorkload(Workload):
+class _WorkloadWithUnsentOperations(Workload):
     """A workload wrapper that first returns the operations that were already generated."""
 
     def __init__(self, workload: Workload, generated: Iterable[Operation], *, generates_on_demand: bool) -> None:
@@ -261,7 +270,7 @@ class _ContinuedWorkload(Workload):
         return self._workload.own_calls(driver, phase)
 
 
-def _has_ended(state: PhaseState) -> bool:
+def _has_phase_ended(state: PhaseState) -> bool:
     deadline_ns = state.dispenser.deadline_ns
     return bool(state.stop.reason) or (deadline_ns is not None and state.clock.now_ns() >= deadline_ns)
 
@@ -272,10 +281,10 @@ def _inserted_keys(generated: Any) -> list[bytes]:
     return [row.key for row in rows if isinstance(row, Operation) and row.kind == OpKind.INSERT]
 
 
-def _snapshot(generated: Any) -> Any:
+def _copy_operations(generated: Any) -> Any:
     """Copy an operation or a batch, because the workload may reuse its objects for the next operation."""
     if type(generated) is list:
-        return [_snapshot(row) for row in generated]
+        return [_copy_operations(row) for row in generated]
     if type(generated) is not Operation or generated.key is None:
         return generated
     return Operation(

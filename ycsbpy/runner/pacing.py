@@ -29,7 +29,7 @@ __all__ = ["CATCH_UP_POLICIES", "LATE_NS", "Schedule", "due_times"]
 CATCH_UP_POLICIES = {"burst": native.CATCH_UP_BURST, "paced": native.CATCH_UP_PACED, "none": native.CATCH_UP_NONE}
 """The policies for operations that are more than ``LATE_NS`` late, by configuration value."""
 
-_MAX_WAIT_GROUPS = 1000
+_MAX_BACKLOG_BUCKETS = 1000
 _INT64_LIMIT = 2**63
 
 
@@ -95,13 +95,13 @@ class Schedule:
         """Count the operations that are due before ``now_ns``."""
         return self.times.due_before(now_ns - self.start_ns)
 
-    def waits(self, numbers: range, end_ns: int) -> Iterator[tuple[int, int]]:
+    def backlog_waits(self, numbers: range, end_ns: int) -> Iterator[tuple[int, int]]:
         """Yield ``(wait_ns, count)`` pairs for operations that are still waiting at ``end_ns``, the longest wait first.
 
         Many operations are combined into groups, each with its longest wait.
         """
         count = len(numbers)
-        groups = min(count, _MAX_WAIT_GROUPS)
+        groups = min(count, _MAX_BACKLOG_BUCKETS)
         for group in range(groups):
             begin, end = count * group // groups, count * (group + 1) // groups
             yield max(0, end_ns - self.due_ns(numbers[begin])), end - begin

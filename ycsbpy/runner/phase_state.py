@@ -14,7 +14,7 @@ from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.collector import ErrorLog, new_recorder
 from ycsbpy.measure.script_errors import ScriptErrorResult
 from ycsbpy.ops import OpKind, Outcome, Result
-from ycsbpy.runner.batches import BatchedWorkload, check_batches
+from ycsbpy.runner.batches import BatchedWorkload, check_batch_support
 from ycsbpy.runner.dispenser import OperationDispenser
 from ycsbpy.runner.pacing import Schedule, due_times
 from ycsbpy.runner.retries import InsertRetries
@@ -48,7 +48,7 @@ class ClientsResult:
     """When the last operation ended; the start of the phase if there was none."""
     attempts: Attempts | None = None
     client_load: ClientLoad | None = None
-    delays: EventLoopWatch | GenerationLagWatch | GilContentionWatch | None = None
+    python_delay_watch: EventLoopWatch | GenerationLagWatch | GilContentionWatch | None = None
     """The monitor that reports whether Python delayed the operations."""
 
 
@@ -94,7 +94,7 @@ class PhaseState:
         """Records the reads and updates inside of read-modify-writes."""
         self.errors = ErrorLog(self.workload.kind_names)
         self.checks = ResultChecker(self.errors)
-        self.tallies: dict[str, CallCounters] = {}
+        self.call_counters: dict[str, CallCounters] = {}
         """The database call statistics of each scenario operation, by operation name."""
         self.scenario_clients: list[ClientContext] = []
         self.retries: InsertRetries | None = None
@@ -104,17 +104,19 @@ class PhaseState:
     def set_python_workload(self, workload: Workload) -> None:
         """Set the workload for clients in Python, wrapping it in batches if necessary."""
         if self.plan.batch > 1 and workload._ycsbpy_load_steps is None:  # noqa: SLF001  steps form their own blocks
-            check_batches(self.driver, workload)
+            check_batch_support(self.driver, workload)
             workload = BatchedWorkload(workload, self.plan.batch, self.plan.count)
         self.workload = workload
 
     def call_counts(self) -> dict[str, CallCounts]:
         """Return a snapshot of the database call statistics for each scenario operation that has run."""
-        return {name: _snapshot_call_counts(tally) for name, tally in self.tallies.items() if any(tally.sums.values())}
+        return {
+            name: _snapshot_call_counts(tally) for name, tally in self.call_counters.items() if any(tally.sums.values())
+        }
 
     def operations_in_flight(self) -> dict[object, str]:
         """Map the ``Db`` handle of each running scenario operation to the operation's name."""
-        names: dict[object, str] = {tally: name for name, tally in self.tallies.items()}
+        names: dict[object, str] = {tally: name for name, tally in self.call_counters.items()}
         running = (client.db for client in self.scenario_clients if client.db is not None)
         return {db: names.get(db._tally, "") for db in running}  # noqa: SLF001  hidden from users
 

@@ -31,7 +31,7 @@ from ycsbpy.runner.client_estimate import ClientCountCheck
 from ycsbpy.runner.connected_clients import connected_clients
 from ycsbpy.runner.coroutines import run_coroutines
 from ycsbpy.runner.phase_state import PhaseState
-from ycsbpy.runner.process_count import advice_on_processes
+from ycsbpy.runner.process_count import python_bottleneck_advice
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.run_problems import find_problems, late_start_problem
 from ycsbpy.runner.slo_monitor import SloMonitor
@@ -55,7 +55,7 @@ if TYPE_CHECKING:
 
 __all__ = ["run_phase"]
 
-LATE_START_NS = 100_000_000
+LATE_START_THRESHOLD_NS = 100_000_000
 """The delay after the synchronized start time from which a load generator is reported as late."""
 
 
@@ -93,7 +93,7 @@ async def run_phase(
         if connections.cache_warning is not None:
             observer.problem(connections.cache_warning)
         engine = clients.engine
-        counting_engine = engine or await clients.start_serving_engine()
+        counting_engine = engine or await clients.start_engine_for_python_clients()
         restore_gc_threshold()
         origin_ns, late_ns = await _wait_for_start(start, plan, clock, stop, engine)
         in_engine = engine is not None
@@ -130,7 +130,7 @@ async def _wait_for_start(
     if start_ns is None:
         return None, 0
     late_ns = clock.now_ns() - start_ns
-    start.late_ns = late_ns if late_ns >= LATE_START_NS else 0
+    start.late_ns = late_ns if late_ns >= LATE_START_THRESHOLD_NS else 0
     if start.late_ns:
         return None, start.late_ns
     return start_ns, 0
@@ -162,9 +162,9 @@ class _PhaseRun:
         self._monitor = PhaseMonitor(
             state.plan, state.stop, observer, state.origin_ns, unreachable, state.operations_in_flight
         )
-        self._slo_monitor = SloMonitor(state.plan, state.stop, self._target_at)
+        self._slo_monitor = SloMonitor(state.plan, state.stop, self._target_rate_at)
         self._client_count_check = ClientCountCheck(
-            state.plan, observer, lambda: self._plan.summary(self._all_counts())
+            state.plan, observer, lambda: self._plan.summary(self._snapshot_with_histograms())
         )
         followers: list[WindowSink] = [self._slo_monitor] if state.plan.slos else []
         self._lost_stores: Sequence[LostStore] = ()
@@ -172,8 +172,8 @@ class _PhaseRun:
         self._stores: Mapping[int, StoreWindow] = {}
         """Per-store response statistics from the native engine, since the last window."""
         self._window_records, self._interval_records = RecordDeltaCounter(), RecordDeltaCounter()
-        self._keys: Sequence[tuple[bytes, int, int]] = ()
-        self._times: dict[str, dict[str, int]] = {}
+        self._sampled_keys: Sequence[tuple[bytes, int, int]] = ()
+        self._latency_breakdown: dict[str, dict[str, int]] = {}
         self._calls_in_engine: Mapping[str, CallCounts] = {}
         self._cpu_at_start_ns = time.process_time_ns()
         self._collector = Collector(
@@ -187,14 +187,14 @@ class _PhaseRun:
         )
 
     async def run(self) -> Summary:
-        ticker = asyncio.create_task(self._tick())
+        ticker = asyncio.create_task(self._report_periodically())
         try:
             result = await self._run_clients()
         finally:
             ticker.cancel()
             with suppress(asyncio.CancelledError):
                 await ticker
-        self._collect_counts()
+        self._fetch_engine_counters()
         self._collector.close_window(self._state.clock.now_ns(), self._dispenser.backlog_waits(), self._stores)
         return self._summary(result)
 
@@ -204,7 +204,7 @@ class _PhaseRun:
         state, look_ahead = self._state, self._connected.look_ahead
         running = partial(self._engine.run, state.origin_ns, state.dispenser.deadline_ns, state.clock)
         ended = await (running() if look_ahead is None else look_ahead.run_and_feed_engine(running, state))
-        state.dispenser.begun, state.dispenser.dropped = ended.begun, ended.dropped
+        state.dispenser.begun, state.dispenser.dropped = ended.started_operations, ended.dropped
         if look_ahead is not None and (reason := look_ahead.fallback_reason(state)):
             return await self._continue_in_python(reason, ended.clients)
         if ended.stopped_by:
@@ -213,11 +213,11 @@ class _PhaseRun:
 
     async def _continue_in_python(self, reason: str, in_engine: ClientsResult) -> ClientsResult:
         """Run the rest of the phase in Python, starting after the last operation that the native engine took."""
-        self._collect_counts()
+        self._fetch_engine_counters()
         self._engine, self._counting_engine, self._engine_name = None, None, "mixed"
         self._dispenser.taken = self._dispenser.begun + self._dispenser.dropped
-        await self._connected.use_python(reason)
-        self._counting_engine = await self._connected.start_serving_engine()
+        await self._connected.connect_python_clients(reason)
+        self._counting_engine = await self._connected.start_engine_for_python_clients()
         self._state.set_python_workload(self._connected.workload)
         begun_in_engine = self._dispenser.begun
         rest = await self._run_in_python()
@@ -232,14 +232,14 @@ class _PhaseRun:
         result = await run_coroutines(state, state.driver)
         return result if self._counting_engine is None else replace(result, attempts=self._counting_engine.attempts())
 
-    def _collect_counts(self) -> None:
+    def _fetch_engine_counters(self) -> None:
         """Fetch the native engine's counters since the last call. Clients in Python update ``PhaseState`` directly."""
         if self._counting_engine is None:
             return
-        counts = self._counting_engine.collect_counts(self._state.recorder, self._state.inner_recorder)
+        counts = self._counting_engine.collect_latencies_and_counters(self._state.recorder, self._state.inner_recorder)
         if self._engine is not None:
-            self._dispenser.begun, checks = counts.begun, self._state.checks
-            checks.violations, checks.violation_example = counts.violations, counts.violation_example
+            self._dispenser.begun, checks = counts.started_operations, self._state.checks
+            checks.violations, checks.violation_example = counts.integrity_violations, counts.violation_example
         adapter = self._connected.adapter
         assert adapter is not None
         for kind, outcome, name, count, example in counts.errors:
@@ -247,13 +247,13 @@ class _PhaseRun:
                 kind, outcome, name, count, example, is_script_error=adapter.is_script_error(name)
             )
         self._calls_in_engine = adapter.call_counts()
-        self._lost_stores, self._stores = counts.lost_stores, counts.stores
-        self._keys = counts.keys
-        for kind, name, more in counts.times:
-            sums = self._times.setdefault(self._state.workload.kind_names[kind], {})
+        self._lost_stores, self._stores = counts.lost_stores, counts.store_metrics
+        self._sampled_keys = counts.sampled_keys
+        for kind, name, more in counts.latency_breakdown:
+            sums = self._latency_breakdown.setdefault(self._state.workload.kind_names[kind], {})
             sums[name] = sums.get(name, 0) + more
 
-    async def _tick(self) -> None:
+    async def _report_periodically(self) -> None:
         """Close each measurement window and reporting interval on schedule, until cancelled."""
         window = round(self._plan.window * NS_PER_SECOND)
         interval = round(self._plan.interval * NS_PER_SECOND)
@@ -280,11 +280,11 @@ class _PhaseRun:
 
     def _close_window(self, now: int) -> None:
         """Close the current measurement window, run the monitors on it, and report progress."""
-        self._collect_counts()
+        self._fetch_engine_counters()
         window = self._collector.close_window(now, stores=self._stores)
         if self._dispenser.schedule:
             self._client_count_check.check_window(window)
-        counts = self._counts()
+        counts = self._snapshot_counters()
         self._monitor.poll(now, counts.by_kind, counts.begun, counts.errors, self._lost_stores, counts.attempts)
         middle = now - self._state.origin_ns if window is None else (window.start_ns + window.end_ns) // 2
         self._observer.progress(
@@ -297,20 +297,20 @@ class _PhaseRun:
                 errors=len(self._state.errors),
                 window=window,
                 counts=counts,
-                target=self._target_at(middle),
+                target=self._target_rate_at(middle),
                 objectives=self._slo_monitor.verdicts,
                 lost_stores=tuple(self._lost_stores),
                 batch=self._plan.batch,
                 steps=self._plan.steps,
                 records_in_window=self._window_records.take_delta(counts.records_by_kind),
-                keys=tuple(self._keys),
+                keys=tuple(self._sampled_keys),
             )
         )
 
     def _records_by_kind(self) -> Mapping[str, int]:
         return self._state.workload._ycsbpy_records_by_kind()  # noqa: SLF001  ours
 
-    def _target_at(self, offset_ns: int) -> float | None:
+    def _target_rate_at(self, offset_ns: int) -> float | None:
         """Return this shard's target rate at a time since the start of the phase."""
         schedule = self._dispenser.schedule
         if schedule is None:
@@ -322,9 +322,9 @@ class _PhaseRun:
 
         Ten operations at ten per second take one second, although the last one begins after 0.9 s.
         """
-        return max(last_ended_ns, self._state.origin_ns + self._scheduled_ns())
+        return max(last_ended_ns, self._state.origin_ns + self._schedule_duration_ns())
 
-    def _scheduled_ns(self) -> int:
+    def _schedule_duration_ns(self) -> int:
         """Return how long the phase's schedule ran: until its end, or until the phase was stopped.
 
         Return 0 if the phase had no target rate and was not stopped.
@@ -351,7 +351,7 @@ class _PhaseRun:
         last = -(-plan.count // plan.batch) - 1
         return (last + 1) * plan.batch - plan.count if last % plan.shard.count == plan.shard.index else 0
 
-    def _counts(self) -> PhaseCounts:
+    def _snapshot_counters(self) -> PhaseCounts:
         """Return the phase's counters so far, without the histograms."""
         state, by_kind = self._state, self._collector.accounting()
         ended = sum(by_kind.values(), Accounting())
@@ -367,7 +367,7 @@ class _PhaseRun:
             integrity_violations=state.checks.violations,
             integrity_example=state.checks.violation_example,
             attempts=attempts if state.retries is None else state.retries.attempts(ended.done, attempts),
-            times={kind: dict(sums) for kind, sums in self._times.items()},
+            times={kind: dict(sums) for kind, sums in self._latency_breakdown.items()},
             calls={**state.call_counts(), **self._calls_in_engine},
             records_by_kind=self._records_by_kind(),
             sql_scenario=state.workload._ycsbpy_sql_scenario,  # noqa: SLF001  ours
@@ -376,34 +376,36 @@ class _PhaseRun:
             why_python=self._connected.why_python if self._connected.adapter else "",
         )
 
-    def _all_counts(self) -> PhaseCounts:
+    def _snapshot_with_histograms(self) -> PhaseCounts:
         collector = self._collector
-        return replace(self._counts(), series=collector.series(), inner=collector.inner(), windows=collector.windows)
+        return replace(
+            self._snapshot_counters(), series=collector.series(), inner=collector.inner(), windows=collector.windows
+        )
 
     def _summary(self, result: ClientsResult) -> Summary:
-        counts, retries = self._all_counts(), self._state.retries
+        counts, retries = self._snapshot_with_histograms(), self._state.retries
         accounting = replace(counts.accounting, **self._dispenser.count_unstarted()._asdict())
         if not accounting.adds_up:  # a bug in ycsbpy: report no wrong numbers
             raise AssertionError(f"operations do not add up: {accounting}")
         counts = replace(
             counts,
             elapsed_ns=self._end_ns(result.ended_ns) - self._state.origin_ns,
-            scheduled_ns=self._scheduled_ns() if self._has_variable_rate() else 0,
+            scheduled_ns=self._schedule_duration_ns() if self._has_variable_rate() else 0,
             accounting=accounting,
             stopped_by=self._dispenser.stopped_by,
             attempts=result.attempts if retries is None else retries.attempts(accounting.done, result.attempts),
             client_load=result.client_load,
             short_batch=self._last_batch_shortfall(),
-            stores={} if self._counting_engine is None else self._counting_engine.addresses(),
+            stores={} if self._counting_engine is None else self._counting_engine.store_addresses(),
         )
         summary = self._plan.summary(counts)
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
-        if result.delays is not None:
-            advice = advice_on_processes(self._plan, unwrapped(self._state.driver))
-            if delayed := result.delays.problem(service_ns, advice):
+        if result.python_delay_watch is not None:
+            advice = python_bottleneck_advice(self._plan, unwrapped(self._state.driver))
+            if delayed := result.python_delay_watch.problem(service_ns, advice):
                 summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.slos))
-        seen = [*self._monitor.lost_stores(self._state.clock.now_ns()), *self._collector.problems()]
+        seen = [*self._monitor.store_outage_problems(self._state.clock.now_ns()), *self._collector.problems()]
         seen += connection_log().problems()
         if self._slo_monitor.problem is not None:
             seen.append(self._slo_monitor.problem)

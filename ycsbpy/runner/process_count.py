@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["advice_on_processes", "max_auto_processes", "useful_processes"]
+__all__ = ["max_auto_processes", "python_bottleneck_advice", "useful_process_count"]
 
 _BYTES_PER_PROCESS = 200 * 2**20
 _MIN_CLIENTS_PER_PROCESS = 2
@@ -25,7 +25,7 @@ _RATE_PER_PROCESS = 1000
 """The operations per second that one process easily sustains, even with several calls per operation."""
 _MIN_OPERATIONS_PER_PROCESS = 10_000
 _MIN_BATCHED_RECORDS_PER_PROCESS = 100_000
-_MIN_DURATION_S = 3.0
+_MIN_MULTIPROCESS_DURATION_S = 3.0
 """The shortest phase for which extra processes save more time than they take to start. The minimum operations and
 records per process exist for the same reason."""
 
@@ -48,7 +48,7 @@ def max_auto_processes(driver: DriverBase) -> int:
     return max(1, min(max_processes(), (os.cpu_count() or 1) // 2))
 
 
-def useful_processes(plan: PhasePlan, driver: DriverBase) -> int:
+def useful_process_count(plan: PhasePlan, driver: DriverBase) -> int:
     """Return how many processes are worth starting for a phase."""
     return max(
         1, min(max_auto_processes(driver), plan.clients // _MIN_CLIENTS_PER_PROCESS, *_process_limits_for_plan(plan))
@@ -63,11 +63,11 @@ def _process_limits_for_plan(plan: PhasePlan) -> Iterator[int]:
             seconds = min(seconds, plan.count / highest_rate)
     elif plan.count is not None:
         yield plan.count // (_MIN_OPERATIONS_PER_PROCESS if plan.batch == 1 else _MIN_BATCHED_RECORDS_PER_PROCESS)
-    if seconds < _MIN_DURATION_S:
+    if seconds < _MIN_MULTIPROCESS_DURATION_S:
         yield 1
 
 
-def advice_on_processes(plan: PhasePlan, driver: DriverBase) -> str:
+def python_bottleneck_advice(plan: PhasePlan, driver: DriverBase) -> str:
     """Return advice for the user when Python was the bottleneck of a phase."""
     if not plan.shard.is_unsharded:
         return _advice_for_shards(plan.shard.count)
@@ -77,7 +77,7 @@ def advice_on_processes(plan: PhasePlan, driver: DriverBase) -> str:
         return _advice_without_free_cores()
     if plan.clients == 1:
         return f"use more processes with --workers auto, which needs at least --threads {2 * _MIN_CLIENTS_PER_PROCESS}"
-    if driver.keeps_data and useful_processes(plan, driver) > 1:
+    if driver.keeps_data and useful_process_count(plan, driver) > 1:
         return "use more processes with --workers auto"
     return "use more processes with --workers N (--workers auto would take only one here)"
 

@@ -37,17 +37,17 @@ if TYPE_CHECKING:
 __all__ = ["EventLoopWatch", "GenerationLagWatch", "GilContentionWatch", "saturation_problem"]
 
 _SAMPLE_INTERVAL_S = 0.02
-_MIN_DELAY_NS = 200_000_000
+_MIN_REPORTED_DELAY_NS = 200_000_000
 _MAX_BLOCKED_FRACTION = 0.1
 _MAX_STALLED_FRACTION = 0.01
 """The fraction of a phase for which Python may stall all clients before the stalls affect the 99th percentile."""
 _MAX_BUSY_FRACTION = 0.75
 """The CPU utilization at which the Python thread counts as saturated. At this level, a response queues for about three
 times as long as it takes to process."""
-_MAX_WAIT_FRACTION = 0.2
+_HIGH_RESPONSE_WAIT_FRACTION = 0.2
 """The fraction of latency spent waiting for the Python thread at which ``_MAX_BUSY_FRACTION`` is halved. Bursts of
 responses cause such waits even at moderate CPU use."""
-_HARMLESS_WAIT_FRACTION = 0.05
+_NEGLIGIBLE_RESPONSE_WAIT_FRACTION = 0.05
 """The fraction of latency spent waiting for the Python thread below which the thread is not reported as saturated. High
 CPU use then only comes from frequent wake-ups."""
 _MAX_GIL_BOUND_CPUS = 1.5
@@ -56,8 +56,8 @@ GIL."""
 _MIN_GIL_WAIT_NS = 1_000_000
 """The wake-up delay from which the sampler thread is assumed to have waited for the GIL. Waits for a CPU are subtracted
 first."""
-_MIN_SAMPLES = 10
-_USER_CODE_CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
+_MIN_GIL_SAMPLES = 10
+_MODULES_CALLING_USER_CODE = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The ycsbpy modules that call the user's code. They mark where that code begins in a stack sample."""
 
 
@@ -96,7 +96,7 @@ class EventLoopWatch:
         if (
             (blocked := self._blocking_problem(advice))
             or self.load is None
-            or self.load.cpu * self._elapsed_ns < _MIN_DELAY_NS
+            or self.load.cpu * self._elapsed_ns < _MIN_REPORTED_DELAY_NS
         ):
             return blocked
         return saturation_problem(self.load, self._response_wait_ns / max(1, service_ns), advice)
@@ -106,8 +106,8 @@ class EventLoopWatch:
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
         # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
         harmful = blocked if self._has_server else min(blocked, self._asleep_ns)
-        often = harmful >= max(_MIN_DELAY_NS, _MAX_BLOCKED_FRACTION * elapsed)
-        if not often and self._stalled_ns < max(_MIN_DELAY_NS, _MAX_STALLED_FRACTION * elapsed):
+        often = harmful >= max(_MIN_REPORTED_DELAY_NS, _MAX_BLOCKED_FRACTION * elapsed)
+        if not often and self._stalled_ns < max(_MIN_REPORTED_DELAY_NS, _MAX_STALLED_FRACTION * elapsed):
             return None
         return make_problem(
             ProblemKind.DELAYED_BY_PYTHON,
@@ -151,12 +151,12 @@ class GilContentionWatch:
     def problem(self, service_ns: int, advice: str) -> Problem | None:
         """Return a problem if GIL contention delayed the operations."""
         cpu_ns = sum(cpu for _, cpu, _ in self._exit_times)
-        if not self._has_server or cpu_ns < _MIN_DELAY_NS:
+        if not self._has_server or cpu_ns < _MIN_REPORTED_DELAY_NS:
             return None
         busy = cpu_ns / (max(self._exit_times)[0] - self._began_ns)
         if busy > _MAX_GIL_BOUND_CPUS:
             busy = 0
-        if self._samples >= _MIN_SAMPLES:
+        if self._samples >= _MIN_GIL_SAMPLES:
             busy = max(busy, self._gil_waits / self._samples)
         return saturation_problem(ClientLoad(1, busy, 0), 0, advice)
 
@@ -193,7 +193,7 @@ class GenerationLagWatch:
         """Return a problem if Python generated operations too slowly. Time spent waiting for a CPU is discounted."""
         elapsed = max(1, self._elapsed_ns)
         max_fraction = _MAX_STALLED_FRACTION if self._is_paced else _MAX_BLOCKED_FRACTION
-        if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_MIN_DELAY_NS, max_fraction * elapsed):
+        if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_MIN_REPORTED_DELAY_NS, max_fraction * elapsed):
             return None
         effect = "response times include that wait" if self._is_paced else "the throughput is not the database's"
         return make_problem(
@@ -209,8 +209,8 @@ def saturation_problem(load: ClientLoad, wait_fraction: float, advice: str = "us
     ``wait_fraction`` is the fraction of the service time that responses waited for the thread, or 0 if unknown. The
     thread's waits for a CPU are attributed to the machine.
     """
-    waited = wait_fraction >= _MAX_WAIT_FRACTION and load.cpu >= load.waiting / 2
-    if 0 < wait_fraction < _HARMLESS_WAIT_FRACTION or load.cpu < (
+    waited = wait_fraction >= _HIGH_RESPONSE_WAIT_FRACTION and load.cpu >= load.waiting / 2
+    if 0 < wait_fraction < _NEGLIGIBLE_RESPONSE_WAIT_FRACTION or load.cpu < (
         _MAX_BUSY_FRACTION / 2 if waited else _MAX_BUSY_FRACTION
     ) * (1 - load.waiting):
         return None
@@ -240,7 +240,7 @@ def _user_code_location(frame: FrameType | None) -> str:
     if frame is None or not frames:
         return ""
     is_scenario_task = _module_name(frames[-1]).startswith("scenario_")
-    if not is_scenario_task and not _module_name(frame).startswith(_USER_CODE_CALLERS):
+    if not is_scenario_task and not _module_name(frame).startswith(_MODULES_CALLING_USER_CODE):
         return ""
     last = next(one for one in frames if one.f_globals is frames[-1].f_globals)
     file = last.f_code.co_filename

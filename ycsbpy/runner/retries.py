@@ -59,12 +59,12 @@ class InsertRetries:
         self.stopped = threading.Event()
         """Set when the phase stops. It ends all pauses and prevents further retries."""
 
-    def attempts(self, operations: int, in_engine: Attempts | None) -> Attempts | None:
-        """Return the phase's request counts, including retries. ``in_engine`` has the native engine's counts, if it
+    def attempts(self, operations: int, engine_attempts: Attempts | None) -> Attempts | None:
+        """Return the phase's request counts, including retries. ``engine_attempts`` has the native engine's counts, if it
         sent the requests."""
         if not self._limit and not self._failed:
-            return in_engine
-        return (in_engine or Attempts(operations + self._retry_count)) + Attempts(0, dict(self._failed))
+            return engine_attempts
+        return (engine_attempts or Attempts(operations + self._retry_count)) + Attempts(0, dict(self._failed))
 
     def wrap_async(self, methods: MethodTable, custom_kinds: Collection[int] = ()) -> MethodTable:
         """Wrap async driver methods with retries. ``custom_kinds`` are the operation kinds that the workload implements

@@ -13,10 +13,10 @@ from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.ops import Phase
 from ycsbpy.runner.run_problems import (
     MIN_CONCLUSIVE_FAILURES,
+    count_misses_if_table_empty,
     describe_top_retried_error,
     failed_operations_problem,
     give_up_seconds,
-    misses_of_empty_table,
     missing_records_problem,
     suspected_script_errors,
 )
@@ -30,14 +30,14 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import Observer
     from ycsbpy.measure.summary import Attempts, ErrorCount
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.runner.script_error_watch import InFlight
+    from ycsbpy.runner.script_error_watch import InFlightOperationsGetter
     from ycsbpy.runner.stop import StopSignal
 
-    Unreachable = Callable[[], Sequence[tuple[int, str]]]
+    UnreachableStoresFinder = Callable[[], Sequence[tuple[int, str]]]
 
 __all__ = ["PhaseMonitor"]
 
-MIN_OPERATIONS = 100
+MIN_OPERATIONS_FOR_MISS_CHECK = 100
 """The number of operations after which the fraction of missing records is checked."""
 
 STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
@@ -62,8 +62,8 @@ class PhaseMonitor:
         stop: StopSignal,
         observer: Observer,
         now_ns: int,
-        unreachable: Unreachable | None = None,
-        in_flight: InFlight = dict,
+        unreachable: UnreachableStoresFinder | None = None,
+        in_flight: InFlightOperationsGetter = dict,
     ) -> None:
         """Set up the monitor. ``unreachable`` returns the id and address of each unreachable store, and may block."""
         self._plan = plan
@@ -92,21 +92,23 @@ class PhaseMonitor:
         engine cannot reach.
         """
         ended = sum(by_kind.values(), Accounting())
-        is_late = now_ns - self._began_ns >= LOW_RATE_AFTER_NS
-        if self._plan.stops_if_empty and self._is_table_empty(by_kind, begun - ended.done, is_late=is_late):
+        use_low_rate_limits = now_ns - self._began_ns >= LOW_RATE_AFTER_NS
+        if self._plan.stops_if_empty and self._is_table_empty(
+            by_kind, begun - ended.done, use_low_rate_limits=use_low_rate_limits
+        ):
             self._stop_once(MISSING_RECORDS)
-        elif ended.done >= MIN_OPERATIONS:
-            self._report_once(missing_records_problem(self._plan, by_kind, so_far=True))
+        elif ended.done >= MIN_OPERATIONS_FOR_MISS_CHECK:
+            self._report_once(missing_records_problem(self._plan, by_kind, is_running=True))
         if failing := suspected_script_errors(self._plan, by_kind, errors):
             failures = {name: by_kind[name].done for name in failing}
             if self._script_errors.should_stop(
-                failures, begun, LOW_RATE_MIN_FAILURES if is_late else MIN_CONCLUSIVE_FAILURES
+                failures, begun, LOW_RATE_MIN_FAILURES if use_low_rate_limits else MIN_CONCLUSIVE_FAILURES
             ):
                 self._stop_once(MISTAKE)
         else:
-            self._report_once(failed_operations_problem(self._plan, ended, errors, so_far=True))
+            self._report_once(failed_operations_problem(self._plan, ended, errors, is_running=True))
         self._measure_stall(now_ns, ended, begun)
-        self._stores.update(now_ns, [*self._probed_stores(), *lost])
+        self._stores.update(now_ns, [*self._probe_unreachable_stores(), *lost])
         plan = self._plan
         limit_ns = give_up_seconds(plan, ended, errors) * NS_PER_SECOND
         if plan.seconds and now_ns - self._began_ns > (plan.seconds + plan.give_up_after) * NS_PER_SECOND:
@@ -125,16 +127,16 @@ class PhaseMonitor:
         if limit_ns and self._stalled_ns >= limit_ns:
             self._stop.request(NO_PROGRESS)  # the next call repeats this, which interrupts operations in flight
 
-    def lost_stores(self, now_ns: int) -> list[Problem]:
+    def store_outage_problems(self, now_ns: int) -> list[Problem]:
         """Return all stores that could not be reached for some time, for the report."""
         return self._stores.problems(now_ns)
 
-    def _is_table_empty(self, by_kind: Mapping[str, Accounting], in_flight: int, *, is_late: bool) -> bool:
+    def _is_table_empty(self, by_kind: Mapping[str, Accounting], in_flight: int, *, use_low_rate_limits: bool) -> bool:
         min_misses = max(
-            in_flight, LOW_RATE_MIN_MISSES if is_late else MIN_OPERATIONS
+            in_flight, LOW_RATE_MIN_MISSES if use_low_rate_limits else MIN_OPERATIONS_FOR_MISS_CHECK
         )  # a hit may take longer than a miss
         return (
-            misses_of_empty_table(self._plan, by_kind) >= min_misses
+            count_misses_if_table_empty(self._plan, by_kind) >= min_misses
             and missing_records_problem(self._plan, by_kind) is not None
         )
 
@@ -157,7 +159,7 @@ class PhaseMonitor:
         self._succeeded, self._errors, self._last_poll_ns = succeeded, errors, now_ns
         self._in_flight = begun - ended.done
 
-    def _probed_stores(self) -> list[LostStore]:
+    def _probe_unreachable_stores(self) -> list[LostStore]:
         """Probe for unreachable stores during a stall. Their Regions may have no leader, so ordinary operations would
         not reveal them."""
         if self._probe is None or self._stalled_ns < STALL_THRESHOLD_NS:
@@ -176,7 +178,7 @@ class PhaseMonitor:
 class _ReachabilityProbe:
     """Repeatedly checks which stores cannot be reached, on a background thread."""
 
-    def __init__(self, unreachable: Unreachable) -> None:
+    def __init__(self, unreachable: UnreachableStoresFinder) -> None:
         self._unreachable = unreachable
         self._thread: threading.Thread | None = None
         self._latest: Sequence[tuple[int, str]] = ()

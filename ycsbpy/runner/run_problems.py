@@ -36,7 +36,12 @@ from ycsbpy.measure.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase, is_raised_error
 from ycsbpy.processes.cpus import usable_cores
-from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, records_per_call, too_few_clients
+from ycsbpy.runner.client_estimate import (
+    diagnose_too_few_clients,
+    has_slow_writes,
+    has_stall_or_slowdown,
+    records_per_call,
+)
 from ycsbpy.runner.contention import describe_contention
 from ycsbpy.runner.driver_calls import INTERRUPTED
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT, MISTAKE, NO_PROGRESS
@@ -56,6 +61,7 @@ __all__ = [
     "MIN_CONCLUSIVE_FAILURES",
     "SUMMARY_PROBLEM_KINDS",
     "commonest_error",
+    "count_misses_if_table_empty",
     "cpu_advice",
     "describe_top_error",
     "describe_top_retried_error",
@@ -67,10 +73,9 @@ __all__ = [
     "is_client_bound",
     "late_start_problem",
     "missed_target_problem",
-    "misses_of_empty_table",
     "missing_records_problem",
     "non_insert_counts",
-    "reword_after_client_warning",
+    "refer_to_few_clients_warning",
     "suspected_script_errors",
     "with_diagnosis",
 ]
@@ -103,9 +108,9 @@ _ADVICE_BY_ERROR = {
     "ttl_not_enabled": " (TTLs need a cluster with storage.enable-ttl = true)",
     "disk_full": " (a store has less free space than its storage.reserve-space)",
 }
-_INSERTS = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
+_INSERT_KIND_NAMES = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
 
-_MISSING_GENERATOR_REASONS: dict[str, str] = {
+_MISSED_TARGET_REASON_BY_PROBLEM: dict[str, str] = {
     ProblemKind.WORKER_LOST: "a lost worker did not send its share",
     ProblemKind.SHARD_MISSING: "a missing shard did not send its share",
     ProblemKind.ENDED_EARLY: "a shard that ended early did not send its share",
@@ -128,27 +133,27 @@ PYTHON_BOUND_UTILIZATION = 0.9
 """The fraction of one core above which Python clients are CPU-bound, because they share one interpreter."""
 
 
-def find_problems(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ()) -> tuple[Problem, ...]:
-    """Return the problems, the worst first. ``seen`` are problems that were detected while the phase ran."""
+def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Problem] = ()) -> tuple[Problem, ...]:
+    """Return the problems, the worst first. ``live_problems`` are problems that were detected while the phase ran."""
     if script_errors := find_script_errors(plan, summary):  # script errors invalidate the metrics
-        others = (_wrong_data_problem(summary), _stop_problem(plan, summary, seen), *seen)
+        others = (_wrong_data_problem(summary), _early_stop_problem(plan, summary, live_problems), *live_problems)
         return worst_first([*script_errors, *filter(None, others)])
-    stall, missed = stall_warning(summary), _find_missed_target(summary, seen)
+    stall, missed = stall_warning(summary), _find_missed_target(summary, live_problems)
     if stall is not None and missed is not None and missed.cause == ProblemCause.NO_ANSWERS:
         stall = None
     problems = (
         *(problem for problem in summary.problems if problem.kind == ProblemKind.DELAYED_BY_PYTHON),
         _wrong_data_problem(summary),
-        _stop_problem(plan, summary, seen),
+        _early_stop_problem(plan, summary, live_problems),
         missing_records_problem(plan, summary.by_kind),
-        *_server_event_problems(summary),
+        *_restart_and_eviction_problems(summary),
         _nothing_found_problem(summary) or rows_not_found(summary.calls),
-        failed_operations_problem(plan, _reported_counts(summary), summary.errors, summary.calls),
+        failed_operations_problem(plan, _counts_without_lost_workers(summary), summary.errors, summary.calls),
         stall,
         missed,
         *(verdict.problem for verdict in summary.objectives),
     )
-    return worst_first([*(problem for problem in problems if problem is not None), *seen])
+    return worst_first([*(problem for problem in problems if problem is not None), *live_problems])
 
 
 def suspected_script_errors(
@@ -170,32 +175,32 @@ def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
     return script_error_problems(summary, names) if is_certain else []
 
 
-def _reported_counts(summary: Summary) -> Accounting:
+def _counts_without_lost_workers(summary: Summary) -> Accounting:
     """Return the outcome counts, excluding the unknown outcomes estimated for lost workers. A lost worker is reported
     separately."""
-    return replace(summary.accounting, unknown=sum(ended.unknown for ended in summary.by_kind.values()))
+    return replace(summary.accounting, unknown=sum(outcomes.unknown for outcomes in summary.by_kind.values()))
 
 
 def non_insert_counts(by_kind: Mapping[str, Accounting]) -> Accounting:
     """Sum the counts of the operations that need an existing record, which is all but inserts."""
-    return sum((ended for kind, ended in by_kind.items() if kind not in _INSERTS), Accounting())
+    return sum((outcomes for kind, outcomes in by_kind.items() if kind not in _INSERT_KIND_NAMES), Accounting())
 
 
 def missing_records_problem(
-    plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_far: bool = False
+    plan: PhasePlan, by_kind: Mapping[str, Accounting], *, is_running: bool = False
 ) -> Problem | None:
-    """Return a problem if too many reads found no record. ``so_far`` gives the short text for a phase that is
+    """Return a problem if too many reads found no record. ``is_running`` gives the short text for a phase that is
     still running."""
     lookups = non_insert_counts(by_kind)
     if not plan.expects_all_records or plan.allowed_misses.allows(lookups.not_found, lookups.done):
         return None
     counts = f"{lookups.not_found:,} of {lookups.done:,} operations"
-    if so_far:
+    if is_running:
         return make_problem(ProblemKind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?", RunError.exit_code)
-    missed = {kind.removeprefix("BATCH_") for kind, ended in by_kind.items() if ended.not_found}
+    missed = {kind.removeprefix("BATCH_") for kind, outcomes in by_kind.items() if outcomes.not_found}
     on_purpose = _INTENDED_MISS_HINTS.get(missed.pop(), "") if len(missed) == 1 else ""
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
-    if misses_of_empty_table(plan, by_kind):
+    if count_misses_if_table_empty(plan, by_kind):
         reason = f"load the table first, with ycsbpy load; if it has records, perhaps {other_keys}"
     else:
         reason = (
@@ -206,12 +211,12 @@ def missing_records_problem(
     return make_problem(ProblemKind.RECORDS_NOT_FOUND, text, RunError.exit_code)
 
 
-def misses_of_empty_table(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
+def count_misses_if_table_empty(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
     """Return the number of not-found results if they suggest that the table is empty, and otherwise 0.
 
     Operations that never return not-found, such as blind updates, are ignored.
     """
-    missing = sum((ended for ended in by_kind.values() if ended.not_found), Accounting())
+    missing = sum((outcomes for outcomes in by_kind.values() if outcomes.not_found), Accounting())
     return missing.not_found if plan.begins_empty or not missing.ok else 0
 
 
@@ -232,28 +237,28 @@ def _nothing_found_problem(summary: Summary) -> Problem | None:
 
 def failed_operations_problem(
     plan: PhasePlan,
-    ended: Accounting,
+    outcomes: Accounting,
     errors: Sequence[ErrorCount],
     calls: Mapping[str, CallCounts] | None = None,
     *,
-    so_far: bool = False,
+    is_running: bool = False,
 ) -> Problem | None:
     """Return a problem if more operations failed than allowed.
 
-    ``calls`` enables advice on conflicts. ``so_far`` selects the short text for a running phase.
+    ``calls`` enables advice on conflicts. ``is_running`` selects the short text for a running phase.
     """
-    if plan.allowed_errors.allows(ended.failed + ended.unknown, ended.done):
+    if plan.allowed_errors.allows(outcomes.failed + outcomes.unknown, outcomes.done):
         return None
-    kind, count, more = ProblemKind.OPERATIONS_FAILED, ended.failed, ""
-    if not ended.failed:
-        kind, count = ProblemKind.OUTCOME_UNKNOWN, ended.unknown
-    elif ended.unknown:
-        more = f", and {ended.unknown:,} with an unknown outcome"
-    if so_far:
+    kind, count, more = ProblemKind.OPERATIONS_FAILED, outcomes.failed, ""
+    if not outcomes.failed:
+        kind, count = ProblemKind.OUTCOME_UNKNOWN, outcomes.unknown
+    elif outcomes.unknown:
+        more = f", and {outcomes.unknown:,} with an unknown outcome"
+    if is_running:
         return make_problem(
-            kind, f"{count:,} of {ended.done:,} so far{more}{describe_top_error(errors)}", RunError.exit_code
+            kind, f"{count:,} of {outcomes.done:,} so far{more}{describe_top_error(errors)}", RunError.exit_code
         )
-    text = f"{count:,} of {ended.done:,}{more}{describe_top_error(errors, calls)}"
+    text = f"{count:,} of {outcomes.done:,}{more}{describe_top_error(errors, calls)}"
     rejected = format_rejected_statements(errors, calls or {}, is_load=plan.phase == Phase.LOAD)
     text += rejected
     if raised := next(filter(_is_scenario_exception, errors), None):  # do not suggest allowing a script error
@@ -322,7 +327,7 @@ def _is_scenario_exception(error: ErrorCount) -> bool:
     return error.is_mistake and is_raised_error(error.error)
 
 
-def _server_event_problems(summary: Summary) -> list[Problem]:
+def _restart_and_eviction_problems(summary: Summary) -> list[Problem]:
     """Return problems for the restarts and evictions that the server's counters show."""
     events = (finding for finding in summary.findings if finding.rule in PROBLEM_KIND_BY_RULE)
     return [make_problem(PROBLEM_KIND_BY_RULE[event.rule], f"{event.evidence}. {event.advice}") for event in events]
@@ -335,26 +340,30 @@ def _wrong_data_problem(summary: Summary) -> Problem | None:
     return make_problem(ProblemKind.WRONG_DATA, text, DataIntegrityError.exit_code)
 
 
-def give_up_seconds(plan: PhasePlan, ended: Accounting, errors: Sequence[ErrorCount]) -> float:
+def give_up_seconds(plan: PhasePlan, outcomes: Accounting, errors: Sequence[ErrorCount]) -> float:
     """Return how long a phase may continue without a successful operation; 0 for no limit."""
     has_permanent_error = any(one.error not in TRANSIENT_ERRORS and one.error != INTERRUPTED for one in errors)
-    if plan.max_outage is None or not ended.ok + ended.not_found or (plan.phase == Phase.LOAD and has_permanent_error):
+    if (
+        plan.max_outage is None
+        or not outcomes.ok + outcomes.not_found
+        or (plan.phase == Phase.LOAD and has_permanent_error)
+    ):
         return plan.give_up_after
     return plan.max_outage
 
 
-def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) -> Problem | None:
+def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequence[Problem]) -> Problem | None:
     """Return a problem if the phase ended before it was complete."""
-    ended = summary.accounting
+    outcomes = summary.accounting
     if summary.stopped_by == INTERRUPT:
         return make_problem(
             ProblemKind.INTERRUPTED, "the results cover only the time before the interruption", Interrupted.exit_code
         )
     if summary.stopped_by == NO_PROGRESS:
         symptoms = (ProblemKind.CONNECTIONS_LOST, ProblemKind.CONNECTIONS_RENEWED, ProblemKind.SERVER_LEFT_OUT)
-        causes = [problem for problem in seen if problem.kind not in symptoms]
+        causes = [problem for problem in live_problems if problem.kind not in symptoms]
         why = f"; {causes[0].text}" if causes else describe_top_error(summary.errors, summary.calls)
-        limit_s = give_up_seconds(plan, ended, summary.errors) or plan.give_up_after
+        limit_s = give_up_seconds(plan, outcomes, summary.errors) or plan.give_up_after
         text = (
             f"nothing succeeded for {limit_s:g} s{why or describe_top_retried_error(summary.attempts)}; "
             "see --give-up-after"
@@ -369,7 +378,7 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
     if summary.stopped_by and plan.phase == Phase.LOAD:
         records = "records" if plan.batch == 1 else "batches of records"
         why = "the time limit (maxexecutiontime)" if summary.stopped_by == "time limit" else "the load was stopped"
-        text = f"{ended.ok:,} of {ended.planned:,} {records} were loaded before {why}"
+        text = f"{outcomes.ok:,} of {outcomes.planned:,} {records} were loaded before {why}"
         if summary.records_by_kind:
             text = f"{summary.records:,} records were loaded before {why}"
         return make_problem(ProblemKind.LOAD_INCOMPLETE, text, RunError.exit_code)
@@ -384,7 +393,7 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     if filter_script_errors(summary.problems):
         return summary
     diagnosed = replace(summary, diagnosis=diagnosis)
-    if events := _server_event_problems(diagnosed):
+    if events := _restart_and_eviction_problems(diagnosed):
         diagnosed = replace(diagnosed, problems=worst_first([*events, *summary.problems]))
     problems = diagnosed.problems
     for find in (stall_warning, _find_missed_target):
@@ -406,7 +415,7 @@ def drop_more_clients_advice(summary: Summary, reason: str) -> Summary:
     return replace(summary, problems=problems, diagnosis=diagnosis)
 
 
-def reword_after_client_warning(missed: Problem, summary: Summary) -> Problem:
+def refer_to_few_clients_warning(missed: Problem, summary: Summary) -> Problem:
     """Reword a "target missed" problem so that it refers to the earlier warning about too few clients."""
     if missed.cause == ProblemCause.FEW_CLIENTS:
         reason = f"see the warning about the clients above{_busy_machine_suffix(summary)}"
@@ -416,28 +425,33 @@ def reword_after_client_warning(missed: Problem, summary: Summary) -> Problem:
 
 def missed_target_problem(summary: Summary, cause: ProblemCause, reason: str) -> Problem:
     """Build the problem for a missed target rate. ``reason`` explains the ``cause`` to the user."""
-    unsuccessful = _reported_counts(summary).done - summary.accounting.ok
+    unsuccessful = _counts_without_lost_workers(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
     target = f"{format_rate(summary.target or 0)} per second{' on average' if summary.targets else ''}"
     return make_problem(ProblemKind.TARGET_MISSED, f"{format_rate(reached)} of {target}; {reason}", cause=cause)
 
 
-def _find_missed_target(summary: Summary, seen: Sequence[Problem] = ()) -> Problem | None:
+def _find_missed_target(summary: Summary, live_problems: Sequence[Problem] = ()) -> Problem | None:
     """Return a problem, with its reason, if a phase with a target fell behind its schedule."""
-    ended, total = summary.accounting, summary.series.get(TOTAL)
+    outcomes, total = summary.accounting, summary.series.get(TOTAL)
     if not summary.target or not summary.due_rate or total is None or not summary.elapsed_ns:
         return None
     record_ns = NS_PER_SECOND / summary.due_rate
-    if ended.dropped:
-        late_ns = ended.dropped * summary.batch * record_ns
+    if outcomes.dropped:
+        late_ns = outcomes.dropped * summary.batch * record_ns
         if summary.records_by_kind:  # dropped batches may be smaller than ``batch``
-            late_ns = min(late_ns, summary.elapsed_ns - ended.ok * records_per_call(summary) * record_ns)
+            late_ns = min(late_ns, summary.elapsed_ns - outcomes.ok * records_per_call(summary) * record_ns)
     else:
-        late_ns = summary.elapsed_ns - ended.done * records_per_call(summary) * record_ns - summary.last_service_ns
+        late_ns = summary.elapsed_ns - outcomes.done * records_per_call(summary) * record_ns - summary.last_service_ns
     if late_ns < max(MAX_LAG_NS, MAX_LAG_FRACTION * summary.elapsed_ns):
         return None
     if absent := next(
-        (_MISSING_GENERATOR_REASONS[problem.kind] for problem in seen if problem.kind in _MISSING_GENERATOR_REASONS), ""
+        (
+            _MISSED_TARGET_REASON_BY_PROBLEM[problem.kind]
+            for problem in live_problems
+            if problem.kind in _MISSED_TARGET_REASON_BY_PROBLEM
+        ),
+        "",
     ):
         return missed_target_problem(summary, ProblemCause.LOAD_GENERATOR, absent)
     return missed_target_problem(summary, *_explain_missed_target(summary, late_ns))
@@ -512,14 +526,14 @@ def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCount
     if diagnosis is not None and diagnosis.breakdowns and not diagnosis.is_short:
         advice = next((finding for finding in diagnosis.findings if finding.rule == FEW_CLIENTS), None)
     else:
-        advice = too_few_clients(summary)
+        advice = diagnose_too_few_clients(summary)
     if advice is not None:
         reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_busy_machine_suffix(summary)}"
         return ProblemCause.FEW_CLIENTS, reason
     if summary.findings and summary.findings[0].rule in CALL_RULES:
         return ProblemCause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
     mean = format_latency(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
-    if summary.findings or is_unsteady(summary):
+    if summary.findings or has_stall_or_slowdown(summary):
         slowest = format_latency(max(counts.max_ns for counts in latencies))
         return (
             ProblemCause.CLUSTER,

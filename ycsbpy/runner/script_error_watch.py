@@ -14,7 +14,7 @@ from ycsbpy.measure.script_errors import RARE_OPERATION_FRACTION
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    InFlight = Callable[[], Mapping[object, str]]
+    InFlightOperationsGetter = Callable[[], Mapping[object, str]]
 
 __all__ = ["ScriptErrorWatch"]
 
@@ -22,10 +22,10 @@ __all__ = ["ScriptErrorWatch"]
 class ScriptErrorWatch:
     """Decides when script errors justify stopping a phase. ``in_flight`` maps each running operation to its name."""
 
-    def __init__(self, in_flight: InFlight, *, is_load: bool) -> None:
+    def __init__(self, in_flight: InFlightOperationsGetter, *, is_load: bool) -> None:
         self._in_flight = in_flight
         self._is_load = is_load
-        self._awaited: dict[str, set[object]] = {}
+        self._calls_to_wait_for: dict[str, set[object]] = {}
         """For each always-failing operation, the calls that were in flight when its failures were first seen. These
         calls could still succeed, so they must finish before the phase is stopped."""
 
@@ -38,7 +38,7 @@ class ScriptErrorWatch:
         in_flight, failed = self._in_flight(), 0
         for name, count in failures.items():
             running = {operation for operation, its_name in in_flight.items() if its_name == name}
-            if running.isdisjoint(self._awaited.setdefault(name, running)):
+            if running.isdisjoint(self._calls_to_wait_for.setdefault(name, running)):
                 failed += count
         if self._is_load:
             return failed >= min_failures

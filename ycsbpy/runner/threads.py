@@ -15,7 +15,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.runner.driver_calls import (
     interrupted_result,
-    method_table,
+    make_dispatch_table,
     require_result,
     result_from_exception,
     with_custom_calls,
@@ -76,7 +76,7 @@ async def run_threads(phase: PhaseState) -> ClientsResult:
         if not isinstance(error, Exception):  # such as SystemExit, or the outcomes of pytest
             raise error
         raise RunError(f"a client thread failed: {type(error).__name__}: {error}") from error
-    return ClientsResult(shared.ended_ns, delays=shared.delays)
+    return ClientsResult(shared.ended_ns, python_delay_watch=shared.delays)
 
 
 class _InFlightCall(NamedTuple):
@@ -146,13 +146,13 @@ class _ThreadClient:
             call = self._in_flight.pop()
         except IndexError:
             return
-        self._finish(shared, call, interrupted_result(call.operation.kind))
+        self._record_result(shared, call, interrupted_result(call.operation.kind))
         shared.on_thread_exit(None)
 
     def _run(self, shared: _SharedThreadState) -> None:
         phase, workload = self.phase, self.workload
         dispenser, now_ns, phase_kind = phase.dispenser, phase.clock.now_ns, phase.plan.phase
-        methods = with_read_update_timing(method_table(phase.driver, workload), phase)
+        methods = with_read_update_timing(make_dispatch_table(phase.driver, workload), phase)
         methods = with_custom_calls(methods, phase.driver, workload, phase_kind)
         if phase.retries is not None:
             methods = phase.retries.wrap_sync(methods)
@@ -174,7 +174,7 @@ class _ThreadClient:
                     phase.give_up(operation, intended)
                     workload.completed(phase_kind, operation, NOT_STARTED)
                     continue
-                self._wait(shared, begins)
+                self._sleep_until(shared, begins)
             if self._key_order_slot is not None and self._key_order_slot.must_wait:
                 self._key_order_slot.block(shared.stopped)
             start = now_ns()
@@ -183,9 +183,9 @@ class _ThreadClient:
             if not begins:
                 workload.completed(phase_kind, operation, NOT_STARTED)
                 return
-            self._call(shared, methods, _InFlightCall(operation, intended, start))
+            self._call_driver(shared, methods, _InFlightCall(operation, intended, start))
 
-    def _wait(self, shared: _SharedThreadState, deadline_ns: int) -> None:
+    def _sleep_until(self, shared: _SharedThreadState, deadline_ns: int) -> None:
         limit = self.phase.dispenser.deadline_ns
         if limit is not None:
             deadline_ns = min(deadline_ns, limit)
@@ -193,7 +193,7 @@ class _ThreadClient:
             if shared.stopped.wait(left / NS_PER_SECOND):
                 return
 
-    def _call(self, shared: _SharedThreadState, methods: MethodTable, call: _InFlightCall) -> None:
+    def _call_driver(self, shared: _SharedThreadState, methods: MethodTable, call: _InFlightCall) -> None:
         operation = call.operation
         self._in_flight.append(call)
         try:
@@ -205,9 +205,9 @@ class _ThreadClient:
                 self._in_flight.pop()
             except IndexError:
                 raise _CallAbandonedError from None
-        self._finish(shared, call, result)
+        self._record_result(shared, call, result)
 
-    def _finish(self, shared: _SharedThreadState, call: _InFlightCall, result: Result) -> None:
+    def _record_result(self, shared: _SharedThreadState, call: _InFlightCall, result: Result) -> None:
         phase, operation = self.phase, call.operation
         end = phase.clock.now_ns()
         with shared.lock:

@@ -25,7 +25,7 @@ from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
 from ycsbpy.report.formatting.details import document_details, phase_details
 from ycsbpy.report.formatting.diagnosis import diagnosis_lines
 from ycsbpy.report.formatting.stages import stage_lines
-from ycsbpy.runner.run_problems import reword_after_client_warning
+from ycsbpy.runner.run_problems import refer_to_few_clients_warning
 from ycsbpy.runner.stop import MISTAKE
 from ycsbpy.wording import format_rate
 
@@ -135,7 +135,7 @@ class ResultPrinter(ABC):
             return problem
         for phase in document.phases:
             if problem.kind == ProblemKind.TARGET_MISSED and problem in phase.problems:
-                return reword_after_client_warning(problem, phase)
+                return refer_to_few_clients_warning(problem, phase)
         return problem
 
     def _is_on_screen(self, warning: object) -> bool:
