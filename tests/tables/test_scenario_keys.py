@@ -18,7 +18,7 @@ def test_a_model_has_all_its_keys_and_no_others(model):
     done = rehearsal.simulate(scenario.load_step, Phase.LOAD, range(500, 700))
     for step in scenario.operations.values():
         done += rehearsal.simulate(step, Phase.RUN, range(30))
-    keys = {key for operation in done for key in operation.written}
+    keys = {key for operation in done for key in operation.written_pairs}
     assert keys
     assert all(map(owns, keys))
     assert not any(map(owns, FOREIGN))

@@ -108,7 +108,7 @@ def _may_use_tables_without_manifest(case: SweepCase, config: Config, state: Swe
         parsed = (CreatedObjects.parse(text, name) for name, text in metadata.items())
         return not any(entry and case.table_names & entry.tables.keys() for entry in parsed)
 
-    can_find_size = isinstance(config, ScenarioConfig) and config.can_find_size
+    can_find_size = isinstance(config, ScenarioConfig) and config.can_detect_table_size
     return can_find_size and query_table(case.database, config, None, have_no_owner, False)
 
 

@@ -54,11 +54,11 @@ async def enforce_load_step_order(running: RunningJob, workload: Workload) -> As
 async def _advance_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder) -> None:
     await order.wait_for_clients()
     try:
-        for kind, size in zip(load.kinds, load.sizes, strict=True):
+        for kind, size in zip(load.step_operation_kinds, load.sizes, strict=True):
             if running.job.command == "load":
                 running.notify(f"{size.name}: {format_count(size.records, 'record')} …")
             is_complete = await order.run_step(kind)
-            if kind == load.kinds[-1]:
+            if kind == load.step_operation_kinds[-1]:
                 return
             is_in_doubt = running.checkpointer is not None and running.checkpointer.is_in_doubt
             if not await running.all_workers_ok(is_complete and not is_in_doubt) and not running.stop.reason:

@@ -107,7 +107,7 @@ def uses_metadata(database: str, config: Config, driver: DriverBase | None) -> b
 
 def reads_table_properties(database: str, config: Config, driver: DriverBase | None) -> bool:
     """Return whether a run reads properties from the database: from the manifest, or from a scenario's table sizes."""
-    can_find_size = isinstance(config, LoadConfig) and config.can_find_size
+    can_find_size = isinstance(config, LoadConfig) and config.can_detect_table_size
     return uses_metadata(database, config.without("ignoremanifest") if can_find_size else config, driver)
 
 

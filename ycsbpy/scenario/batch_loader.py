@@ -34,11 +34,11 @@ if TYPE_CHECKING:
 __all__ = ["BatchLoader", "batch_size_for"]
 
 _MAX_BATCH_RECORDS = 1000
-_MIN_BATCHES = 256
-_SHRINK_AFTER_CONFLICT = 8
-_GROW_AFTER_TRANSACTIONS = 100
+_MIN_BATCHES_PER_LOAD = 256
+_TXN_SIZE_DIVISOR_ON_CONFLICT = 8
+_CLEAN_TXNS_BEFORE_DOUBLING = 100
 """After this many transactions without a conflict, the transaction size doubles again."""
-_MAX_HALVINGS = 4
+_MAX_TXN_SIZE_HALVINGS = 4
 """How often retries may halve a batch's transaction size. Smaller transactions help if the failure was a timeout."""
 
 
@@ -48,11 +48,11 @@ def batch_size_for(recordcount: int) -> int:
     A load of few records gets small batches, because each record may be large, such as a whole warehouse, and all
     clients need work.
     """
-    return max(1, min(_MAX_BATCH_RECORDS, recordcount // _MIN_BATCHES))
+    return max(1, min(_MAX_BATCH_RECORDS, recordcount // _MIN_BATCHES_PER_LOAD))
 
 
 @runtime_checkable
-class _MergingSession(Protocol):
+class _BulkInsertSession(Protocol):
     """A session that can combine inserts into bulk writes without a transaction, such as MongoDB's."""
 
     def merge_inserts(self) -> None: ...
@@ -64,7 +64,7 @@ def _with_merged_inserts(load_batch: Function) -> Function:
     """Wrap a batch-loading function so that its inserts are combined, if the session supports that."""
 
     async def with_merged_inserts(db: Db, draw: Draw) -> None:
-        if not isinstance(session := db._calls, _MergingSession):
+        if not isinstance(session := db._calls, _BulkInsertSession):
             await load_batch(db, draw)
             return
         session.merge_inserts()
@@ -78,7 +78,7 @@ def _with_merged_inserts(load_batch: Function) -> Function:
 class _BatchAttempts:
     """The retry state of a batch that has not succeeded yet."""
 
-    last_start: int
+    last_txn_first_record: int
     """The first record of the batch's latest transaction."""
     count: int = 0
 
@@ -88,15 +88,15 @@ class BatchLoader:
     """Loads the records of one load step in batches. Each batch is an operation, numbered by its first record."""
 
     records: range
-    size: int
+    batch_size: int
     seed: int
-    offset: int
+    step_first_record: int
     """The number of this step's first record within the whole load. The log of committed batches uses load-wide
     numbers."""
     log: LoadLog | None
     before_batch: Callable[[], Awaitable[None]]
-    _unfinished: dict[int, _BatchAttempts] = field(default_factory=dict)
-    _since_conflict: int = 0
+    _attempts_by_batch: dict[int, _BatchAttempts] = field(default_factory=dict)
+    _txns_since_conflict: int = 0
     max_transaction_records: int = field(init=False)
     """The current limit on records per transaction, shared by all clients.
 
@@ -105,7 +105,7 @@ class BatchLoader:
     """
 
     def __post_init__(self) -> None:
-        self.max_transaction_records = self.size
+        self.max_transaction_records = self.batch_size
 
     def make_executor(self, step: Step, function: Function, table: TableHandle) -> StepExecutor:
         """Return an executor that loads one batch per operation. ``function`` is the load step with its parameters
@@ -117,22 +117,24 @@ class BatchLoader:
 
         async def in_transactions(db: Db, draw: Draw) -> None:
             await self.before_batch()
-            attempts = self._unfinished.setdefault(draw.number, _BatchAttempts(draw.number))
+            attempts = self._attempts_by_batch.setdefault(draw.number, _BatchAttempts(draw.number))
             retries, attempts.count = attempts.count, attempts.count + 1
-            batch, log, max_records = self._batch_records(draw.number), self.log, self.size
+            batch, log, max_records = self._batch_records(draw.number), self.log, self.batch_size
             if retries and log is not None:
-                log = await db._track_command(self._read_settled_log(db._calls, log, attempts.last_start))
-                max_records = max(1, self.size >> min(retries, _MAX_HALVINGS))
-            for missing in self._missing_ranges(batch, log):
+                log = await db._track_command(
+                    self._reload_log_after_txn_ends(db._calls, log, attempts.last_txn_first_record)
+                )
+                max_records = max(1, self.batch_size >> min(retries, _MAX_TXN_SIZE_HALVINGS))
+            for missing in self._uncommitted_ranges(batch, log):
                 rest = missing
                 while rest:
-                    attempts.last_start = rest.start
+                    attempts.last_txn_first_record = rest.start
                     attempt = partial(
                         self._attempt_transaction, function, source, rest[:max_records], itertools.count()
                     )
                     rest = rest[await db._track_composite(db._run_transaction(attempt, (), mode), 1) :]
-            del self._unfinished[draw.number]
-            if skipped := len(batch) - sum(map(len, self._missing_ranges(batch, self.log))):
+            del self._attempts_by_batch[draw.number]
+            if skipped := len(batch) - sum(map(len, self._uncommitted_ranges(batch, self.log))):
                 db.count(SKIPPED_RECORDS, skipped)
 
         async def one_by_one(db: Db, draw: Draw) -> None:
@@ -157,34 +159,36 @@ class BatchLoader:
         self, function: Function, source: DrawSource, records: range, earlier_attempts: Iterator[int], db: Db
     ) -> int:
         """Load as many of ``records`` as fit in the current transaction, and return their number."""
-        self._since_conflict += 1
+        self._txns_since_conflict += 1
         if next(earlier_attempts):
-            self._since_conflict = 0
-            self.max_transaction_records = max(1, self.max_transaction_records // _SHRINK_AFTER_CONFLICT)
-        elif self._since_conflict % _GROW_AFTER_TRANSACTIONS == 0:
-            self.max_transaction_records = min(self.size, 2 * self.max_transaction_records)
+            self._txns_since_conflict = 0
+            self.max_transaction_records = max(1, self.max_transaction_records // _TXN_SIZE_DIVISOR_ON_CONFLICT)
+        elif self._txns_since_conflict % _CLEAN_TXNS_BEFORE_DOUBLING == 0:
+            self.max_transaction_records = min(self.batch_size, 2 * self.max_transaction_records)
         transaction = db._calls
         try:
             if self.log is not None:
-                transaction.sql(*self.log.batch_start_sql(self.offset + records.start)).close()
+                transaction.sql(*self.log.batch_start_sql(self.step_first_record + records.start)).close()
                 transaction.end_record()
             count = await RecordLoadLoop(db, function, source, records, self)
-            await db._track_command(self._finish(transaction, _shift_range(records[:count], self.offset)))
+            await db._track_command(
+                self._flush_and_log_records(transaction, _shift_range(records[:count], self.step_first_record))
+            )
         except Exception as error:
             transaction.attach_source_line(db._failure or error)
             raise
         return count
 
-    async def _finish(self, transaction: Any, records: range) -> None:
+    async def _flush_and_log_records(self, transaction: Any, records: range) -> None:
         """Flush the buffered inserts, and write the transaction's record range to the log of committed batches."""
         await transaction.flush_inserts()
         if self.log is not None and not (await transaction.sql(*self.log.batch_end_sql(records))).changed:
             raise UsageError("a statement has rolled back a batch of the load; leave transactions to ycsbpy")
 
     def _batch_records(self, first: int) -> range:
-        return range(first, min(first + self.size, self.records.stop))
+        return range(first, min(first + self.batch_size, self.records.stop))
 
-    async def _read_settled_log(self, session: Any, log: LoadLog, first: int) -> LoadLog:
+    async def _reload_log_after_txn_ends(self, session: Any, log: LoadLog, first: int) -> LoadLog:
         """Wait until the server has committed or rolled back a failed transaction, then reload the log of committed
         batches.
 
@@ -193,7 +197,7 @@ class BatchLoader:
         """
         transaction = session.begin()
         try:
-            await transaction.sql(*log.batch_start_sql(self.offset + first))
+            await transaction.sql(*log.batch_start_sql(self.step_first_record + first))
         except StatementError as error:
             if not match_expected_error(error, frozenset({"duplicate_key"})):
                 raise
@@ -207,11 +211,14 @@ class BatchLoader:
             raise UsageError("a statement has committed a part of a batch, so the batch cannot be retried")
         return log
 
-    def _missing_ranges(self, batch: range, log: LoadLog | None) -> list[range]:
+    def _uncommitted_ranges(self, batch: range, log: LoadLog | None) -> list[range]:
         """Return the record ranges of a batch that the batch log does not list as committed."""
         if log is None:
             return [batch]
-        return [_shift_range(run, -self.offset) for run in log.unloaded_ranges(_shift_range(batch, self.offset))]
+        return [
+            _shift_range(run, -self.step_first_record)
+            for run in log.unloaded_ranges(_shift_range(batch, self.step_first_record))
+        ]
 
 
 def _shift_range(numbers: range, offset: int) -> range:

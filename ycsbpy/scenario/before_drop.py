@@ -86,7 +86,7 @@ class _BeforeDropDb(Db):
             if error.result.error == _DEPENDENCY_ERROR and self._outer is None:
                 self.blocked.append(_BlockedStatement(text, values, error.result.detail))
             else:
-                self._skip_if_missing(error)
+                self._ignore_missing_object_error(error)
         self._failure = None
         return Rows()
 
@@ -94,11 +94,11 @@ class _BeforeDropDb(Db):
         try:
             return await super().command(*args)
         except StatementError as error:
-            self._skip_if_missing(error)
+            self._ignore_missing_object_error(error)
         self._failure = None
         return None
 
-    def _skip_if_missing(self, error: StatementError) -> None:
+    def _ignore_missing_object_error(self, error: StatementError) -> None:
         """Ignore an error about a missing database object, and re-raise any other.
 
         Inside a transaction every error is re-raised, because the transaction is already aborted.
@@ -109,7 +109,7 @@ class _BeforeDropDb(Db):
         self.skipped.append(error.result.detail)
 
 
-async def _send_blocked(blocked: list[_BlockedStatement], db: Db) -> None:
+async def _resend_blocked_statements(blocked: list[_BlockedStatement], db: Db) -> None:
     for statement in blocked:
         await db.sql(statement.text, *statement.values)
 
@@ -138,7 +138,7 @@ async def drop_with_hooks(
         async def retry_blocked() -> bool:
             """Retry the statements that a dependency blocked, and return whether any succeeded."""
             blocked, db.blocked = db.blocked, []
-            again = replace(step, function=partial(_send_blocked, blocked), arguments=())
+            again = replace(step, function=partial(_resend_blocked_statements, blocked), arguments=())
             skipped_before = len(db.skipped)
             await call_hook_with_db(db, again, scenario, config)
             del db.skipped[skipped_before:]  # the drop itself has removed those

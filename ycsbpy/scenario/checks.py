@@ -10,7 +10,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.scenario.db import Db, database_failure, is_script_error
-from ycsbpy.scenario.hooks import call_and_check, unmeasured_db
+from ycsbpy.scenario.hooks import call_and_raise_unhandled, unmeasured_db
 from ycsbpy.scenario.step_executor import bind_parameters, exception_text
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, not
                 report_elapsed_time(notify, f"checking {name},", _FIRST_PROGRESS_DELAY_S),
                 unmeasured_db(scenario, config, driver, only_reads=True) as db,
             ):
-                returned = await _call_unless_empty(db, bind_parameters(step, scenario, config))
+                returned = await _run_check_on_nonempty_table(db, bind_parameters(step, scenario, config))
         except _EmptyTableError:
             errors.append(DataIntegrityError(f"the table {printable(config.text('table'))} is empty; load it first"))
             break
@@ -72,23 +72,23 @@ class _EmptyTableError(Exception):
     """The scenario's table has no keys."""
 
 
-async def _call_unless_empty(db: Db, check: Function) -> object:
+async def _run_check_on_nonempty_table(db: Db, check: Function) -> object:
     """Run a consistency check, but raise ``_EmptyTableError`` if it uses the key-value API on an empty table.
 
     On databases that also offer SQL or commands, emptiness is tested after the check, once it is known which API the
     check used.
     """
     if not db._table.has_sessions:  # noqa: SLF001  hidden from users
-        await _require_keys(db)
-        return await call_and_check(db, check)
+        await _raise_if_table_empty(db)
+        return await call_and_raise_unhandled(db, check)
     try:
-        return await call_and_check(db, check)
+        return await call_and_raise_unhandled(db, check)
     finally:
         is_cancelled = isinstance(sys.exception(), asyncio.CancelledError)
         if db._calls.uses_keys and not is_cancelled and not database_failure(db):  # noqa: SLF001
-            await _require_keys(db)
+            await _raise_if_table_empty(db)
 
 
-async def _require_keys(db: Db) -> None:
+async def _raise_if_table_empty(db: Db) -> None:
     if not await db.scan(limit=1, keys_only=True):
         raise _EmptyTableError

@@ -68,7 +68,7 @@ class ScenarioConfig(LoadConfig):
         return [step._for_each for step in self._declared_scenario._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
 
     def adapt_scenario(self, scenario: Scenario) -> Scenario:
-        return _with_computed_transactions(traits.without_unused_steps(scenario, self), self)
+        return _with_computed_transaction_modes(traits.without_unused_steps(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
         return is_origin(self.origin(name), Origin.SCENARIO, Origin.DEFAULT_BATCH_SIZE)
@@ -114,7 +114,7 @@ class ScenarioConfig(LoadConfig):
     def for_command(self, command: Command) -> Config:
         if command == "load" and (name := traits.external_tables_parameter(self.scenario, self)):
             raise self.error(name, "is for tables that another tool has prepared; leave it out to load ycsbpy's own")
-        config = traits.for_partial_load(self) if command == "load" else self
+        config = traits.adjust_for_partial_load(self) if command == "load" else self
         assert isinstance(config, ScenarioConfig)
         warnings = [*config.warnings, *traits.validation_warnings(config, command)]
         if command != "load":
@@ -275,7 +275,7 @@ def _with_computed_weights(config: Config, scenario: Scenario) -> Config:
     return replace(config, settings={**config.settings, **weights})
 
 
-def _with_computed_transactions(scenario: Scenario, config: Config) -> Scenario:
+def _with_computed_transaction_modes(scenario: Scenario, config: Config) -> Scenario:
     """Return the scenario with each ``transaction=`` function evaluated for the configured parameters."""
     chosen = {
         name: replace(step, transaction=validate_transaction_mode(call_sync_step(function, scenario, config), name))
@@ -322,7 +322,7 @@ def _config_warnings(config: Config, scenario: Scenario) -> list[str]:
         text = f"the scenario does not use {', '.join(unused)}"
         warnings.append(no_effect_warning(unused, "the scenario does not use it", text))
     if scenario._traits.external and config.text("table") != scenario.properties["table"]:  # noqa: SLF001  ours
-        warnings.append(f"--table names only the scenario's metadata; {traits.advice_on_tables(scenario)}")
+        warnings.append(f"--table names only the scenario's metadata; {traits.table_selection_advice(scenario)}")
     if scenario.schema_steps and not scenario.loads_in_blocks:
         warnings.append(
             "the scenario has a schema but no tables=[…], so its load is slow, and nothing checks its tables"

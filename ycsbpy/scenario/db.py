@@ -204,7 +204,7 @@ class Db(DbCalls):
         known = self._tally.events if self._tally else {}
         pending = self._events or {}
         if not isinstance(event, str) or not (event in known or event in pending):
-            _check_new_event(event, len(known.keys() | pending.keys()))
+            _validate_new_event_counter(event, len(known.keys() | pending.keys()))
         if not isinstance(amount, int) or not 0 <= amount <= _MAX_COUNTER_INCREMENT:
             raise UsageError(f"db.count: the amount must be a whole number from 0 to 10^12, not {amount!r:.40}")
         if self._outer is None:
@@ -236,7 +236,7 @@ class Db(DbCalls):
         if not _is_expected(self, error):
             self._failure = _unexpected_failure(self) or error
             return
-        _count_expected(self, error)
+        _count_expected_error(self, error)
         if self._outer is not None and error.ends_transaction:
             self._failure = self._failure or error
 
@@ -256,7 +256,7 @@ class Db(DbCalls):
                 leaf._is_done = True
         if is_expected_outcome(self, error):
             for leaf in flatten_exceptions(error):
-                _count_expected(self, leaf)
+                _count_expected_error(self, leaf)
             raise error
         failure = _unexpected_failure(self) or error  # the function may have wrapped it, as a TaskGroup does
         if not isinstance(failure, AccessError):
@@ -333,7 +333,7 @@ def _unexpected_failure(db: Db) -> AccessError | None:
     return None if db._failure is None or _is_expected(db, db._failure) else db._failure
 
 
-def _count_expected(db: Db, error: BaseException) -> None:
+def _count_expected_error(db: Db, error: BaseException) -> None:
     """Count an expected error or rollback. An error counts once, even as it propagates through enclosing calls."""
     if isinstance(error, AccessError):
         if error.is_counted_as_expected:
@@ -376,12 +376,12 @@ def is_script_error(db: Db, error: AccessError | None = None) -> bool:
     return bool(getattr(error or db._failure, "is_script_error", False))
 
 
-def _check_new_event(event: object, others: int) -> None:
+def _validate_new_event_counter(event: object, existing_count: int) -> None:
     if not isinstance(event, str) or not 0 < len(event) <= _MAX_EVENT_NAME_LENGTH or not event.isprintable():
         raise UsageError(
             f"db.count: name the event with 1 to {_MAX_EVENT_NAME_LENGTH} printable characters, not {event!r:.70}"
         )
-    if others >= _MAX_EVENT_COUNTERS:
+    if existing_count >= _MAX_EVENT_COUNTERS:
         raise UsageError(
             f"db.count: an operation can have at most {_MAX_EVENT_COUNTERS} events; leave keys out of the names"
         )

@@ -365,7 +365,7 @@ class Scenario:
             _check_name(step.name, "a load step")
             if step.name.upper() == TOTAL:
                 raise UsageError(f"{step.name}: results use this name for all steps together; choose another")
-            _add_step(self._load_steps, replace(step, count=_make_count(count, step.name)))
+            _add_step(self._load_steps, replace(step, count=_parse_record_count(count, step.name)))
             if len(self._load_steps) > _MAX_LOAD_STEPS:
                 raise UsageError(f"a scenario can have at most {_MAX_LOAD_STEPS} load steps")
             return function
@@ -389,7 +389,7 @@ class Scenario:
 
         def add(function: Function) -> Function:
             step = _make_step(function, ("db",) if for_each is None else ("db", "item"), "", transaction=False)
-            _add_step(self._after_load_steps, replace(step, _for_each=_optional_step("for_each", for_each)))
+            _add_step(self._after_load_steps, replace(step, _for_each=_wrap_optional_function("for_each", for_each)))
             return function
 
         return add if function is None else add(function)
@@ -497,13 +497,13 @@ class Scenario:
             stateless=stateless,
             external=external,
             find_size=None if find_size is None else _make_step(find_size, ("db", "given"), "", transaction=False),
-            key_ranges=_optional_step("key_ranges", key_ranges),
+            key_ranges=_wrap_optional_function("key_ranges", key_ranges),
             batch_sizes=batch_sizes,
             partial_load=partial_load,
             growing=growing,
             shrinking=shrinking,
             tpmc=tpmc,
-            validate=_optional_step("validate", validate),
+            validate=_wrap_optional_function("validate", validate),
         )
 
 
@@ -535,7 +535,7 @@ def validate_weight(weight: object, name: str) -> float:
     return float(weight)
 
 
-def _make_count(count: Count | None, name: str) -> int | Step | None:
+def _parse_record_count(count: Count | None, name: str) -> int | Step | None:
     if count is None or (isinstance(count, int) and 0 <= count <= MAX_STEP_RECORDS):
         return count
     if not callable(count) or inspect.iscoroutinefunction(count):
@@ -553,7 +553,7 @@ def _make_sync_step(name: str, function: Callable[..., object]) -> Step:
     return Step(name, cast("Function", function), tuple(named))
 
 
-def _optional_step(name: str, function: Callable[..., object] | None) -> Step | None:
+def _wrap_optional_function(name: str, function: Callable[..., object] | None) -> Step | None:
     if function is not None and (not callable(function) or inspect.iscoroutinefunction(function)):
         raise UsageError(f"{name} must be a plain function that takes parameters by name, not {function!r:.40}")
     return None if function is None else _make_sync_step(name, function)

@@ -10,7 +10,7 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.simulation import ALL_APIS, DryRun, may_need_server
+from ycsbpy.scenario.simulation import ALL_APIS, DryRun, may_have_failed_without_server
 from ycsbpy.scenario.step_executor import table_names
 from ycsbpy.wording import format_count
 
@@ -26,9 +26,9 @@ __all__ = ["dry_run_lines"]
 
 _MAX_LOADED_RECORDS = 10_000
 _MAX_SEARCHED_OPERATIONS = 100_000
-_SHOWN_OPERATIONS = 3
-_SHOWN_CALLS = 20
-_SHOWN_KEYS = 5
+_MAX_SHOWN_OPERATIONS = 3
+_MAX_SHOWN_CALLS = 20
+_MAX_LINES_PER_CALL = 5
 _SHOWN_KEY_BYTES = 64
 _SHOWN_VALUE_BYTES = 20
 _TEXT_WIDTH = 66
@@ -40,28 +40,28 @@ def dry_run_lines(
     workload: Workload,
     records: range,
     commands: Collection[str],
-    calls: Collection[str],
+    supported_apis: Collection[str],
     check_command: CommandCheck | None,
 ) -> Iterator[str]:
-    """Yield the dry-run output for ``load``, ``run`` or both. ``calls`` names the APIs that the database supports.
+    """Yield the dry-run output for ``load``, ``run`` or both. ``supported_apis`` names the APIs that the database supports.
 
     Raises ``RunError`` after the last line if an operation failed.
     """
     weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
-    yield from _header_lines(scenario, config, workload, calls)
-    dry_run, shown = DryRun(scenario, config, workload.seed or 0, calls, check_command), []
+    yield from _header_lines(scenario, config, workload, supported_apis)
+    dry_run, shown = DryRun(scenario, config, workload.seed or 0, supported_apis, check_command), []
     for step in scenario.schema_steps.values():
         created = dry_run.simulate_hook(step)
         if "load" in commands or created.result.outcome:
             shown.append((created, "the schema"))
-    if "sql" in calls:
+    if "sql" in supported_apis:
         shown += [(dry_run.simulate_hook(step), "each connection") for step in scenario._connect_steps.values()]  # noqa: SLF001
     loaded = _simulate_load(dry_run, config, records, is_for_run="run" in commands)
     for part, operations in loaded:
-        wanted = _SHOWN_OPERATIONS if "load" in commands else 0
+        wanted = _MAX_SHOWN_OPERATIONS if "load" in commands else 0
         shown += [(one, part) for index, one in enumerate(operations) if index < wanted or one.result.outcome]
     in_memory = [one for _, operations in loaded for one in operations if one.number is not None]
-    if "run" in commands and any(one.written for one in in_memory):
+    if "run" in commands and any(one.written_pairs for one in in_memory):
         planned = len(records) - int(config.has_after_load)
         yield f"data     in memory, with {len(in_memory):,} of {format_count(planned, 'record')}"
     if "run" in commands:
@@ -79,12 +79,12 @@ def _simulate_load(
 ) -> list[tuple[str, list[SimulatedOperation]]]:
     """Simulate the first records of each load step, and the ``after_load`` hooks. Return ``(label, operations)``
     pairs."""
-    max_records = _MAX_LOADED_RECORDS if is_for_run or config.has_sequential_steps else _SHOWN_OPERATIONS
+    max_records = _MAX_LOADED_RECORDS if is_for_run or config.has_sequential_steps else _MAX_SHOWN_OPERATIONS
     parts, lacks_records = [], False
     for numbered in config.numbered_steps():
         step, numbers = numbered.step, numbered.relative_range(records)
-        done = dry_run.simulate(step, Phase.LOAD, numbers[:_SHOWN_OPERATIONS])
-        if len(done) < len(numbers) and any(one.written for one in done) and not done[-1].result.outcome:
+        done = dry_run.simulate(step, Phase.LOAD, numbers[:_MAX_SHOWN_OPERATIONS])
+        if len(done) < len(numbers) and any(one.written_pairs for one in done) and not done[-1].result.outcome:
             done += dry_run.simulate(step, Phase.LOAD, numbers[len(done) : max_records])  # later calls may read them
         if lacks_records and done:
             done[-1] = _ignore_missing_data_failure(done[-1])
@@ -98,19 +98,21 @@ def _simulate_load(
 
 def _ignore_missing_data_failure(operation: SimulatedOperation) -> SimulatedOperation:
     """Clear an operation's failure if it may be due to records that the dry run did not load."""
-    if may_need_server(operation):
+    if may_have_failed_without_server(operation):
         return operation._replace(result=Result(Outcome.OK), needs_server=True)
     return operation
 
 
-def _header_lines(scenario: Scenario, config: LoadConfig, workload: Workload, calls: Collection[str]) -> Iterator[str]:
+def _header_lines(
+    scenario: Scenario, config: LoadConfig, workload: Workload, supported_apis: Collection[str]
+) -> Iterator[str]:
     """Yield the header of the dry-run output: the scenario's tables, parameters, load steps and checks."""
     data = "raw" if config.text("tikv.type") == "raw" else "transactional"
     if tables := table_names(scenario, config):
         yield f"tables   {printable(', '.join(tables), 400)}"
-    elif "sql" in calls and calls != ALL_APIS:
+    elif "sql" in supported_apis and supported_apis != ALL_APIS:
         yield f"table    {workload.table}, created by the first key-value call, if there is one"
-    elif "keys" in calls:
+    elif "keys" in supported_apis:
         yield f"table    {workload.table}, {data} data"
     for name, parameter in scenario.parameters.items():
         yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
@@ -122,7 +124,7 @@ def _header_lines(scenario: Scenario, config: LoadConfig, workload: Workload, ca
     for name, step in scenario.operations.items():
         if step.expected:
             yield f"expects  {', '.join(sorted(step.expected))} in {name}"
-    if scenario._connect_steps and "sql" not in calls:  # noqa: SLF001  hidden from users
+    if scenario._connect_steps and "sql" not in supported_apis:  # noqa: SLF001  hidden from users
         yield "unused   on_connect, because this database has no connections for SQL"
 
 
@@ -144,7 +146,7 @@ def _example_operations(workload: Workload) -> Iterator[tuple[int, str]]:
     missing = set(workload.operation_names(Phase.RUN))
     for number in range(_MAX_SEARCHED_OPERATIONS if missing else 0):
         name = workload.kind_names[workload.draw(Phase.RUN, number).kind]
-        if number < _SHOWN_OPERATIONS or name in missing:
+        if number < _MAX_SHOWN_OPERATIONS or name in missing:
             missing.discard(name)
             yield number, name
         elif not missing:
@@ -152,7 +154,7 @@ def _example_operations(workload: Workload) -> Iterator[tuple[int, str]]:
 
 
 def _operation_lines(operation: SimulatedOperation) -> Iterator[str]:
-    for call in operation.calls[:_SHOWN_CALLS]:
+    for call in operation.calls[:_MAX_SHOWN_CALLS]:
         if call.name == "rollback" and operation.needs_server:  # a real server might not have caused it
             continue
         options = "".join(f", {name}" if on is True else f", {name} {on}" for name, on in call.options.items() if on)
@@ -161,8 +163,8 @@ def _operation_lines(operation: SimulatedOperation) -> Iterator[str]:
                 yield f"  {call.name:11} {line}".rstrip() + options
             else:
                 yield f"{'':14}{line}"
-    if len(operation.calls) > _SHOWN_CALLS:
-        yield f"  and {format_count(len(operation.calls) - _SHOWN_CALLS, 'more call')}"
+    if len(operation.calls) > _MAX_SHOWN_CALLS:
+        yield f"  and {format_count(len(operation.calls) - _MAX_SHOWN_CALLS, 'more call')}"
     if operation.needs_server:
         yield "  what follows depends on the server's responses"
     if operation.result.outcome:
@@ -205,7 +207,7 @@ def _call_lines(call: RecordedCall) -> list[str]:
 def _statement_lines(statement: str, parameters: Iterable[object]) -> list[str]:
     lines = textwrap.wrap(printable(" ".join(statement.split()), 2000), _TEXT_WIDTH)
     values = ", ".join(f"${number} = {_format_bind_value(value)}" for number, value in enumerate(parameters, 1))
-    return [*lines, *textwrap.wrap(values, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")]
+    return [*lines, *textwrap.wrap(values, _TEXT_WIDTH, max_lines=_MAX_LINES_PER_CALL, placeholder=" …")]
 
 
 def _command_lines(arguments: Sequence[object]) -> list[str]:
@@ -213,7 +215,7 @@ def _command_lines(arguments: Sequence[object]) -> list[str]:
     match arguments:
         case [Mapping() as document, *_]:
             text = printable(repr(_abbreviate_values(document)), 2000)
-            return textwrap.wrap(text, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")
+            return textwrap.wrap(text, _TEXT_WIDTH, max_lines=_MAX_LINES_PER_CALL, placeholder=" …")
         case [list() as pipeline]:
             return _truncate_lines([_format_command(args) for args in pipeline])
         case _:
@@ -221,9 +223,9 @@ def _command_lines(arguments: Sequence[object]) -> list[str]:
 
 
 def _truncate_lines(lines: list[str]) -> list[str]:
-    """Truncate a list of output lines to ``_SHOWN_KEYS`` plus an "and N more" line. Returns at least one line."""
-    if len(lines) > _SHOWN_KEYS:
-        return [*lines[:_SHOWN_KEYS], f"and {len(lines) - _SHOWN_KEYS:,} more"]
+    """Truncate a list of output lines to ``_MAX_LINES_PER_CALL`` plus an "and N more" line. Returns at least one line."""
+    if len(lines) > _MAX_LINES_PER_CALL:
+        return [*lines[:_MAX_LINES_PER_CALL], f"and {len(lines) - _MAX_LINES_PER_CALL:,} more"]
     return lines or [""]
 
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import Session
     from ycsbpy.scenario.definition import Function, Scenario, Step
 
-__all__ = ["call_and_check", "call_hook", "call_hook_with_db", "connect_clients", "unmeasured_db"]
+__all__ = ["call_and_raise_unhandled", "call_hook", "call_hook_with_db", "connect_clients", "unmeasured_db"]
 
 
 @contextmanager
@@ -46,7 +46,7 @@ def unmeasured_db(
         session.release()
 
 
-async def call_and_check(db: Db, function: Function, *arguments: object) -> Any:
+async def call_and_raise_unhandled(db: Db, function: Function, *arguments: object) -> Any:
     """Call ``function(db, *arguments)`` and return its result. Raises an error if the function swallowed a failed
     database call or did not await a call."""
     with detect_missing_awaits() as client:
@@ -77,7 +77,7 @@ async def call_hook_with_db(db: Db, step: Step, scenario: Scenario, config: Conf
     Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
     """
     try:
-        return await call_and_check(db, bind_parameters(step, scenario, config), *arguments)
+        return await call_and_raise_unhandled(db, bind_parameters(step, scenario, config), *arguments)
     except ClusterError as error:  # a query of the guard has failed
         raise ClusterError(f"{step.name} has failed: {error}") from error
     except (Exception, SystemExit) as error:

@@ -73,18 +73,18 @@ class IdempotentDb(Db):
         return pairs
 
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
-        self._check_unchanged(self._values_read.get(key), value)
+        self._reject_if_value_changes(self._values_read.get(key), value)
         return super().put(key, value, ttl=ttl)
 
     def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
         for key, value in pairs.items():
-            self._check_unchanged(self._values_read.get(key), value)
+            self._reject_if_value_changes(self._values_read.get(key), value)
         return super().put_many(pairs, ttl=ttl)
 
     def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> Coroutine[Any, Any, bool]:
-        self._check_unchanged(expected, value)
+        self._reject_if_value_changes(expected, value)
         return super().compare_and_swap(key, expected, value, ttl=ttl)
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
@@ -102,7 +102,7 @@ class IdempotentDb(Db):
         if not self._table.is_idempotent(call):
             self._reject(NOT_IDEMPOTENT_ERROR, f"this {noun} may not be safe to send twice")
 
-    def _check_unchanged(self, value_read: bytes | None, value: bytes) -> None:
+    def _reject_if_value_changes(self, value_read: bytes | None, value: bytes) -> None:
         if value_read is not None and value_read != value:
             self._reject(
                 READ_MODIFY_WRITE_ERROR, "this call changes a value that it has read, which is not safe to do twice"

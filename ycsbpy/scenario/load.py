@@ -36,8 +36,8 @@ if TYPE_CHECKING:
 
 __all__ = ["ScenarioLoad"]
 
-_BATCHES_PER_COMPACTION = 1000
-_COMPACTION_TIMEOUT_S = 30.0
+_BATCHES_PER_LOG_COMPACTION = 1000
+_LOG_COMPACTION_TIMEOUT_S = 30.0
 
 
 @dataclass(slots=True)
@@ -46,15 +46,15 @@ class _LoadStepTask:
 
     step: Step
     kind: int
-    offset: int
+    step_first_record: int
     """The position of the step's first record in the numbering of the whole load."""
     records: range
     batch_size: int
     operations: range
     """The step's operation numbers within the load phase."""
-    loaded: int = 0
+    loaded_records: int = 0
     """The number of records that the step has written successfully."""
-    order: StripedOrder | None = None
+    batch_order: StripedOrder | None = None
     """The order in which the step's batches are sent; ``None`` for key order."""
 
 
@@ -66,18 +66,18 @@ class _RecordLoader(StepExecutor):
         self._idempotent = StepExecutor(
             step, function, IdempotentTable.from_table(table, lambda _: False), seed, Phase.LOAD
         )
-        self.in_doubt: dict[int, Result] = {}
+        self.unknown_results: dict[int, Result] = {}
         """The records whose write had an unknown outcome: maps each record number to the first such result."""
-        self.non_idempotent: set[int] = set()
+        self.non_idempotent_records: set[int] = set()
 
     def load(self, operation: Operation) -> Awaitable[Result]:
-        return self._retry(operation) if operation.number in self.in_doubt else self.execute(operation)
+        return self._retry(operation) if operation.number in self.unknown_results else self.execute(operation)
 
     async def _retry(self, operation: Operation) -> Result:
         result: Result = await self._idempotent.execute(operation)
         if result.error in (NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR):
-            self.non_idempotent.add(operation.number)
-            return self.in_doubt[operation.number]
+            self.non_idempotent_records.add(operation.number)
+            return self.unknown_results[operation.number]
         return result
 
 
@@ -123,13 +123,13 @@ class ScenarioLoad(ScenarioWorkload):
                 batch_size = self.config.batch_size_of(numbered)
                 operations = range(first_operation, first_operation + len(records[::batch_size]))
                 tasks.append(
-                    _LoadStepTask(numbered.step, kind, numbered.numbers.start, records, batch_size, operations)
+                    _LoadStepTask(numbered.step, kind, numbered.record_numbers.start, records, batch_size, operations)
                 )
                 first_operation = operations.stop
         return tasks
 
     @property
-    def kinds(self) -> list[int]:
+    def step_operation_kinds(self) -> list[int]:
         """The operation kind of each load step, in the order of ``sizes``."""
         return list(self._by_kind)
 
@@ -145,7 +145,9 @@ class ScenarioLoad(ScenarioWorkload):
             return super().draw(phase, number)
         task = self._tasks[bisect_right(self._first_operations, number) - 1]
         index = number - task.operations.start
-        first_record = task.records.start + (task.order.batch_at(index) if task.order else index) * task.batch_size
+        first_record = (
+            task.records.start + (task.batch_order.batch_at(index) if task.batch_order else index) * task.batch_size
+        )
         self._in_flight[task.kind, first_record] = number
         self._next_operation = number + self._shard.count
         return Operation(first_record, task.kind, b"")
@@ -156,7 +158,7 @@ class ScenarioLoad(ScenarioWorkload):
         if result.outcome:
             self._first_failed = min(self._first_failed, number)
         else:
-            task.loaded += self._count_new_records(task, first_record)
+            task.loaded_records += self._count_new_records(task, first_record)
         if self.order is not None:
             self.order.record_completion(task.kind, is_ok=not result.outcome)
 
@@ -169,20 +171,20 @@ class ScenarioLoad(ScenarioWorkload):
         if (loader := self._record_loaders.get(operation.kind)) is None:
             return self._can_roll_back and (self._log is not None or result.outcome is Outcome.FAILED)
         if result.outcome is Outcome.UNKNOWN:
-            loader.in_doubt.setdefault(operation.number, result)
-        return operation.number not in loader.non_idempotent
+            loader.unknown_results.setdefault(operation.number, result)
+        return operation.number not in loader.non_idempotent_records
 
     async def _compact_log_if_due(self) -> None:
         self._started_batches += 1
-        if self._started_batches % max(1, _BATCHES_PER_COMPACTION // self._shard.count) == 0:
-            await self.compact_log()
+        if self._started_batches % max(1, _BATCHES_PER_LOG_COMPACTION // self._shard.count) == 0:
+            await self.compact_batch_log()
 
-    async def compact_log(self) -> None:
+    async def compact_batch_log(self) -> None:
         """Merge adjacent record ranges in the log of committed batches. Only shard 0 does this, and a failure is
         harmless."""
         if self._log is not None and self._shard.index == 0:
             with suppress(ClusterError, TimeoutError):
-                async with asyncio.timeout(_COMPACTION_TIMEOUT_S):
+                async with asyncio.timeout(_LOG_COMPACTION_TIMEOUT_S):
                     await self._log.compact()
 
     def _count_new_records(self, task: _LoadStepTask, first_record: int) -> int:
@@ -190,7 +192,12 @@ class ScenarioLoad(ScenarioWorkload):
         end = min(first_record + task.batch_size, task.records.stop)
         if self._log is None:
             return end - first_record
-        return sum(map(len, self._log.unloaded_ranges(range(task.offset + first_record, task.offset + end))))
+        return sum(
+            map(
+                len,
+                self._log.unloaded_ranges(range(task.step_first_record + first_record, task.step_first_record + end)),
+            )
+        )
 
     def loaded_operations(self) -> int:
         return self._contiguous_successes() * self.config.integer("batch.size")
@@ -198,29 +205,29 @@ class ScenarioLoad(ScenarioWorkload):
     def loaded_until(self) -> int:
         """Return the load-wide record number below which this shard has written all its records."""
         return self.records.start + operations_to_records(
-            self.sizes, self._key_order_progress(self._first_unfinished() - self._shard.index)
+            self.sizes, self._checkpointable_operations(self._first_unfinished_operation() - self._shard.index)
         )
 
     def _contiguous_successes(self) -> int:
         """Count this shard's successful operations up to the first failed or unfinished one, in key order."""
-        return self._shard.local_count(self._key_order_progress(self._first_unfinished()))
+        return self._shard.local_count(self._checkpointable_operations(self._first_unfinished_operation()))
 
-    def _first_unfinished(self) -> int:
+    def _first_unfinished_operation(self) -> int:
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
-    def _key_order_progress(self, operations: int) -> int:
+    def _checkpointable_operations(self, operations: int) -> int:
         """Return how many of the first ``operations`` load operations can be checkpointed as complete in key order.
 
         A step that sends its batches out of key order counts only once it has finished. Until then, only the log of
         committed batches shows its progress.
         """
-        striped = (task.operations for task in self._tasks if task.order is not None)
+        striped = (task.operations for task in self._tasks if task.batch_order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)
 
     def _ycsbpy_records_by_kind(self) -> Mapping[str, int]:
         if self.config.integer("batch.size") == 1:
             return {}
-        return {task.step.name: task.loaded for task in self._tasks}
+        return {task.step.name: task.loaded_records for task in self._tasks}
 
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         scenario_tables = capabilities_of(driver).scenario_tables
@@ -243,7 +250,7 @@ class ScenarioLoad(ScenarioWorkload):
                 not self.config.has_sequential_steps
             )  # each shard of such a load checks and resumes its own batches
             for task in self._tasks:
-                task.order = StripedOrder(len(task.operations), self._shard.count, keeps_shards=keeps_shards)
+                task.batch_order = StripedOrder(len(task.operations), self._shard.count, keeps_shards=keeps_shards)
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         table = make_table_handle(self.scenario, self.config, driver)
@@ -256,7 +263,7 @@ class ScenarioLoad(ScenarioWorkload):
             seed = self.scenario._step_seed(task.step, self.seed)  # noqa: SLF001  hidden from users
             if self.scenario.loads_in_blocks:
                 loader = BatchLoader(
-                    task.records, task.batch_size, seed, task.offset, self._log, self._compact_log_if_due
+                    task.records, task.batch_size, seed, task.step_first_record, self._log, self._compact_log_if_due
                 )
                 calls[task.kind] = loader.make_executor(task.step, function, counted).execute
             else:

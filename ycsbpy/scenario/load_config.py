@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["LoadConfig"]
 
-_CLIENTS_WITH_FULL_BATCHES = 16
+_MAX_CLIENTS_AT_FULL_BATCH_SIZE = 16
 """The highest client count at which a load uses the scenario's declared batch sizes.
 
 With more clients, batches shrink to as little as a tenth. Otherwise the rows in flight would take gigabytes, and the
@@ -71,11 +71,13 @@ class LoadConfig(ConfigWithWorkload):
 
     def default_batch_size(self) -> int:
         """Return the default ``batch.size``, which is the largest batch size among the load steps."""
-        largest = max(map(self._full_batch_size, self.numbered_steps()))
+        largest = max(map(self._unscaled_batch_size, self.numbered_steps()))
         if not self._declared_batch_sizes():
             return largest
-        clients = min(max(self.integer("threadcount"), _CLIENTS_WITH_FULL_BATCHES), 10 * _CLIENTS_WITH_FULL_BATCHES)
-        return max(1, largest * _CLIENTS_WITH_FULL_BATCHES // clients)
+        clients = min(
+            max(self.integer("threadcount"), _MAX_CLIENTS_AT_FULL_BATCH_SIZE), 10 * _MAX_CLIENTS_AT_FULL_BATCH_SIZE
+        )
+        return max(1, largest * _MAX_CLIENTS_AT_FULL_BATCH_SIZE // clients)
 
     def batch_size_of(self, numbered: NumberedStep) -> int:
         """Return a load step's batch size.
@@ -86,13 +88,13 @@ class LoadConfig(ConfigWithWorkload):
         size = self.integer("batch.size")
         if self.has_explicit_batch_size():
             return size
-        largest = max(map(self._full_batch_size, self.numbered_steps()))
-        return max(1, self._full_batch_size(numbered) * size // largest)
+        largest = max(map(self._unscaled_batch_size, self.numbered_steps()))
+        return max(1, self._unscaled_batch_size(numbered) * size // largest)
 
-    def _full_batch_size(self, numbered: NumberedStep) -> int:
+    def _unscaled_batch_size(self, numbered: NumberedStep) -> int:
         from ycsbpy.scenario.batch_loader import batch_size_for
 
-        return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.numbers))
+        return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.record_numbers))
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
         """Return the batch size that the scenario declares for each load step.
@@ -103,11 +105,11 @@ class LoadConfig(ConfigWithWorkload):
         return {} if self.partial_load_property() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 
     @property
-    def can_find_size(self) -> bool:
+    def can_detect_table_size(self) -> bool:
         """Whether the scenario can read the size of tables that have no manifest."""
         return self.scenario._traits.find_size is not None  # noqa: SLF001  ours
 
-    def has_detected_size(self) -> bool:
+    def has_detected_table_size(self) -> bool:
         return any(self.origin(name) is Origin.DETECTED_SIZE for name in self.settings)
 
     def is_resumed_load(self) -> bool:
@@ -125,7 +127,7 @@ class LoadConfig(ConfigWithWorkload):
     def _total_load_count(self) -> int:
         if not (steps := self.numbered_steps()):
             return super()._total_load_count()
-        return steps[-1].numbers.stop + int(self.has_after_load)
+        return steps[-1].record_numbers.stop + int(self.has_after_load)
 
     def check_load(self) -> None:
         """Raise ``UsageError`` if there is nothing to load, or if a load with sequential steps is split over several

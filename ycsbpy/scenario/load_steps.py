@@ -22,15 +22,15 @@ __all__ = ["NumberedStep", "numbered_steps"]
 
 
 class NumberedStep(NamedTuple):
-    """A load step, and the ``numbers`` of its records in the whole load."""
+    """A load step, and the ``record_numbers`` of its records in the whole load."""
 
     step: Step
-    numbers: range
+    record_numbers: range
 
     def relative_range(self, wanted: range) -> range:
         """Return the part of a load-wide record range that belongs to this step, as step-relative numbers."""
-        first = self.numbers.start
-        return range(len(self.numbers))[max(0, wanted.start - first) : max(0, wanted.stop - first)]
+        first = self.record_numbers.start
+        return range(len(self.record_numbers))[max(0, wanted.start - first) : max(0, wanted.stop - first)]
 
 
 def numbered_steps(scenario: Scenario, config: Config) -> list[NumberedStep]:

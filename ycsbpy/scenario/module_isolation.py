@@ -66,7 +66,7 @@ class ScenarioModules:
             added = [entry for entry in dict.fromkeys(sys.path) if entry not in path]
             self._paths = [entry for entry in added if not _is_installed(entry)]
             sys.path[:] = [*path, *added]
-            found = self._adopt_modules([self._folder, *self._paths])
+            found = self._record_imported_modules([self._folder, *self._paths])
             sys.modules.update(hidden)
             self._files = [file for _, module in sorted(found.items()) if (file := vars(module).get("__file__"))]
             self.checksum = _checksum(self._files)
@@ -107,7 +107,7 @@ class ScenarioModules:
             last._deactivate()  # noqa: SLF001  of the same class
 
     def _deactivate(self) -> None:
-        self._adopt_modules(self._paths)
+        self._record_imported_modules(self._paths)
         for name, module in self._modules.items():
             if sys.modules.get(name) is module:
                 del sys.modules[name]
@@ -115,7 +115,7 @@ class ScenarioModules:
             if entry in sys.path:
                 sys.path.remove(entry)
 
-    def _adopt_modules(self, folders: Collection[str]) -> dict[str, ModuleType]:
+    def _record_imported_modules(self, folders: Collection[str]) -> dict[str, ModuleType]:
         """Record and return the modules that were imported from these folders while the scenario was active."""
         loaded = _modules_from(folders)
         found = {

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities
     from ycsbpy.scenario.definition import Scenario
 
-__all__ = ["CallSettings", "scenario_warnings", "unused_defaults"]
+__all__ = ["CallSettings", "scenario_warnings", "unused_tikv_defaults"]
 
 _PROPERTIES_WARNED_ELSEWHERE = ("tikv.pd",)
 _KEY_VALUE_PROPERTIES = ("tikv.pessimistic",)
@@ -63,7 +63,7 @@ def scenario_warnings(scenario: Scenario, config: Config, database: str, capabil
         yield f"{database} has no locks: a pessimistic transaction does not wait, but is retried after a conflict"
 
 
-def unused_defaults(scenario: Scenario, config: Config, capabilities: Capabilities) -> list[str]:
+def unused_tikv_defaults(scenario: Scenario, config: Config, capabilities: Capabilities) -> list[str]:
     """Return the scenario's TiKV defaults that have no effect on this database. Reports omit them."""
     if capabilities.needs_tikv:
         return []

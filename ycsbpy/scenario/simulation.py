@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
-__all__ = ["ALL_APIS", "DryRun", "RecordedCall", "SimulatedOperation", "may_need_server"]
+__all__ = ["ALL_APIS", "DryRun", "RecordedCall", "SimulatedOperation", "may_have_failed_without_server"]
 
-_TIMEOUT_S = 2.0
+_MAX_SIMULATION_S = 2.0
 _MAX_WRITTEN_BYTES = 1 << 26
 _SERVER_ONLY_APIS = ("sql", "command")
 ALL_APIS = frozenset({"keys", *_SERVER_ONLY_APIS})
@@ -67,7 +67,7 @@ class SimulatedOperation(NamedTuple):
     """Whether the simulated operation ended early because it needs a real server's response. This is not a failure."""
 
     @property
-    def written(self) -> dict[bytes, bytes]:
+    def written_pairs(self) -> dict[bytes, bytes]:
         """The key-value pairs that the operation wrote."""
         pairs = {}
         for call in self.calls:
@@ -80,7 +80,7 @@ class SimulatedOperation(NamedTuple):
         return pairs
 
 
-def may_need_server(operation: SimulatedOperation) -> bool:
+def may_have_failed_without_server(operation: SimulatedOperation) -> bool:
     """Whether a simulated operation failed in a way that real server responses might have prevented."""
     return bool(operation.result.outcome and operation.calls) and operation.result.error not in _DEFINITE_SCRIPT_ERRORS
 
@@ -143,7 +143,7 @@ class DryRun:
         table = replace(self._table, access=replace(self._table.access, is_batch=is_batch))
         executor = StepExecutor(step, function, table, seed, phase)
         has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
-        done, size, deadline = [], 0, time.monotonic() + _TIMEOUT_S
+        done, size, deadline = [], 0, time.monotonic() + _MAX_SIMULATION_S
         for number in numbers:
             self._calls.clear()
             try:
@@ -158,7 +158,7 @@ class DryRun:
             if needs_server:
                 result = Result(Outcome.OK)
             done.append(SimulatedOperation(step.name, number, self._calls.copy(), result, needs_server))
-            size += sum(map(len, done[-1].written.values()))
+            size += sum(map(len, done[-1].written_pairs.values()))
             if result.outcome or size > _MAX_WRITTEN_BYTES or time.monotonic() > deadline:
                 break
         return done
@@ -169,19 +169,21 @@ class _RecordingAccess:
     """Forwards database calls to the in-memory table and records them. Rejects calls that the real database would not
     support."""
 
-    target: Any
+    wrapped_access: Any
     calls: list[RecordedCall]
     is_raw: bool
     supported_apis: Collection[str]
     check_command: CommandCheck | None
-    locks: bool = False
+    is_pessimistic: bool = False
     is_batch: bool = False
     """Whether the simulated calls belong to a batch of a load. If so, this object exposes ``end_record``, by which
     ``Db`` recognises a batch's transaction."""
 
     def begin(self, *, pessimistic: bool) -> _RecordingAccess:
         self.calls.append(RecordedCall("begin", (), {"pessimistic": pessimistic}))
-        return replace(self, target=self.target.begin(pessimistic=pessimistic), locks=pessimistic)
+        return replace(
+            self, wrapped_access=self.wrapped_access.begin(pessimistic=pessimistic), is_pessimistic=pessimistic
+        )
 
     def __getattr__(self, name: str) -> Any:
         if name == "end_record" and not self.is_batch:
@@ -214,8 +216,8 @@ class _RecordingAccess:
             raise unsupported_call_error("swap" if name == "compare_and_swap" else "ttl")
         if name.endswith("_many"):
             arguments = (dict(arguments[0].items()) if name == "put_many" else list(arguments[0]),)
-        response = await getattr(self.target, name)(*arguments, **options)
-        options["lock"] = options.pop("to_write", False) and self.locks
+        response = await getattr(self.wrapped_access, name)(*arguments, **options)
+        options["lock"] = options.pop("to_write", False) and self.is_pessimistic
         self.calls.append(
             RecordedCall(name, arguments, options, response.copy() if isinstance(response, dict | list) else response)
         )

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Function, Scenario, Step
     from ycsbpy.scenario.load_config import LoadConfig
 
-__all__ = ["SINGLE_STATEMENT_OPERATIONS", "single_statements"]
+__all__ = ["SINGLE_STATEMENT_OPERATIONS", "make_single_statement_operation"]
 
 SINGLE_STATEMENT_OPERATIONS = {
     "oltp": ("point_select", "update_index", "update_non_index", "delete"),
@@ -34,7 +34,7 @@ SINGLE_STATEMENT_OPERATIONS = {
 """The built-in operations that consist of one SQL statement, by scenario name."""
 
 
-def single_statements(
+def make_single_statement_operation(
     scenario: Scenario, config: LoadConfig, step: Step, kind: int, source: DrawSource
 ) -> SingleStatementOperation | None:
     """Prepare a run's single-statement operation for the native engine. Return ``None`` if it must run in Python."""
@@ -43,7 +43,7 @@ def single_statements(
     ):
         return None
     function = bind_parameters(step, scenario, config)
-    empty, failure = _EmptyDb(), None
+    empty, failure = _EmptyResultDb(), None
     try:
         next(function(empty, source.draw(0)).__await__(), None)
     except AssertionError as error:
@@ -61,7 +61,7 @@ def single_statements(
     )
 
 
-class _EmptyDb:
+class _EmptyResultDb:
     """A fake ``db`` that returns no rows, to observe how an operation handles an empty result."""
 
     def __init__(self) -> None:

@@ -30,7 +30,9 @@ __all__ = ["collect_literals", "literals_checksum"]
 _FILE_NAME_PATTERN = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
 _MAX_FILE_BYTES = 16 << 20
 _STATEMENT_PATTERN = re.compile(r"\b(create|alter|rename|insert|replace|update|delete)|\.sql\b", re.IGNORECASE)
-_TOKEN_OR_COMMENT = re.compile(r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL)
+_TOKEN_OR_COMMENT_PATTERN = re.compile(
+    r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL
+)
 """Splits SQL into tokens, which it captures. Comments and pg_dump's ``restrict`` lines, which hold a random key, match
 without a capture. ``/*! … */`` is not a comment, because MySQL executes it."""
 
@@ -48,7 +50,7 @@ def collect_literals(steps: Iterable[Step]) -> list[str]:
 def literals_checksum(steps: Iterable[Step]) -> str:
     """Return a checksum of the literals that the steps use, ignoring comments, layout and variable names; empty without
     literals."""
-    tokens = [token for text in collect_literals(steps) for token in _TOKEN_OR_COMMENT.findall(text) if token]
+    tokens = [token for text in collect_literals(steps) for token in _TOKEN_OR_COMMENT_PATTERN.findall(text) if token]
     return hashlib.sha256(json.dumps(tokens).encode()).hexdigest()[:12] if tokens else ""
 
 

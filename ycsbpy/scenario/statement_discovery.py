@@ -28,7 +28,7 @@ __all__ = ["ROW_COUNT_ONLY_SCENARIOS", "find_statements"]
 ROW_COUNT_ONLY_SCENARIOS = (BUILTIN_IDENTITIES["oltp"], BUILTIN_IDENTITIES["tpcb"])
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
-_CALLS_PER_STATEMENT = 40
+_MAX_REPEAT_CALLS_PER_STATEMENT = 40
 """The search for a scenario's SQL statements ends once the calls since the last new statement reach this multiple of
 the number of statements found."""
 _MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
@@ -54,7 +54,7 @@ async def find_statements(operations: Iterable[Function]) -> list[ExampleStateme
             for number in range(_MAX_CALLS):
                 with suppress(Rollback):
                     await operation(db, source.draw(number))
-                if db.repeated_calls >= _CALLS_PER_STATEMENT * len(db.examples):
+                if db.calls_since_new_statement >= _MAX_REPEAT_CALLS_PER_STATEMENT * len(db.examples):
                     break
         examples |= db.examples
     return list(examples.values())
@@ -66,18 +66,18 @@ class _RecordingDb:
     def __init__(self, draw: Draw) -> None:
         self._draw = draw
         self.examples: dict[object, ExampleStatement] = {}
-        self.repeated_calls = 0
+        self.calls_since_new_statement = 0
         """The number of calls since the last new statement was found."""
 
     def count(self, _name: str) -> None:
         pass
 
     async def sql(self, text: str, *values: object) -> Rows:
-        self.repeated_calls += 1
-        if self.repeated_calls > _MAX_CALLS or len(self.examples) == _MAX_STATEMENTS:
+        self.calls_since_new_statement += 1
+        if self.calls_since_new_statement > _MAX_CALLS or len(self.examples) == _MAX_STATEMENTS:
             raise OverflowError("the search for statements has ended")
         if (key := (text, *map(_bind_value_class, values))) not in self.examples:
-            self.examples[key], self.repeated_calls = (text, values), 0
+            self.examples[key], self.calls_since_new_statement = (text, values), 0
         rows = Rows()
         if text.startswith("SELECT"):
             rows.extend(self._make_rows(text, values[0]))

@@ -28,7 +28,7 @@ class StepOrder(KeyOrder):
         super().__init__()
         self._remaining = dict(operations)
         self._has_failure = False
-        self.opened = {kind: asyncio.Event() for kind in operations}
+        self.step_started = {kind: asyncio.Event() for kind in operations}
         self._ended = {kind: asyncio.Event() for kind in operations}
         self._has_clients = asyncio.Event()
 
@@ -48,21 +48,21 @@ class StepOrder(KeyOrder):
 
     async def run_step(self, kind: int) -> bool:
         """Let the clients start a load step, and wait until it finishes. Return whether all operations succeeded."""
-        self.opened[kind].set()
+        self.step_started[kind].set()
         if self._remaining[kind]:
             await self._ended[kind].wait()
         return not self._has_failure
 
     def release_all(self) -> None:
         """Release all waiting clients after the phase was stopped."""
-        for event in self.opened.values():
+        for event in self.step_started.values():
             event.set()
 
 
 class _StepOrderSlot(KeyOrderSlot):
     def __init__(self, order: StepOrder) -> None:
         super().__init__(order)
-        self._opened = order.opened
+        self._opened = order.step_started
         self._kind = 0
 
     def take(self, operation: Operation) -> None:

@@ -16,17 +16,17 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.load_config import LoadConfig
 
-__all__ = ["with_detected_size"]
+__all__ = ["with_detected_table_size"]
 
 
-async def with_detected_size(config: LoadConfig, driver: DriverBase) -> Config:
+async def with_detected_table_size(config: LoadConfig, driver: DriverBase) -> Config:
     """Fill in unset size parameters from the existing tables, using the scenario's ``find_size`` function.
 
     Raises ``RunError`` or ``ClusterError`` if another tool's tables cannot be read.
     """
     scenario = config.scenario
     step = scenario._traits.find_size
-    if step is None or config.has_detected_size():
+    if step is None or config.has_detected_table_size():
         return config
     given = {name for name in config.settings if config.was_set(name) and not config.is_example(name)}
     try:

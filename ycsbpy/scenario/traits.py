@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.load_config import LoadConfig
 
 __all__ = [
-    "advice_on_tables",
+    "adjust_for_partial_load",
     "external_tables_parameter",
     "for_each_arguments",
-    "for_partial_load",
     "key_ranges",
     "partial_load_parameters",
+    "table_selection_advice",
     "validation_warnings",
     "without_unused_steps",
 ]
@@ -38,7 +38,7 @@ def external_tables_parameter(scenario: Scenario, config: Config) -> str:
     return next((name for name in scenario._traits.external if not config.is_default(name)), "")
 
 
-def advice_on_tables(scenario: Scenario) -> str:
+def table_selection_advice(scenario: Scenario) -> str:
     """Return advice on how to select other tables for a scenario that declares ``tables=``."""
     parameters = (scenario.parameters[name] for name in scenario._traits.external)
     flags = " or ".join(f"-p {each.name}={each.choices[-1] if each.choices else '…'}" for each in parameters)
@@ -83,7 +83,7 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
     return scenario
 
 
-def for_partial_load(config: LoadConfig) -> Config:
+def adjust_for_partial_load(config: LoadConfig) -> Config:
     """Adjust the parameters of a load that is split over several commands, for example with ``--shard``.
 
     Such commands cannot wait for each other, so the scenario's ``partial_load`` values are applied, with which no

@@ -21,7 +21,7 @@ _DB_METHODS = (
     *("get", "get_many", "put", "put_many", "delete", "delete_many", "compare_and_swap", "scan"),
     *("sql", "command", "transaction"),
 )
-_Definition = ast.FunctionDef | ast.AsyncFunctionDef
+_FunctionNode = ast.FunctionDef | ast.AsyncFunctionDef
 
 
 def unawaited_line(function: Function) -> tuple[str, int] | None:
@@ -37,7 +37,7 @@ def _find_unawaited_call(code: CodeType) -> tuple[str, int] | None:
         tree = ast.parse("".join(linecache.getlines(code.co_filename)))
     except (SyntaxError, ValueError):  # the file has changed
         return None
-    defined = [node for node in ast.walk(tree) if isinstance(node, _Definition)]
+    defined = [node for node in ast.walk(tree) if isinstance(node, _FunctionNode)]
     reached = [node for node in defined if _first_line(node) == code.co_firstlineno]
     for definition in reached:  # the list grows during the loop
         if lines := list(_lines_without_await(definition)):
@@ -47,11 +47,11 @@ def _find_unawaited_call(code: CodeType) -> tuple[str, int] | None:
     return None
 
 
-def _first_line(definition: _Definition) -> int:
+def _first_line(definition: _FunctionNode) -> int:
     return min([definition.lineno, *(decorator.lineno for decorator in definition.decorator_list)])
 
 
-def _lines_without_await(definition: _Definition) -> Iterator[int]:
+def _lines_without_await(definition: _FunctionNode) -> Iterator[int]:
     """Yield the line of each ``db`` call that is neither awaited nor returned, directly or through a variable."""
     receivers = {"db", *(argument.arg for argument in definition.args.args[:1])}
     passing: list[ast.AST] = [node for node in ast.walk(definition) if isinstance(node, ast.Await | ast.Return)]

@@ -20,7 +20,7 @@ from ycsbpy.scenario.dry_run_output import dry_run_lines
 from ycsbpy.scenario.hooks import call_hook, connect_clients
 from ycsbpy.scenario.script import Script
 from ycsbpy.scenario.simulation import ALL_APIS, DryRun
-from ycsbpy.scenario.single_statements import single_statements
+from ycsbpy.scenario.single_statements import make_single_statement_operation
 from ycsbpy.scenario.statement_discovery import ROW_COUNT_ONLY_SCENARIOS, find_statements
 from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle, table_names
 from ycsbpy.workload.base import Workload
@@ -105,7 +105,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).scenario_apis:
             return None
         step, kind = self.scenario.operations[names[0]], self.kind_names.index(names[0], _FIRST_SCENARIO_KIND)
-        return single_statements(self.scenario, self.config, step, kind, DrawSource(self.seed, phase))
+        return make_single_statement_operation(self.scenario, self.config, step, kind, DrawSource(self.seed, phase))
 
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:
         if phase == Phase.LOAD:
@@ -164,14 +164,16 @@ class ScenarioWorkload(OperationChooser, Workload):
         for step in (*self._steps, *self.scenario._connect_steps.values()):  # noqa: SLF001  hidden from users
             bind_parameters(step, self.scenario, self.config)
 
-    def check_load_calls(self) -> None:
+    def check_load_apis_supported(self) -> None:
         """Dry-run the start of the load, and raise ``NotSupportedError`` if it uses an API that the database lacks.
 
         Scenarios that were not read from a file are not checked.
         """
         if self.script is None:
             return
-        dry_run = DryRun(self._sampling_copy, self.config, self.seed, self._supported_apis, self._check_command)
+        dry_run = DryRun(
+            self._scenario_for_simulation, self.config, self.seed, self._supported_apis, self._check_command
+        )
         for done in dry_run.sample_load():
             if done.result.error == raised_error_name("NotSupportedError"):
                 raise NotSupportedError(done.result.detail)
@@ -197,34 +199,38 @@ class ScenarioWorkload(OperationChooser, Workload):
         return range(first, first + count if count else self.config._total_load_count())  # noqa: SLF001  ours
 
     @property
-    def loads_keys(self) -> bool:
+    def load_uses_key_value_api(self) -> bool:
         """Whether a sample of the load writes through the key-value API. Always false for a scenario that is not from a
         file."""
-        return any(operation.written for operation in self._small_sample)
+        return any(operation.written_pairs for operation in self._small_load_sample)
 
     def load_keys(self) -> Sequence[bytes]:
-        return list({key for operation in self._sample(_KEY_SAMPLE_RECORDS) for key in operation.written})
+        return list(
+            {key for operation in self._simulate_load_sample(_KEY_SAMPLE_RECORDS) for key in operation.written_pairs}
+        )
 
     def load_bytes(self) -> int:
         total = 0
         for numbered in self.config.numbered_steps():
-            sample = [operation for operation in self._small_sample if operation.name == numbered.step.name]
-            pairs = {key: value for operation in sample for key, value in operation.written.items()}
+            sample = [operation for operation in self._small_load_sample if operation.name == numbered.step.name]
+            pairs = {key: value for operation in sample for key, value in operation.written_pairs.items()}
             size = sum(len(self.table) + 1 + len(key) + len(value) for key, value in pairs.items())
             total += size * len(numbered.relative_range(self.records)) // max(1, len(sample))
         return total
 
     def sets_ttl(self, phase: Phase) -> bool:
         return phase is Phase.LOAD and any(
-            call.options.get("ttl") for each in self._small_sample for call in each.calls
+            call.options.get("ttl") for each in self._small_load_sample for call in each.calls
         )
 
     @cached_property
-    def _small_sample(self) -> list[SimulatedOperation]:
-        return self._sample(_SIZE_SAMPLE_RECORDS) if self.script else []  # see ``_sampling_copy``
+    def _small_load_sample(self) -> list[SimulatedOperation]:
+        return (
+            self._simulate_load_sample(_SIZE_SAMPLE_RECORDS) if self.script else []
+        )  # see ``_scenario_for_simulation``
 
     @cached_property
-    def _sampling_copy(self) -> Scenario:
+    def _scenario_for_simulation(self) -> Scenario:
         """A fresh import of the scenario for simulating its load, so that the simulation does not disturb state such as
         an open file.
 
@@ -233,11 +239,11 @@ class ScenarioWorkload(OperationChooser, Workload):
         """
         return self.config.adapt_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
 
-    def _sample(self, max_records: int) -> list[SimulatedOperation]:
+    def _simulate_load_sample(self, max_records: int) -> list[SimulatedOperation]:
         """Simulate the load for about ``max_records`` random records, divided proportionally among the steps, with at
         least one each."""
-        dry_run, sample = DryRun(self._sampling_copy, self.config, self.seed), []
-        for step, numbered in zip(self._sampling_copy.load_steps, self.config.numbered_steps(), strict=True):
+        dry_run, sample = DryRun(self._scenario_for_simulation, self.config, self.seed), []
+        for step, numbered in zip(self._scenario_for_simulation.load_steps, self.config.numbered_steps(), strict=True):
             records = numbered.relative_range(self.records)
             count = min(len(records), max(1, max_records * len(records) // max(1, len(self.records))))
             sample += dry_run.simulate(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret

@@ -150,7 +150,7 @@ def _written_records(table: Table, config: LoadConfig) -> range:
     """Return the record numbers of a completed load, excluding the extra number reserved for ``after_load``."""
     parts = [part for part in read_checkpoints(table, config).values() if part is not None]
     first = min((part.first for part in parts), default=0)
-    return range(first, min(first_unwritten_record(parts, first), config.numbered_steps()[-1].numbers.stop))
+    return range(first, min(first_unwritten_record(parts, first), config.numbered_steps()[-1].record_numbers.stop))
 
 
 def _lost_state(table: Table, detail: str) -> TableState:

@@ -17,9 +17,9 @@ from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.hooks import call_hook
 from ycsbpy.scenario.load import ScenarioLoad
-from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
-from ycsbpy.scenario.table_size import with_detected_size
-from ycsbpy.scenario.traits import advice_on_tables, key_ranges, partial_load_parameters
+from ycsbpy.scenario.settings import scenario_warnings, unused_tikv_defaults
+from ycsbpy.scenario.table_size import with_detected_table_size
+from ycsbpy.scenario.traits import key_ranges, partial_load_parameters, table_selection_advice
 from ycsbpy.tables.lifecycle.base import DataLifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_ENTRY, DROP_MARKER, MANIFEST_ENTRY
@@ -80,7 +80,7 @@ class ScenarioLifecycle(DataLifecycle):
     def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
         may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
         if may_lack_calls and (intent.loads_records or "keys" not in capabilities.scenario_apis):
-            self._workload.check_load_calls()
+            self._workload.check_load_apis_supported()
 
     def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
         return scenario_warnings(self._scenario, self._config, database, capabilities)
@@ -88,7 +88,7 @@ class ScenarioLifecycle(DataLifecycle):
     def unused_defaults(self, database: str, driver: DriverBase | None) -> Iterable[str]:
         if database == DATABASE_TIKV:
             return ()
-        return unused_defaults(self._scenario, self._config, capabilities_of(driver or driver_class(database)))
+        return unused_tikv_defaults(self._scenario, self._config, capabilities_of(driver or driver_class(database)))
 
     def key_ranges(self) -> Mapping[str, Sequence[int]]:
         return key_ranges(self._config) if self._workload.needs_load else {}
@@ -113,7 +113,7 @@ class ScenarioLifecycle(DataLifecycle):
         if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(table.driver).scenario_apis:
             return config
         await self._check_table_option(catalog, table)
-        return await with_detected_size(self._config, table.driver)
+        return await with_detected_table_size(self._config, table.driver)
 
     async def _check_table_option(self, catalog: ScenarioCatalog, table: Table) -> None:
         """Raise ``UsageError`` if ``--table`` names an existing table that the scenario does not use.
@@ -132,7 +132,7 @@ class ScenarioLifecycle(DataLifecycle):
             [table.name]
         ):
             reason = f"names only the scenario's metadata, so {table} would not be used"
-            raise UsageError(f"--table {reason}; {advice_on_tables(self._scenario)}")
+            raise UsageError(f"--table {reason}; {table_selection_advice(self._scenario)}")
 
     async def check_load(self, job: JobView, table: Table) -> None:
         """Raise ``UsageError`` if the load conflicts with existing tables, rows or schema parameters.
@@ -184,7 +184,7 @@ class ScenarioLifecycle(DataLifecycle):
     ) -> None:
         """Create the scenario's schema on the first load generator. The others wait for the tables."""
         schema, catalog = partial(self._workload.create_schema, driver, notify), _scenario_catalog(table)
-        if isinstance(catalog, KeyValueScenarioCatalog) and self._workload.loads_keys:
+        if isinstance(catalog, KeyValueScenarioCatalog) and self._workload.load_uses_key_value_api:
             await catalog.table_manager.create_key_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
             table.was_empty = bool(self.tables) or await table.is_empty()
@@ -312,7 +312,7 @@ class ScenarioLifecycle(DataLifecycle):
                 if table.is_lost and MANIFEST_ENTRY in table.known_entries:
                     await _record_table_loss(table)
                 if isinstance(self._workload, ScenarioLoad):
-                    await self._workload.compact_log()
+                    await self._workload.compact_batch_log()
 
     def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
         if _scenario_catalog(table) is not None and not is_empty:

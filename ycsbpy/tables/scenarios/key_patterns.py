@@ -60,7 +60,7 @@ def _sample_keys(config: ScenarioConfig, *, load_only: bool) -> set[bytes]:
         done += map(dry_run.simulate_hook, scenario._writing_before_run_steps)  # noqa: SLF001  hidden from users
         for step in scenario.operations.values():
             done += dry_run.simulate(step, Phase.RUN, range(_SAMPLES_PER_STEP))
-    return {key for operation in done for key in operation.written}
+    return {key for operation in done for key in operation.written_pairs}
 
 
 def _key_group(key: bytes) -> bytes:

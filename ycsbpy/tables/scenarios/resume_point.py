@@ -109,7 +109,7 @@ async def _resume_from_batch_log(
         await log.compact()
     await check_tables_not_emptied(table, config)
     steps = config.numbered_steps()
-    if missing := log.unloaded_ranges(range(this_part.first, min(start, steps[-1].numbers.stop))):
+    if missing := log.unloaded_ranges(range(this_part.first, min(start, steps[-1].record_numbers.stop))):
         start = missing[0].start
     reason = ""
     if log.has_partial_batch:
@@ -127,7 +127,9 @@ def _has_skipped_records(log: LoadLog, steps: Sequence[NumberedStep]) -> bool:
     """Return whether the log of committed batches shows that a load step has started although an earlier step is
     incomplete."""
     begun = [
-        step.numbers.start for step in steps if log.unloaded_ranges(step.numbers) != [step.numbers] and step.numbers
+        step.record_numbers.start
+        for step in steps
+        if log.unloaded_ranges(step.record_numbers) != [step.record_numbers] and step.record_numbers
     ]
     return bool(begun and log.unloaded_ranges(range(begun[-1])))
 

@@ -35,7 +35,7 @@ class StepCheckpointer(Checkpointer):
     def __init__(self, table: Table, load: ScenarioLoad) -> None:
         super().__init__(table, load.config, load)
         self._load = load
-        self._end_of_records = load.config.numbered_steps()[-1].numbers.stop
+        self._end_of_records = load.config.numbered_steps()[-1].record_numbers.stop
 
     async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Start checkpointing, and delete checkpoints with other record counts, which could be confused with this
@@ -72,7 +72,7 @@ class StepCheckpointer(Checkpointer):
 
 
 def _step_counts(config: LoadConfig) -> list[list[str | int]]:
-    return [[numbered.step.name, len(numbered.numbers)] for numbered in config.numbered_steps()]
+    return [[numbered.step.name, len(numbered.record_numbers)] for numbered in config.numbered_steps()]
 
 
 def check_same_steps(table: Table, config: LoadConfig) -> None:
