@@ -33,7 +33,7 @@ class SimulatedQueue:
         """Do what a search wants until it ends."""
         while (step := search.next_step()) is not None:
             seconds = self._run(step.rate)
-            for _ in range(step.settle):
+            for _ in range(step.warmup_seconds):
                 next(seconds)
             while not search.add_second([next(seconds)]):
                 pass

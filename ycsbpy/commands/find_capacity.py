@@ -251,7 +251,7 @@ class _SloViolationCounter(NullObserver):
     def __init__(self, step: SearchStep, search: CapacitySearch, slos: Sequence[Objective]) -> None:
         self.measurements = _StepMeasurements(step.rate, [SloMissCount(0, 0)] * len(slos))
         self.stop = StopSignal()
-        self._begin_ns = step.settle * NS_PER_SECOND
+        self._begin_ns = step.warmup_seconds * NS_PER_SECOND
         self._search, self._slos = search, slos
 
     def begin(self, started_wall_ns: int) -> None:
@@ -341,7 +341,7 @@ class _StepRunner:
         plan = replace(
             self._plan,
             target=step.rate,
-            seconds=step.settle + step.seconds,
+            seconds=step.warmup_seconds + step.seconds,
             clients=self.clients,
             arrival_seed=None if seed is None else seed + self._steps_started,
         )

@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 
 __all__ = ["CapacityEstimator", "CapacityQuantiles", "StepCounts"]
 
-_SLOPES = [0.3 * 500 ** (position / 17) for position in range(18)]
+_CANDIDATE_SLOPES = [0.3 * 500 ** (position / 17) for position in range(18)]
 _FINE_GRID_STEP, _COARSE_GRID_STEP = 0.003, 0.015
 """The spacing of candidate rates, in natural logarithms. The coarse grid locates the range for the fine one."""
 _LOG_LIKELIHOOD_CUTOFF = 12.0
 """Candidate rates that are e¹² times less likely than the best are excluded."""
-_MAX_LOG_LATE_RATIO = 3.0
+_MAX_LOG_SLO_MISS_RATIO = 3.0
 """The limit for ``|log(late / allowed)|``, where *late* counts the operations that missed the SLO.
 
 The model is valid only within this range, so more extreme ratios are clamped.
@@ -40,31 +40,31 @@ class StepCounts:
 
     rate: float
     operations: list[int] = field(default_factory=list)
-    late: list[int] = field(default_factory=list)
+    slo_misses: list[int] = field(default_factory=list)
 
 
 class CapacityQuantiles(NamedTuple):
     """Quantiles of the estimated rate at which an SLO is first missed.
 
-    ``low`` is the 2.5 % quantile, ``cautious`` the 35 %, ``middle`` the 50 % and ``high`` the 97.5 % quantile.
+    ``low`` is the 2.5 % quantile, ``conservative_rate`` the 35 %, ``median`` the 50 % and ``high`` the 97.5 % quantile.
     """
 
     low: float
-    cautious: float
-    middle: float
+    conservative_rate: float
+    median: float
     high: float
 
 
 class _StepObservation(NamedTuple):
     """The measurement at one tested rate, as input for the capacity model.
 
-    ``late`` operations missed the SLO, which permits ``allowed``. ``log_excess`` is ``log(late / allowed)``.
+    ``slo_misses`` operations missed the SLO, which permits ``allowed_misses``. ``log_miss_ratio`` is ``log(late / allowed)``.
     """
 
     log_rate: float
-    allowed: float
-    late: float
-    log_excess: float
+    allowed_misses: float
+    slo_misses: float
+    log_miss_ratio: float
 
 
 class CapacityEstimator:
@@ -73,26 +73,28 @@ class CapacityEstimator:
     def __init__(self, allowed_fraction: float) -> None:
         self.allowed_fraction = allowed_fraction
         self.steps: list[StepCounts] = []
-        self._burst = _DEFAULT_BURST_SIZE
+        self._miss_burst_size = _DEFAULT_BURST_SIZE
 
     @property
     def lowest_missed_rate(self) -> float:
         """The lowest rate at which every step missed the SLO; infinite if there is none."""
-        met = {step.rate for step in self.steps if self.late_ratio(step) <= 1}
+        met = {step.rate for step in self.steps if self.slo_miss_ratio(step) <= 1}
         return min((step.rate for step in self.steps if step.rate not in met), default=math.inf)
 
-    def late_ratio(self, step: StepCounts) -> float:
+    def slo_miss_ratio(self, step: StepCounts) -> float:
         """Return how many operations missed the SLO at a tested rate, divided by the number that the SLO allows."""
-        return sum(step.late) / max(self.allowed_fraction * sum(step.operations), 1e-9)
+        return sum(step.slo_misses) / max(self.allowed_fraction * sum(step.operations), 1e-9)
 
     def is_conclusive(self, step: StepCounts) -> bool:
         """Whether a step has already shown that its rate is much too high or too low."""
-        late, allowed = sum(step.late), self.allowed_fraction * sum(step.operations)
-        return late > 4 * max(allowed, self._burst) or (late < allowed / 4 and allowed > 6 * self._burst)
+        late, allowed = sum(step.slo_misses), self.allowed_fraction * sum(step.operations)
+        return late > 4 * max(allowed, self._miss_burst_size) or (
+            late < allowed / 4 and allowed > 6 * self._miss_burst_size
+        )
 
     def estimate(self) -> CapacityQuantiles:
         """Estimate the rate at which the SLO is first missed, from all steps so far."""
-        self._burst = self._burst_size()
+        self._miss_burst_size = self._estimate_miss_burst_size()
         evidence = [self._to_observation(step) for step in self.steps]
         highest = max(step.rate for step in self.steps)
         start, end = math.log(min(self.lowest_missed_rate, highest) / 2), math.log(highest) + 0.2
@@ -112,11 +114,11 @@ class CapacityEstimator:
 
     def _to_observation(self, step: StepCounts) -> _StepObservation:
         allowed = max(self.allowed_fraction * sum(step.operations), 1e-9)
-        late = min(sum(step.late), allowed * math.exp(_MAX_LOG_LATE_RATIO))
+        late = min(sum(step.slo_misses), allowed * math.exp(_MAX_LOG_SLO_MISS_RATIO))
         return _StepObservation(math.log(step.rate), allowed, late, math.log(max(late, 1e-9) / allowed))
 
     def _log_likelihoods(self, steps: Sequence[_StepObservation], crossing: float) -> list[float]:
-        return [self._log_likelihood(steps, crossing, slope) for slope in _SLOPES]
+        return [self._log_likelihood(steps, crossing, slope) for slope in _CANDIDATE_SLOPES]
 
     def _log_likelihood(self, steps: Sequence[_StepObservation], crossing: float, slope: float) -> float:
         """Return the log-likelihood of the steps, given a slope and the logarithm of a candidate capacity.
@@ -127,20 +129,20 @@ class CapacityEstimator:
         """
         fit = 0.0
         for log_rate, allowed, late, log_excess in steps:
-            reach = min(max(slope * (log_rate - crossing), -_MAX_LOG_LATE_RATIO), _MAX_LOG_LATE_RATIO)
+            reach = min(max(slope * (log_rate - crossing), -_MAX_LOG_SLO_MISS_RATIO), _MAX_LOG_SLO_MISS_RATIO)
             expected = allowed * math.exp(reach)
             deviance = max(2 * (late * (log_excess - reach) - late + expected), 0.0)
-            doubt = 1 + ((0.3 * reach) ** 2 + (0.003 * slope) ** 2) * expected / self._burst
-            fit -= 0.5 * math.log(doubt) + 3 * math.log1p(deviance / (5 * self._burst * doubt))
+            doubt = 1 + ((0.3 * reach) ** 2 + (0.003 * slope) ** 2) * expected / self._miss_burst_size
+            fit -= 0.5 * math.log(doubt) + 3 * math.log1p(deviance / (5 * self._miss_burst_size * doubt))
         return fit
 
-    def _burst_size(self) -> float:
+    def _estimate_miss_burst_size(self) -> float:
         """Estimate how many SLO misses typically occur together, from the tested rates near the capacity.
 
         The estimate is the variance-to-mean ratio of the misses per second. Bursts can last longer than a second, so
         five-second periods are examined too.
         """
-        near = [step for step in self.steps if 1 / 20 < self.late_ratio(step) < 3]
+        near = [step for step in self.steps if 1 / 20 < self.slo_miss_ratio(step) < 3]
         sizes = [_variance_over_mean(near, seconds) for seconds in (1, 5)]
         longest = (
             20 * self.allowed_fraction * self.steps[-1].rate
@@ -153,7 +155,7 @@ def _variance_over_mean(steps: Sequence[StepCounts], seconds: int) -> float:
     squares = mean = 0.0
     freedom = 0
     for step in steps:
-        late, operations = list(_block_sums(step.late, seconds)), list(_block_sums(step.operations, seconds))
+        late, operations = list(_block_sums(step.slo_misses, seconds)), list(_block_sums(step.operations, seconds))
         if len(late) < 2:
             continue
         share = sum(late) / max(sum(operations), 1)

@@ -39,7 +39,7 @@ __all__ = ["CapacitySearch", "SearchEndReason", "SearchResult", "SearchStep"]
 _DEFAULT_SEARCH_S = 180
 """The default time budget in seconds. Nearly all searches with the step lengths below end within it."""
 _REFINE_STEP_S, _CONFIRM_STEP_S, _REFINE_BUDGET_S = 10, 30, 115
-_MAX_DOUBLING_S = 2 * _DEFAULT_SEARCH_S
+_RATE_DOUBLING_TIMEOUT_S = 2 * _DEFAULT_SEARCH_S
 """The time limit for the first stage, which doubles the rate until an SLO is missed. Slow clusters need long steps."""
 _MIN_MEASURED_S = 3
 _NEAR_RATE_TOLERANCE, _MIN_SECONDS_NEAR_RESULT = 0.03, 15
@@ -51,13 +51,13 @@ _STALL_CHECK_RATE_FACTOR, _STALL_CHECK_STEP_S = 0.85, 20
 
 
 class SearchStep(NamedTuple):
-    """One step of a capacity search: run at ``rate``, ignore ``settle`` seconds, then measure for up to ``seconds``.
+    """One step of a capacity search: run at ``rate``, ignore ``warmup_seconds`` seconds, then measure for up to ``seconds``.
 
     The step ends early if an SLO is clearly missed, or after ``min_seconds`` seconds if all are clearly met.
     """
 
     rate: float
-    settle: int
+    warmup_seconds: int
     seconds: int
     min_seconds: int = _MIN_MEASURED_S
 
@@ -114,7 +114,7 @@ class CapacitySearch:
     ) -> None:
         self._estimators = [CapacityEstimator(fraction) for fraction in allowed_fractions]
         self._tolerance = tolerance
-        self._scale = seconds / _DEFAULT_SEARCH_S
+        self._duration_scale = seconds / _DEFAULT_SEARCH_S
         self._max_rate = max_rate
         self._elapsed_s = 0
         self._result: SearchResult | None = None
@@ -138,7 +138,7 @@ class CapacitySearch:
         """Discard the steps above ``rate`` that missed an SLO."""
         estimators = self._estimators
         for number in reversed(range(len(estimators[0].steps))):
-            is_missed = any(estimator.late_ratio(estimator.steps[number]) > 1 for estimator in estimators)
+            is_missed = any(estimator.slo_miss_ratio(estimator.steps[number]) > 1 for estimator in estimators)
             if is_missed and estimators[0].steps[number].rate > rate:
                 for estimator in estimators:
                     del estimator.steps[number]
@@ -148,8 +148,8 @@ class CapacitySearch:
         assert self._step is not None
         for step, (operations, late) in zip(self._counts, counts, strict=True):
             step.operations.append(operations)
-            step.late.append(late)
-        seconds = len(self._counts[0].late)
+            step.slo_misses.append(late)
+        seconds = len(self._counts[0].slo_misses)
         is_missed, is_met = self._early_verdict()
         return (
             seconds >= self._step.seconds
@@ -178,10 +178,10 @@ class CapacitySearch:
         while min(rate * 2, self._max_rate) < self._lowest_missed_rate():
             if rate >= self._max_rate:
                 yield SearchStep(rate, 1, self._scale_duration(_CONFIRM_STEP_S), self._scale_duration(_CONFIRM_STEP_S))
-                if self._worst_late_ratio() <= 1:
+                if self._worst_slo_miss_ratio() <= 1:
                     self._result = SearchResult(rate, rate, math.inf, SearchEndReason.MAX_RATE_REACHED)
                     return
-            if self._elapsed_s > self._scale_duration(_MAX_DOUBLING_S):
+            if self._elapsed_s > self._scale_duration(_RATE_DOUBLING_TIMEOUT_S):
                 return
             if rate < self._max_rate:
                 rate = min(rate * 2, self._max_rate)
@@ -192,28 +192,28 @@ class CapacitySearch:
         while True:
             slo_index, at = self._estimate()
             is_narrow = at.high / at.low < 1 + 2 * self._tolerance and self._seconds_near_rate(
-                at.middle
+                at.median
             ) >= self._scale_duration(_MIN_SECONDS_NEAR_RESULT)
             in_time = self._elapsed_s <= self._scale_duration(_REFINE_BUDGET_S)
             if in_time and not is_narrow:
-                is_far = abs(math.log(at.middle / rate)) > 0.05 or self._worst_late_ratio() > 3
-                rate = min(at.middle, self._max_rate)
+                is_far = abs(math.log(at.median / rate)) > 0.05 or self._worst_slo_miss_ratio() > 3
+                rate = min(at.median, self._max_rate)
                 yield SearchStep(rate, 2 if is_far else 1, self._scale_duration(_REFINE_STEP_S))
                 continue
-            rate = min(at.cautious, self._max_rate)
+            rate = min(at.conservative_rate, self._max_rate)
             yield SearchStep(rate, 2, self._scale_duration(_CONFIRM_STEP_S), self._scale_duration(_CONFIRM_STEP_S))
-            held = self._worst_late_ratio() <= 1
+            held = self._worst_slo_miss_ratio() <= 1
             if held or not in_time:
                 break
         slo_index, at = self._estimate()
         self._result = SearchResult(
-            rate if held else min(rate, at.cautious),
+            rate if held else min(rate, at.conservative_rate),
             at.low,
             at.high,
             SearchEndReason.CONFIRMED if held else SearchEndReason.NOT_CONFIRMED,
             slo_index,
         )
-        seconds = self._late_seconds(slo_index, rate)
+        seconds = self._count_seconds_with_most_misses(slo_index, rate)
         if seconds < _STALL_CHECK_THRESHOLD_S:
             yield SearchStep(
                 rate * _STALL_CHECK_RATE_FACTOR,
@@ -221,11 +221,11 @@ class CapacitySearch:
                 self._scale_duration(_STALL_CHECK_STEP_S),
                 self._scale_duration(_STALL_CHECK_STEP_S),
             )
-            if self._estimators[slo_index].late_ratio(self._estimators[slo_index].steps[-1]) > 1 / 4:
+            if self._estimators[slo_index].slo_miss_ratio(self._estimators[slo_index].steps[-1]) > 1 / 4:
                 self._result = replace(self._result, stalls=seconds)
 
     def _scale_duration(self, seconds: int) -> int:
-        return max(1, round(seconds * self._scale))
+        return max(1, round(seconds * self._duration_scale))
 
     def _probe_rate(self, rate: float) -> Iterator[SearchStep]:
         """Yield the steps that test whether ``rate`` meets the SLOs, while the search is still doubling the rate.
@@ -236,14 +236,14 @@ class CapacitySearch:
         needed = 10 / min(estimator.allowed_fraction for estimator in self._estimators) / rate
         step = SearchStep(rate, 2, min(self._scale_duration(30), max(5, round(needed))))
         yield step
-        if 1 < self._worst_late_ratio() < _CLEAR_MISS_FACTOR:
+        if 1 < self._worst_slo_miss_ratio() < _CLEAR_MISS_FACTOR:
             yield step
 
     def _estimate(self) -> tuple[int, CapacityQuantiles]:
         """Estimate the capacity. Return the index of the limiting SLO, and the rate at which it is first missed."""
         missed = [index for index, estimator in enumerate(self._estimators) if estimator.lowest_missed_rate < math.inf]
         estimates = [(index, self._estimators[index].estimate()) for index in missed]
-        return min(estimates, key=lambda estimate: estimate[1].middle)
+        return min(estimates, key=lambda estimate: estimate[1].median)
 
     def _result_so_far(self) -> SearchResult:
         missed = self._lowest_missed_rate()
@@ -252,33 +252,35 @@ class CapacitySearch:
             return SearchResult(met, met, missed, SearchEndReason.STOPPED, self._worst_slo_index())
         if missed < math.inf:
             slo_index, at = self._estimate()
-            return SearchResult(min(at.cautious, self._max_rate), at.low, at.high, SearchEndReason.STOPPED, slo_index)
+            return SearchResult(
+                min(at.conservative_rate, self._max_rate), at.low, at.high, SearchEndReason.STOPPED, slo_index
+            )
         return SearchResult(met, met, math.inf if met else 0, SearchEndReason.STOPPED)
 
     # ---- the current step
 
     def _commit_step_counts(self) -> None:
         """Add the current step's counts to the estimate, unless no second was measured."""
-        if self._step is not None and self._counts[0].late:
+        if self._step is not None and self._counts[0].slo_misses:
             for estimator, counts in zip(self._estimators, self._counts, strict=True):
                 estimator.steps.append(counts)
-            self._elapsed_s += self._step.settle + len(self._counts[0].late)
+            self._elapsed_s += self._step.warmup_seconds + len(self._counts[0].slo_misses)
             self.repeat_step()
 
     def _early_verdict(self) -> tuple[bool, bool]:
         """Return whether an SLO is clearly missed in the current step, and whether all are clearly met."""
         pairs = list(zip(self._estimators, self._counts, strict=True))
         clear = [estimator.is_conclusive(counts) for estimator, counts in pairs]
-        missed = [estimator.late_ratio(counts) > 1 for estimator, counts in pairs]
+        missed = [estimator.slo_miss_ratio(counts) > 1 for estimator, counts in pairs]
         return any(map(min, clear, missed)), all(clear) and not any(missed)
 
-    def _worst_late_ratio(self) -> float:
+    def _worst_slo_miss_ratio(self) -> float:
         """Return the last step's SLO misses divided by the allowed number, for the worst SLO. Above 1, the step
         failed."""
-        return max(estimator.late_ratio(estimator.steps[-1]) for estimator in self._estimators)
+        return max(estimator.slo_miss_ratio(estimator.steps[-1]) for estimator in self._estimators)
 
     def _worst_slo_index(self) -> int:
-        excesses = [estimator.late_ratio(estimator.steps[-1]) for estimator in self._estimators]
+        excesses = [estimator.slo_miss_ratio(estimator.steps[-1]) for estimator in self._estimators]
         return excesses.index(max(excesses))
 
     def _lowest_missed_rate(self) -> float:
@@ -286,16 +288,18 @@ class CapacitySearch:
 
     def _seconds_near_rate(self, rate: float) -> int:
         """Return the number of seconds that were measured at about this rate."""
-        return len(self._late_counts_near_rate(0, rate))
+        return len(self._slo_misses_near_rate(0, rate))
 
-    def _late_seconds(self, slo_index: int, rate: float) -> int:
+    def _count_seconds_with_most_misses(self, slo_index: int, rate: float) -> int:
         """Return the smallest number of seconds that contain 80 % of the SLO misses at about this rate.
 
         A small number suggests occasional stalls rather than saturation.
         """
-        late = sorted(self._late_counts_near_rate(slo_index, rate), reverse=True)
+        late = sorted(self._slo_misses_near_rate(slo_index, rate), reverse=True)
         return sum(before < 0.8 * sum(late) for before in accumulate(late, initial=0))
 
-    def _late_counts_near_rate(self, slo_index: int, rate: float) -> list[int]:
+    def _slo_misses_near_rate(self, slo_index: int, rate: float) -> list[int]:
         steps = self._estimators[slo_index].steps
-        return [late for step in steps if abs(math.log(step.rate / rate)) < _NEAR_RATE_TOLERANCE for late in step.late]
+        return [
+            late for step in steps if abs(math.log(step.rate / rate)) < _NEAR_RATE_TOLERANCE for late in step.slo_misses
+        ]

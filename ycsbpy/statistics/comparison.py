@@ -274,7 +274,7 @@ class PooledNoise:
                 self._row_of |= dict.fromkeys(map(_values, sides), len(likelihoods))
                 likelihoods.append(
                     normalize_log_weights(
-                        sum(side.log_likelihood for side in case) for case in _fit_candidate_spreads(sides).values()
+                        sum(side.log_likelihood for side in case) for case in _fit_candidate_stddevs(sides).values()
                     )
                 )
         self._prior = SpreadPrior(likelihoods)
@@ -304,8 +304,12 @@ def compare(
         return Change(math.exp(plain[0]), math.exp(plain[1]), -1.0, math.inf, math.inf, Speed.UNKNOWN)
     cases, weights = _posterior_fits((old, new), shared)
     before, after = (fmean([side.mean for side in each], weights) for each in zip(*cases, strict=True))
-    below = _half_width([new_fit.error_above(old_fit) for old_fit, new_fit in cases], weights, level)
-    above = _half_width([old_fit.error_above(new_fit) for old_fit, new_fit in cases], weights, level)
+    below = _interval_half_width(
+        [new_fit.standard_error_of_difference(old_fit) for old_fit, new_fit in cases], weights, level
+    )
+    above = _interval_half_width(
+        [old_fit.standard_error_of_difference(new_fit) for old_fit, new_fit in cases], weights, level
+    )
     low = -math.inf if any(run.at_least for run in old) else after - before - below
     high = math.inf if any(run.at_least for run in new) else after - before + above
     noise = fmean([math.sqrt(fmean(side.variance * side.runs for side in case)) for case in cases], weights)
@@ -324,7 +328,7 @@ def combine_estimates(runs: Sequence[Estimate], level: float = 0.05) -> Interval
         return IntervalEstimate(math.exp(fmean(run.value for run in runs)), 0.0, math.inf)
     cases, weights = _posterior_fits((_with_finite_error(runs),))
     value = math.exp(fmean([side.mean for (side,) in cases], weights))
-    factor = math.exp(_half_width([math.sqrt(side.variance) for (side,) in cases], weights, level))
+    factor = math.exp(_interval_half_width([math.sqrt(side.variance) for (side,) in cases], weights, level))
     return IntervalEstimate(value, value / factor, math.inf if any(run.at_least for run in runs) else value * factor)
 
 
@@ -347,7 +351,7 @@ class _GroupFit(NamedTuple):
         fit = sum(math.log(weight) - weight * (value - mean) ** 2 for weight, value in weighted) - math.log(total)
         return cls(mean, 1 / total, fit / 2, len(runs))
 
-    def error_above(self, other: _GroupFit) -> float:
+    def standard_error_of_difference(self, other: _GroupFit) -> float:
         """Return the standard error of ``self.mean - other.mean``, for testing whether this group's mean is higher.
 
         ``other.mean`` may be too low by chance. Its own variance can understate that risk, because a percentile's error
@@ -366,7 +370,7 @@ def _values(runs: Sequence[Estimate]) -> tuple[float, ...]:
     return tuple(run.value for run in runs)
 
 
-def _fit_candidate_spreads(sides: Sequence[Sequence[Estimate]]) -> dict[float, list[_GroupFit]]:
+def _fit_candidate_stddevs(sides: Sequence[Sequence[Estimate]]) -> dict[float, list[_GroupFit]]:
     """Fit each group of runs at every candidate standard deviation."""
     expected = fmean(min(run.spread, MAX_RUN_STDDEV) for side in sides for run in side)
     return {expected * factor: [_GroupFit.of(side, expected * factor) for side in sides] for factor in SPREAD_FACTORS}
@@ -379,7 +383,7 @@ def _posterior_fits(
 
     The prior falls steeply above ``MAX_RUN_STDDEV``.
     """
-    fits, prior = _fit_candidate_spreads(sides), (shared or PooledNoise([sides])).prior_for(sides)
+    fits, prior = _fit_candidate_stddevs(sides), (shared or PooledNoise([sides])).prior_for(sides)
     weights = normalize_log_weights(
         math.log(probability) - math.log1p((spread / MAX_RUN_STDDEV) ** 4) + sum(side.log_likelihood for side in case)
         for probability, (spread, case) in zip(prior, fits.items(), strict=True)
@@ -387,7 +391,7 @@ def _posterior_fits(
     return list(fits.values()), weights
 
 
-def _half_width(errors: Sequence[float], weights: Sequence[float], level: float) -> float:
+def _interval_half_width(errors: Sequence[float], weights: Sequence[float], level: float) -> float:
     """Return the interval half-width of a mixture of normal distributions with these standard deviations."""
     low, high = 0.0, _critical_z(level) * max(errors)
     while high - low > 1e-3 * high:

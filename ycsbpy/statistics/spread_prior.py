@@ -27,13 +27,13 @@ __all__ = ["SPREAD_FACTORS", "SpreadPrior", "normalize_log_weights"]
 class _DistributionShape(NamedTuple):
     """A hypothesis on how much run-to-run noise differs between a sweep's tests, with its prior ``probability``.
 
-    ``deviation`` is the standard deviation of the log noise among ordinary tests. ``outlier_share`` is the fraction of
+    ``deviation`` is the standard deviation of the log noise among ordinary tests. ``outlier_fraction`` is the fraction of
     tests that can be far noisier.
     """
 
     probability: float
     deviation: float
-    outlier_share: float
+    outlier_fraction: float
 
 
 _LOG_FACTORS = tuple(step / 4 for step in range(-14, 19))
@@ -44,10 +44,10 @@ _DISTRIBUTION_SHAPES = (
     _DistributionShape(0.2, 0.5, 0.1),
 )
 _HYPOTHESES = tuple(product(_LOG_FACTORS, _DISTRIBUTION_SHAPES))
-_TYPICAL_DEVIATION = 0.65
+_TYPICAL_LOG_FACTOR_STDDEV = 0.65
 """The prior standard deviation of log(actual noise / expected noise). The ratio is within 0.5 to 2 in about 2 of 3
 cases."""
-_OUTLIER_DEVIATION = 1.0
+_OUTLIER_LOG_FACTOR_STDDEV = 1.0
 
 
 class SpreadPrior:
@@ -56,11 +56,11 @@ class SpreadPrior:
     def __init__(self, rows: Sequence[Sequence[float]]) -> None:
         """Build the prior. ``rows`` has, for each test, the likelihood of its runs at each noise level in
         ``SPREAD_FACTORS``."""
-        self._evidence = [[math.log(_dot(row, each)) for each in _distributions()] for row in rows]
+        self._evidence = [[math.log(_dot(row, each)) for each in _factor_distributions_by_hypothesis()] for row in rows]
         # More noise than expected shifts the prior at once. Less noise does not, because runs may agree by chance.
         centre = max(0.0, median_high([_LOG_FACTORS[row.index(max(row))] for row in rows] or [0.0]))
         assumed = [
-            math.log(shape.probability) + _log_density(typical, centre, _TYPICAL_DEVIATION)
+            math.log(shape.probability) + _log_density(typical, centre, _TYPICAL_LOG_FACTOR_STDDEV)
             for typical, shape in _HYPOTHESES
         ]
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
@@ -72,7 +72,7 @@ class SpreadPrior:
         """
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
         weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)
-        return [_dot(weights, of_factor) for of_factor in zip(*_distributions(), strict=True)]
+        return [_dot(weights, of_factor) for of_factor in zip(*_factor_distributions_by_hypothesis(), strict=True)]
 
 
 def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
@@ -85,13 +85,15 @@ def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
 
 
 @cache
-def _distributions() -> list[list[float]]:
+def _factor_distributions_by_hypothesis() -> list[list[float]]:
     """Return the probability of each of the ``SPREAD_FACTORS`` under each hypothesis."""
     distributions = []
     for typical, shape in _HYPOTHESES:
         ordinary = normalize_log_weights(_log_density(at, typical, shape.deviation) for at in _LOG_FACTORS)
-        outlier = normalize_log_weights(_log_density(at, max(typical, 0), _OUTLIER_DEVIATION) for at in _LOG_FACTORS)
-        shares = (1 - shape.outlier_share, shape.outlier_share)
+        outlier = normalize_log_weights(
+            _log_density(at, max(typical, 0), _OUTLIER_LOG_FACTOR_STDDEV) for at in _LOG_FACTORS
+        )
+        shares = (1 - shape.outlier_fraction, shape.outlier_fraction)
         distributions.append([_dot(shares, pair) for pair in zip(ordinary, outlier, strict=True)])
     return distributions
 
