@@ -38,7 +38,7 @@ def search(driver, suspects, *runs, shard=0, shards=1, batch=1):
     records = AcknowledgedRecords(LoadPart(0, 0, runs[-1].stop, shard, shards, batch, runs[-1].stop), runs)
     found = asyncio.run(LostRecordSearch(driver, WORKLOAD, records, STRETCH).find_all(suspects))
     assert asyncio.run(
-        LostRecordSearch(AllBut(driver.missing), WORKLOAD, records, STRETCH).finds_any(suspects)
+        LostRecordSearch(AllBut(driver.missing), WORKLOAD, records, STRETCH).is_any_lost(suspects)
     ) == bool(found)
     return found
 

@@ -59,7 +59,7 @@ async def _check_can_drop(database: Database, notify: Notify) -> None:
 async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: bool) -> str:
     """Build the confirmation prompt for a drop. For a scenario, query the database for the tables that it owns."""
     lifecycle = lifecycle_for(database.config)
-    if lifecycle.needs_completeness_proof and database.capabilities.scenario_tables is not None:
+    if lifecycle.lacks_record_lookup and database.capabilities.scenario_tables is not None:
         async with database.open_for_drop(notify) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
                 return await lifecycle.drop_prompt(table)

@@ -95,10 +95,10 @@ def verify_data(
         expected_records = fetch_expected_records(database, config, notify, driver=driver)
     if logs:  # the logs determine which records must exist
         expected_records = ExpectedRecords([config], gaps=expected_records.gaps)
-    for warning in expected_records.parts[0].warnings:
+    for warning in expected_records.range_configs[0].warnings:
         notify(f"warning: {warning}")
     results = []
-    for part in expected_records.parts:
+    for part in expected_records.range_configs:
         results.append(_verify_range(database, part, expected_records.gaps, execute_job, logs, driver))
         if results[-1].error is not None:  # its report must not be replaced by that of the next part
             break
@@ -108,11 +108,13 @@ def verify_data(
 def _merge_results(results: Sequence[Verification], expected_records: ExpectedRecords) -> Verification:
     """Merge the verification results of all record ranges. The text begins with any warning about absent records."""
     texts, error = [result.text for result in results], results[-1].error
-    if len(expected_records.parts) > 1:
-        starts = (part.integer("insertstart") for part in expected_records.parts)
+    if len(expected_records.range_configs) > 1:
+        starts = (part.integer("insertstart") for part in expected_records.range_configs)
         texts = [f"from record {start:,} on, {text}" for start, text in zip(starts, texts, strict=False) if text]
     if error is None and expected_records.suggests_data_loss:
-        advice = f"-p insertstart={expected_records.parts[-1].integer('insertstart')} verifies only the later ones"
+        advice = (
+            f"-p insertstart={expected_records.range_configs[-1].integer('insertstart')} verifies only the later ones"
+        )
         error = RunError(
             f"{expected_records.in_doubt_message}; that is more than the table's metadata explains, "
             f"so they may be lost ({advice})"

@@ -16,7 +16,7 @@ from ycsbpy.jobs.job import DeferredConfig, Job
 from ycsbpy.jobs.table_queries import query_table, reads_table_properties, uses_metadata
 from ycsbpy.tables.actions.resume import resume_config
 from ycsbpy.tables.actions.table_config import with_planned_properties, with_table_properties
-from ycsbpy.tables.metadata.manifest import manifest_may_resolve
+from ycsbpy.tables.metadata.manifest import manifest_may_fix_error
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
@@ -104,7 +104,7 @@ def _build_provisional_job(
     try:
         return replace(deferred.build_job(config), deferred_config=deferred)
     except UsageError as error:
-        if not manifest_may_resolve(config, error, *placeholders):
+        if not manifest_may_fix_error(config, error, *placeholders):
             raise
         original_error = error
     filled = config

@@ -231,7 +231,7 @@ class Job:
         chosen = self.config.non_default()
         if self.command == "run" and self.settings.operations is None:
             chosen.pop("operationcount", None)
-        for name in lifecycle_for(self.workload).unused_defaults(self.database, self.driver):
+        for name in lifecycle_for(self.workload).inapplicable_properties(self.database, self.driver):
             chosen.pop(name, None)
         return chosen
 

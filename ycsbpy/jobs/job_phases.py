@@ -162,7 +162,7 @@ async def _start_checkpointing(running: RunningJob, workload: Workload, table: T
         return None
     checkpointer = running.checkpointer = lifecycle_for(workload).make_checkpointer(job, table)
     connection_log().listeners.append(checkpointer.failover_watch.on_server_lost)
-    if lifecycle_for(workload).needs_completeness_proof and not table.is_evictable:
+    if lifecycle_for(workload).lacks_record_lookup and not table.is_evictable:
         checkpointer.has_batch_log = await table.read_batch_log() is not None and not await why_batch_log_is_unreliable(
             table
         )

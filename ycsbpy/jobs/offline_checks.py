@@ -108,7 +108,7 @@ def job_intent(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
         verifies_data=job.needs_existing_data,
         database=job.database,
     )
-    return lifecycle_for(job.workload).complete_intent(intent)
+    return lifecycle_for(job.workload).add_workload_details(intent)
 
 
 def _check_dropdata(job: Job, warn: Notify) -> None:

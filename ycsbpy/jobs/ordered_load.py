@@ -60,7 +60,7 @@ async def _advance_steps(running: RunningJob, load: ScenarioLoad, order: StepOrd
             is_complete = await order.run_step(kind)
             if kind == load.step_operation_kinds[-1]:
                 return
-            is_in_doubt = running.checkpointer is not None and running.checkpointer.is_in_doubt
+            is_in_doubt = running.checkpointer is not None and running.checkpointer.may_have_lost_records
             if not await running.all_workers_ok(is_complete and not is_in_doubt) and not running.stop.reason:
                 running.stop.request(INCOMPLETE_STEP)
             if running.stop.reason:
@@ -104,7 +104,7 @@ async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table 
 
     async def attempt() -> Problem | None:
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
-        servers_lost = 0 if checkpointer is None else checkpointer.failover_watch.servers_lost
+        servers_lost = 0 if checkpointer is None else checkpointer.failover_watch.server_loss_count
         if isinstance(checkpointer, StepCheckpointer) and (gone := await checkpointer.rewind_to_lost_batches()):
             text = (
                 f"{format_count(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
@@ -113,12 +113,12 @@ async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table 
         try:
             await lifecycle.finish_load(driver, table, running.notify)
         except ClusterError as error:
-            if not lifecycle.can_retry_finish():
+            if not lifecycle.can_retry_finish_load():
                 return failure(error)
             raise
-        if checkpointer is None or checkpointer.failover_watch.servers_lost == servers_lost:
+        if checkpointer is None or checkpointer.failover_watch.server_loss_count == servers_lost:
             return None
-        if has_log and lifecycle.can_retry_finish() and load_backoff(running.job.config):
+        if has_log and lifecycle.can_retry_finish_load() and load_backoff(running.job.config):
             raise ClusterError(_CONNECTION_LOSS_MESSAGE)  # a failover may have lost batches or indexes
         await checkpointer.rewind_to(checkpointer.part.end - 1)
         return _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; load --resume continues it")

@@ -51,7 +51,7 @@ async def _prepare_table(
     if table is not None and job.drops_table:
         await drop_data(job, table, running.notify)
     if table is not None and job.may_write:
-        stack.push_async_callback(lifecycle.end_writes, table)
+        stack.push_async_callback(lifecycle.finalize_metadata, table)
         heartbeat = await stack.enter_async_context(
             keep_heartbeat(table, writer_info(job), running.report_problem, running.stop)
         )

@@ -100,7 +100,7 @@ def table_writers(table: Table) -> dict[str, TableWriter]:
     """Return the commands that have a heartbeat on the table, by entry name. Some may be dead."""
     writers, usual = {}, TableWriter("")
     for name in table.metadata:
-        stored = table.parse_entry(name, FORMAT) if name.startswith(_HEARTBEAT_PREFIX) else None
+        stored = table.parse_metadata_entry(name, FORMAT) if name.startswith(_HEARTBEAT_PREFIX) else None
         if stored is not None:
             values = {each.name: stored.get(each.name) for each in fields(TableWriter)}
             if all(type(value) is type(getattr(usual, member)) for member, value in values.items()):
@@ -175,13 +175,13 @@ class Heartbeat:
         self.name = _HEARTBEAT_PREFIX + secrets.token_hex(8)
         self._table, self._writer, self._report, self._stop = table, writer, report, stop
         self._seen_writers: dict[str, TableWriter] = {}
-        self._reported_kinds: set[str] = set()
+        self._reported_problem_kinds: set[str] = set()
         self._is_listed = False
         """Whether this heartbeat showed up when the metadata was read back. If not, its absence proves nothing: some
         TiKV drivers cannot list metadata entries."""
         self._had_manifest = False
-        self._acknowledged = 0.0
-        self._unacknowledged: set[float] = set()
+        self._acknowledged_timestamp = 0.0
+        self._unacknowledged_timestamps: set[float] = set()
         """The timestamps of unacknowledged heartbeat writes, which the database may or may not have applied."""
         self._registered_s = self._renewed_s = time.monotonic()
         self._beats = 0
@@ -189,11 +189,11 @@ class Heartbeat:
 
     async def write(self) -> None:
         stamp, began_s = time.time(), time.monotonic()
-        self._unacknowledged.add(stamp)
+        self._unacknowledged_timestamps.add(stamp)
         entry = {**FORMAT.version_field, **asdict(replace(self._writer, written_s=stamp))}
         if not await self._table.write(self.name, json.dumps(entry)):
-            self._unacknowledged.discard(stamp)
-            self._acknowledged, self._renewed_s = stamp, began_s
+            self._unacknowledged_timestamps.discard(stamp)
+            self._acknowledged_timestamp, self._renewed_s = stamp, began_s
 
     async def register(self) -> None:
         """Register this command as a writer. Raises ``UsageError`` if a live command conflicts with it."""
@@ -206,7 +206,7 @@ class Heartbeat:
         self._writer = replace(self._writer, is_admitted=True)
         self._is_listed, self._had_manifest = self.name in table.metadata, self._has_matching_manifest()
         self._seen_writers, self._registered_s = table_writers(table), time.monotonic()
-        self._warn_of_collision()
+        self._warn_of_shared_records()
 
     async def beat(self) -> None:
         """Renew the heartbeat, after reading the metadata to check that the table is intact. With many shards, only
@@ -217,11 +217,11 @@ class Heartbeat:
             if self._writer.is_admitted and (is_turn or self._is_overdue()):
                 if not await self.poll(_READ_TIMEOUT_S):
                     return  # a new heartbeat would hide the loss of the old one
-                self._warn_of_collision()
+                self._warn_of_shared_records()
                 await self._delete_stale_heartbeats()
             await self.write()
 
-    async def check(self) -> None:
+    async def check_table_not_lost(self) -> None:
         """Raise ``RunError`` if another command has taken over the table."""
         if self._table.uses_metadata and self._is_overdue():
             await self.beat()
@@ -238,7 +238,7 @@ class Heartbeat:
 
     async def poll(self, timeout_s: float) -> bool:
         """Read the metadata, and stop the command if its table is lost. Return whether the read succeeded."""
-        expected = set(self._table.known_entries)
+        expected = set(self._table.last_known_metadata)
         try:
             async with asyncio.timeout(timeout_s):
                 await self._table.refresh()
@@ -248,7 +248,7 @@ class Heartbeat:
         except (YcsbpyError, TimeoutError):
             return False
         if self._table.is_evictable and DROP_MARKER not in self._table.metadata and self._table.manifest is None:
-            await self._restore_evicted(expected)
+            await self._restore_evicted_metadata(expected)
         elif self._is_listed and not self._table.is_lost and not await self._recover_after_failover():
             self._check_heartbeat()
         return True
@@ -271,27 +271,27 @@ class Heartbeat:
         load.on_metadata_rollback()
         self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
         if are_gone:
-            for name in sorted(table.written_entries.keys() - table.metadata.keys() - {self.name}, reverse=True):
-                await table.write(name, table.written_entries[name])
+            for name in sorted(table.written_metadata.keys() - table.metadata.keys() - {self.name}, reverse=True):
+                await table.write(name, table.written_metadata[name])
         await self.write()
         return True
 
-    async def _restore_evicted(self, expected: set[str]) -> None:
+    async def _restore_evicted_metadata(self, expected: set[str]) -> None:
         """Rewrite the metadata entries that a cache has evicted."""
         table = self._table
         # Store the manifest last: while it is missing, the next poll restores the entries again.
-        for name in sorted(expected & table.known_entries.keys(), reverse=True):
+        for name in sorted(expected & table.last_known_metadata.keys(), reverse=True):
             if name not in table.metadata and name != DROP_MARKER and not name.startswith(_HEARTBEAT_PREFIX):
                 text = f"the metadata of {table} was gone, and was restored; allowmisses treats that as an eviction"
                 self._report_once(make_problem(ProblemKind.NOTES_EVICTED, text))
-                await table.write(name, table.written_entries.get(name) or table.known_entries.get(name, ""))
+                await table.write(name, table.written_metadata.get(name) or table.last_known_metadata.get(name, ""))
 
     def _check_heartbeat(self) -> None:
         """Stop the command or warn if the heartbeat or manifest is gone, or the heartbeat was rolled back."""
         table, has_manifest = self._table, self._has_matching_manifest()
         is_gone = self.name not in table.metadata and (DROP_MARKER in table.metadata or not table.is_evictable)
         if is_gone or (self._had_manifest and not has_manifest):
-            self._stop_for_lost_table(self._loss_reason())
+            self._stop_for_lost_table(self._table_loss_reason())
         elif self._is_rolled_back():
             if self._writer.command == "load":
                 self._stop_for_lost_table(_WRITES_LOST_MESSAGE)
@@ -302,14 +302,18 @@ class Heartbeat:
     def _is_rolled_back(self) -> bool:
         """Return whether the stored heartbeat is older than the last one that the database acknowledged."""
         own = table_writers(self._table).get(self.name)
-        return own is not None and own.written_s != self._acknowledged and own.written_s not in self._unacknowledged
+        return (
+            own is not None
+            and own.written_s != self._acknowledged_timestamp
+            and own.written_s not in self._unacknowledged_timestamps
+        )
 
     def _has_matching_manifest(self) -> bool:
         """Return whether the table has a manifest that matches this command's record format."""
         stored = self._table.manifest
         return stored is not None and not self._writer.conflict_with(TableWriter("load", stored.record_format))
 
-    def _loss_reason(self) -> str:
+    def _table_loss_reason(self) -> str:
         table = self._table
         if DROP_MARKER in table.metadata:
             return "a drop has taken it while this command was stalled"
@@ -341,7 +345,7 @@ class Heartbeat:
             ]
             await self._table.delete(*old)
 
-    def _warn_of_collision(self) -> None:
+    def _warn_of_shared_records(self) -> None:
         for name, other in table_writers(self._table).items():
             is_alive = (
                 self._seen_writers.setdefault(name, other) != other
@@ -355,8 +359,8 @@ class Heartbeat:
                 self._report_once(make_problem(ProblemKind.SHARED_TABLE, text))
 
     def _report_once(self, problem: Problem) -> None:
-        if problem.kind not in self._reported_kinds:
-            self._reported_kinds.add(problem.kind)
+        if problem.kind not in self._reported_problem_kinds:
+            self._reported_problem_kinds.add(problem.kind)
             self._report(problem)
 
 
@@ -376,7 +380,7 @@ async def keep_heartbeat(
         await heartbeat.write()
         if (
             writer.command == "run"
-            and heartbeat.name not in table.known_entries
+            and heartbeat.name not in table.last_known_metadata
             and connection_log().has_reconnect_rounds
         ):
             table.is_read_only = True  # as a replica is
@@ -387,7 +391,7 @@ async def keep_heartbeat(
             await heartbeat.poll(_READ_TIMEOUT_S)
     finally:
         progress = [
-            name for name in table.written_entries if table.is_lost and name.startswith(load_parts.CHECKPOINT_PREFIX)
+            name for name in table.written_metadata if table.is_lost and name.startswith(load_parts.CHECKPOINT_PREFIX)
         ]
         await table.delete(heartbeat.name, *progress)
 

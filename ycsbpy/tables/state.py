@@ -58,7 +58,7 @@ async def read_table_state(
     """
     state = _state_from_checkpoints(table, config, records)
     catalog = table.catalog
-    if not isinstance(catalog, ScenarioCatalog) or not catalog.names or not inspect_tables:
+    if not isinstance(catalog, ScenarioCatalog) or not catalog.table_names or not inspect_tables:
         return state
     assert isinstance(config, LoadConfig)
     ownership = await catalog.inventory.ownership()
@@ -109,16 +109,16 @@ async def _detect_lost_tables(
 ) -> TableState | None:
     """Compare a scenario's tables with its metadata. Return the resulting state if anything is missing."""
     assert isinstance(table.catalog, ScenarioCatalog)
-    if not ownership.created.is_ready:
+    if not ownership.created.is_schema_ready:
         return (
             _lost_state(table, "the last load has not finished its schema, or has lost its tables")
             if ownership.owned_tables
             else None
         )
-    if ownership.missing:
-        are_new = not ownership.created.tables.keys() & ownership.missing
+    if ownership.missing_tables:
+        are_new = not ownership.created.tables.keys() & ownership.missing_tables
         detail = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
-        return _lost_state(table, f"{detail} {table.catalog.inventory.format_names(ownership.missing)}")
+        return _lost_state(table, f"{detail} {table.catalog.inventory.format_names(ownership.missing_tables)}")
     if state.status is LoadStatus.NOT_LOADED and not ownership.has_manifest:
         return TableState(
             LoadStatus.INCOMPLETE, "the load is unfinished: it has stopped after its schema; load it again"

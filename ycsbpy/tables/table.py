@@ -42,9 +42,9 @@ class Table:
         self.is_evictable = is_evictable
         """Whether the database is a cache, which may evict the table's records and metadata."""
         self.metadata: dict[str, str] = {}
-        self.known_entries: dict[str, str] = {}
+        self.last_known_metadata: dict[str, str] = {}
         """The latest value of each metadata entry that this command has read or stored."""
-        self.written_entries: dict[str, str] = {}
+        self.written_metadata: dict[str, str] = {}
         """The metadata entries that this command has written or tried to write."""
         self.stale_heartbeats: dict[str, str] = {}
         """The last heartbeats of commands that appear dead. If a heartbeat changes, its command is alive after all."""
@@ -72,7 +72,7 @@ class Table:
         try:
             with force_leader_reads():
                 self.metadata = await self.catalog.notes(self.name)
-            self.known_entries |= self.metadata
+            self.last_known_metadata |= self.metadata
         except ClusterError as error:
             reason = f"the table's metadata cannot be read: {error} (--ignore-manifest skips it)"
             raise ClusterError(reason) from None
@@ -82,7 +82,7 @@ class Table:
         """The manifest of the last load, or ``None``. Raises ``NotSupportedError`` for a newer version."""
         return Manifest.parse(self.metadata.get(MANIFEST_ENTRY, ""), self.name)
 
-    def parse_entry(self, name: str, kind: Format) -> dict[str, Any] | None:
+    def parse_metadata_entry(self, name: str, kind: Format) -> dict[str, Any] | None:
         """Parse a metadata entry as a JSON object, or return ``None``. Raises ``NotSupportedError`` if it is too
         new."""
         try:
@@ -101,9 +101,9 @@ class Table:
         try:
             async with asyncio.timeout(_WRITE_TIMEOUT_S):
                 if self.uses_metadata and not self.is_lost:
-                    self.written_entries[name] = text
+                    self.written_metadata[name] = text
                     await self.catalog.write_note(self.name, name, text)
-                    self.known_entries[name] = text
+                    self.last_known_metadata[name] = text
         except (ClusterError, TimeoutError) as error:
             return str(error) or "timeout"
         return ""
@@ -114,12 +114,12 @@ class Table:
             return
         with suppress(TimeoutError):
             async with asyncio.timeout(_DELETE_TIMEOUT_S):
-                await asyncio.gather(*map(self._delete_entry, names))
+                await asyncio.gather(*map(self._delete_metadata_entry, names))
 
-    async def _delete_entry(self, name: str) -> None:
+    async def _delete_metadata_entry(self, name: str) -> None:
         self.metadata.pop(name, None)
-        self.written_entries.pop(name, None)
-        self.known_entries.pop(name, None)
+        self.written_metadata.pop(name, None)
+        self.last_known_metadata.pop(name, None)
         with suppress(ClusterError):
             await self.catalog.delete_note(self.name, name)
 

@@ -107,9 +107,9 @@ class TableDropper:
         named = Manifest.from_config(config)
         self._recognizer = RecordRecognizer(named, stored)
         self._checked_records = 0
-        self._has_rows = not (stored or named).is_scenario
-        self._pattern = None if all_keys or has_scenario_tables else self._lifecycle.key_pattern(load_only=True)
-        self._has_operation_keys = False
+        self._has_ycsb_rows = not (stored or named).is_scenario
+        self._key_predicate = None if all_keys or has_scenario_tables else self._lifecycle.key_pattern(load_only=True)
+        self._has_discovered_operation_keys = False
         self._dry_run_lock = asyncio.Lock()
         self._deletes_any_key = False
         # Without a pattern, a scenario's keys are known only if its load found the table empty.
@@ -136,7 +136,7 @@ class TableDropper:
             else:
                 async with keep_heartbeat(table, TableWriter("drop")) as self._heartbeat:
                     await self._delete_keys()
-                    await self._heartbeat.check()
+                    await self._heartbeat.check_table_not_lost()
             self._is_untouched = False
             if table.uses_metadata:
                 await table.catalog.forget(table.name)
@@ -206,7 +206,7 @@ class TableDropper:
 
     def check_fields(self, names: Iterable[str]) -> None:
         for name in names:
-            if not self.all_keys and not self._recognizer.is_field(name):
+            if not self.all_keys and not self._recognizer.is_benchmark_field(name):
                 self.refuse(f'it has the field "{printable(name)}", which is not fieldnameprefix and a number')
 
     async def check_records(
@@ -217,7 +217,7 @@ class TableDropper:
         others = [key for key in keys if not self._owns_key(key)]
         for at in range(0, len(others), _READ_BATCH_SIZE):
             for key, row in (await rows(others[at : at + _READ_BATCH_SIZE])).items():
-                if not self._recognizer.is_record(key, row):
+                if not self._recognizer.is_benchmark_record(key, row):
                     self.refuse(f"its record {repr(key[:60])[1:]} has other fields")
         self._checked_records += len(keys)
 
@@ -259,7 +259,7 @@ class TableDropper:
                     stored_key = _encode(self._table.name + self._table.catalog.separator) + key
                     result.example = min(result.example or stored_key, stored_key)
         if self._heartbeat is not None:
-            await self._heartbeat.check()
+            await self._heartbeat.check_table_not_lost()
         result.deleted += len(chosen)
         self._first_batch = self._first_batch or chosen
         return chosen
@@ -270,16 +270,16 @@ class TableDropper:
         Operations may have side effects, so this happens only when an unrecognised key is found.
         """
         async with self._dry_run_lock:
-            if not self._has_operation_keys:
-                self._pattern = await asyncio.to_thread(self._lifecycle.key_pattern, load_only=False)
-                self._deletes_any_key = self._may_delete_any_key and self._pattern is None
-                self._has_operation_keys = True
+            if not self._has_discovered_operation_keys:
+                self._key_predicate = await asyncio.to_thread(self._lifecycle.key_pattern, load_only=False)
+                self._deletes_any_key = self._may_delete_any_key and self._key_predicate is None
+                self._has_discovered_operation_keys = True
 
     def _owns_key(self, key: bytes) -> bool:
         if self.all_keys or self._recognizer.was_loaded(key):
             return True
-        if self._pattern is not None:
-            return self._pattern(key)
+        if self._key_predicate is not None:
+            return self._key_predicate(key)
         return self._deletes_any_key and b":" not in key[len(self.start) :]
 
     def _owns_record(self, key: bytes, row: Row | None) -> bool:
@@ -288,9 +288,9 @@ class TableDropper:
         A YCSB row belongs to the table, unless a further colon in its key suggests another table, such as ``a:b``.
         Other values can belong only to a scenario's table.
         """
-        if not self._recognizer.is_record(key, row):
+        if not self._recognizer.is_benchmark_record(key, row):
             return self._deletes_any_key
-        return self._has_rows and (b":" not in key[len(self.start) :] or self._recognizer.is_numbered(key))
+        return self._has_ycsb_rows and (b":" not in key[len(self.start) :] or self._recognizer.is_numbered_key(key))
 
 
 def _encode(text: str) -> bytes:

@@ -39,16 +39,16 @@ __all__ = [
     "workload_after_deletes",
 ]
 
-_GROWTH_PROBES = 8
-_MAX_GAP_READS = 20_000
+_TABLE_GROWTH_PROBE_COUNT = 8
+_MAX_INSERT_GAP_READS = 20_000
 """The maximum number of reads for checking whether unacknowledged inserts were applied. A run does not use the records
 that remain unchecked."""
 
 
 async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
     """Return the number after the last record, at least ``known_count``. This is cheap if the table has not grown."""
-    if known_count + _GROWTH_PROBES > MAX_COUNT or not any(
-        await records_exist(driver, workload, range(known_count, known_count + _GROWTH_PROBES))
+    if known_count + _TABLE_GROWTH_PROBE_COUNT > MAX_COUNT or not any(
+        await records_exist(driver, workload, range(known_count, known_count + _TABLE_GROWTH_PROBE_COUNT))
     ):
         return known_count
     return await first_unused_record(driver, workload, known_count)
@@ -126,7 +126,7 @@ async def adapt_to_remaining_records(
             records, deleted = await _records_to_delete(driver, workload, recorded, job.config), recorded
         elif recorded and not _has_explicit_range(job.config):
             records, deleted = await _records_after_deletes(driver, workload, recorded), recorded
-    gaps = await narrow_insert_gaps(driver, workload, records, _MAX_GAP_READS)
+    gaps = await narrow_insert_gaps(driver, workload, records, _MAX_INSERT_GAP_READS)
     if wanted and not gaps.count_outside(records):
         raise _no_records_error(table, deleted, wanted, gaps)
     if doubt := "; ".join(filter(None, (deleted.in_doubt_message(), _format_gaps(gaps)))):
@@ -150,12 +150,12 @@ async def adapt_to_remaining_records(
 class ExpectedRecords:
     """The records that a verification must find.
 
-    ``parts`` has one configuration for each record range, and ``gaps`` are the unacknowledged inserts to skip.
+    ``range_configs`` has one configuration for each record range, and ``gaps`` are the unacknowledged inserts to skip.
     ``in_doubt_message`` reports the skipped records to the user. ``suggests_data_loss`` means that more records are
     missing than a killed run is likely to have deleted.
     """
 
-    parts: Sequence[Config]
+    range_configs: Sequence[Config]
     in_doubt_message: str = ""
     suggests_data_loss: bool = False
     gaps: RecordGaps = field(default_factory=RecordGaps)
@@ -213,7 +213,7 @@ async def workload_after_deletes(driver: Driver | SyncDriver, workload: Workload
         return workload
     oldest = previous.source.oldest
     records = range(oldest, await first_unused_record(driver, workload, max(oldest, initial_records(previous).stop)))
-    gaps = await narrow_insert_gaps(driver, workload, records, _MAX_GAP_READS)
+    gaps = await narrow_insert_gaps(driver, workload, records, _MAX_INSERT_GAP_READS)
     if gaps.count_outside(records):
         return with_record_range(workload, records, gaps)
     raise RunError("the deletes have emptied the table; load more records, or insert as many as are deleted")

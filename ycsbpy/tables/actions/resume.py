@@ -65,7 +65,7 @@ async def resume_config(driver: Driver | SyncDriver, table: Table, config: Confi
             )
     config = _with_checkpoint_range(config, matching_parts, parts)
     this_part = LoadPart.from_config(config)
-    start = min(this_part.end, _next_record(config, this_part, parts))
+    start = min(this_part.end, _next_record_to_load(config, this_part, parts))
     if (resume_point := await lifecycle_for(config).safe_resume_point(table, this_part, start)) is not None:
         return _config_from_resume_point(table, config, this_part, start, resume_point)
     if start > this_part.first:
@@ -80,7 +80,7 @@ def _config_from_resume_point(
 ) -> Config | None:
     if resume_point.start == this_part.end:
         return None
-    first = resume_point.start if resume_point.start == start else _round_start(this_part, resume_point.start)
+    first = resume_point.start if resume_point.start == start else _align_to_batch_round(this_part, resume_point.start)
     continued = _with_record_range(config, first, this_part.end)
     if resume_point.may_rewrite and not config.boolean("force"):
         if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
@@ -125,7 +125,7 @@ def _with_checkpoint_range(config: Config, matching_parts: list[LoadPart], parts
     return config
 
 
-def _next_record(config: Config, this_part: LoadPart, parts: list[LoadPart]) -> int:
+def _next_record_to_load(config: Config, this_part: LoadPart, parts: list[LoadPart]) -> int:
     """Return the record at which this load generator resumes, according to the checkpoints."""
     start = first_unwritten_record(parts, this_part.first)
     begun = [part for part in parts if part.end == this_part.end and part.first <= this_part.first < part.next]
@@ -161,7 +161,7 @@ async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, co
     if not has_numbered_records(workload):  # no lookups, so rewrite the records before a lost connection
         spans = read_suspect_ranges(table, read_checkpoints(table, config)).before(start).interruptions
         spans = [span for span in spans if span.stop > this_part.first]
-        return _round_start(this_part, spans[0].start - margin) if spans else start
+        return _align_to_batch_round(this_part, spans[0].start - margin) if spans else start
     if not can_detect_lost_records(config, workload) or (start < this_part.end and workload.strict_data is None):
         return start
     records = AcknowledgedRecords(
@@ -173,14 +173,14 @@ async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, co
     )
     if workload.strict_data is not None:  # the log of a load has one range of records
         holes = await search.find_all(suspects)
-        return _round_start(this_part, holes.ranges[0].start) if holes else start
-    has_holes = await search.finds_any(suspects)
+        return _align_to_batch_round(this_part, holes.ranges[0].start) if holes else start
+    has_holes = await search.is_any_lost(suspects)
     return (
-        _round_start(this_part, records.record(len(records) - 1)) if has_holes else start
+        _align_to_batch_round(this_part, records.record_at_rank(len(records) - 1)) if has_holes else start
     )  # a job needs a record to write
 
 
-def _round_start(part: LoadPart, record: int) -> int:
+def _align_to_batch_round(part: LoadPart, record: int) -> int:
     """Round a record number down to the start of its round. In one round, each shard writes one batch."""
     return max(part.first, record - (record - part.first) % (part.batch * part.shards))
 

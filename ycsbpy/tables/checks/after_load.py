@@ -41,7 +41,7 @@ __all__ = ["LoadCheck"]
 T = TypeVar("T")
 
 _SAMPLE_TIMEOUT_S = 10.0
-_MAX_SEARCHES = 2
+_MAX_LOST_RECORD_SEARCHES = 2
 _REPLICA_LAG_PAUSES_S = (0.0, 0.5, 2.0)
 """The delay before each attempt to read back a sample of the loaded records. Several attempts are needed, because a
 proxy may send reads to a lagging replica."""
@@ -57,7 +57,7 @@ class LoadCheck:
         self._is_complete = summary.accounting.ok == summary.accounting.planned
         self._has_errors = bool(summary.errors or (summary.attempts and "timeout" in summary.attempts.failed))
         self._missing_fraction = 0.0
-        self._lost = LostRecords()
+        self._lost_records = LostRecords()
         self._why_unchecked = "the command was stopped"
 
     async def run(self, heartbeat: Heartbeat, notify: Callable[[str], None]) -> None:
@@ -65,7 +65,7 @@ class LoadCheck:
         if self._checkpointer.is_unverifiable:
             await heartbeat.poll_between_beats()
             table.failover_watch = None
-            if self._checkpointer.is_in_doubt:
+            if self._checkpointer.may_have_lost_records:
                 await self._checkpointer.rewind_to(self._checkpointer.part.first)
             return
         if self._checkpointer.has_ordered_steps:  # the batch log is read when all workers have finished
@@ -81,8 +81,10 @@ class LoadCheck:
             return
         await heartbeat.poll_between_beats()
         try:
-            if not table.is_lost and (self._missing_fraction or self._has_errors or table.failover_watch.suspects):
-                await self._search(notify)
+            if not table.is_lost and (
+                self._missing_fraction or self._has_errors or table.failover_watch.possibly_lost_ranges
+            ):
+                await self._search_lost_records(notify)
             self._why_unchecked = ""
         except ClusterError as error:
             self._why_unchecked = str(error)
@@ -99,7 +101,7 @@ class LoadCheck:
                 self._missing_fraction = 0.0
                 return
 
-    async def _search(self, notify: Callable[[str], None]) -> None:
+    async def _search_lost_records(self, notify: Callable[[str], None]) -> None:
         job, checkpointer, failover_watch = self._job, self._checkpointer, self._checkpointer.failover_watch
         earlier = await undeleted_ranges(self._driver, self._table, job.workload, checkpointer.previously_loaded)
         records = AcknowledgedRecords(checkpointer.part, [*earlier, *failover_watch.acknowledged_ranges()])
@@ -109,17 +111,17 @@ class LoadCheck:
 
         async def find_holes() -> None:
             search = LostRecordSearch(self._driver, job.workload, records, search_margin(job.settings), notify)
-            self._lost = search.lost
-            await search.find_all(failover_watch.suspects)
+            self._lost_records = search.lost
+            await search.find_all(failover_watch.possibly_lost_ranges)
 
-        for _ in range(_MAX_SEARCHES):  # a failover during the search can lose records that were just read
-            servers_lost = failover_watch.servers_lost
-            await self._retry_if_complete(find_holes, notify)
-            if servers_lost == failover_watch.servers_lost:
+        for _ in range(_MAX_LOST_RECORD_SEARCHES):  # a failover during the search can lose records that were just read
+            servers_lost = failover_watch.server_loss_count
+            await self._retry_if_load_complete(find_holes, notify)
+            if servers_lost == failover_watch.server_loss_count:
                 break
-        await checkpointer.replace_suspect_ranges(self._lost.ranges)
+        await checkpointer.replace_suspect_ranges(self._lost_records.ranges)
 
-    async def _retry_if_complete(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
+    async def _retry_if_load_complete(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
         """Await ``call``, retrying after an outage only if the load has written all its records."""
         return await (retry_after_outage(call, self._table, self._job.config, notify) if self._is_complete else call())
 
@@ -131,7 +133,7 @@ class LoadCheck:
         checkpointer = self._checkpointer
         proven_until = checkpointer.part.first
         try:
-            log = await self._retry_if_complete(self._table.read_batch_log, notify)
+            log = await self._retry_if_load_complete(self._table.read_batch_log, notify)
             assert log is not None
             for hole in filter(
                 None,
@@ -140,9 +142,11 @@ class LoadCheck:
                     log.unloaded_ranges(range(checkpointer.previously_loaded.start, checkpointer.part.end)),
                 ),
             ):
-                self._lost.ranges.append(range(records.record(hole[0]), records.record(hole[-1]) + 1))
-                self._lost.missing += len(hole)
-            proven_until = self._lost.ranges[0].start if self._lost else checkpointer.part.end
+                self._lost_records.ranges.append(
+                    range(records.record_at_rank(hole[0]), records.record_at_rank(hole[-1]) + 1)
+                )
+                self._lost_records.missing += len(hole)
+            proven_until = self._lost_records.ranges[0].start if self._lost_records else checkpointer.part.end
         finally:
             if proven_until < checkpointer.part.end:
                 await checkpointer.rewind_to(proven_until)
@@ -153,18 +157,18 @@ class LoadCheck:
     def problem(self) -> Problem | None:
         """Return the problem to report if records were lost or could not be checked, or ``None``."""
         job, table, part = self._job, self._table, self._checkpointer.part
-        if self._checkpointer.is_in_doubt and not table.is_lost:
+        if self._checkpointer.may_have_lost_records and not table.is_lost:
             text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
             remedy = self._recovery_advice("repeats the whole load if that is harmless, or says how to start over")
             return make_problem(ProblemKind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
         if table.is_lost or records_expire(job.config, job.workload):
             return None
         failover_watch = self._checkpointer.failover_watch
-        is_disturbed = failover_watch.servers_lost > 0 or failover_watch.has_lost_metadata
-        if self._lost:
-            self._lost.is_exact &= not self._why_unchecked
-            text = f"{self._lost}; {self._recovery_advice('writes what is missing')}"
-            is_allowed = self._is_loss_allowed(self._lost.missing, part.offset_of(part.end))
+        is_disturbed = failover_watch.server_loss_count > 0 or failover_watch.has_lost_metadata
+        if self._lost_records:
+            self._lost_records.is_exact &= not self._why_unchecked
+            text = f"{self._lost_records}; {self._recovery_advice('writes what is missing')}"
+            is_allowed = self._is_loss_allowed(self._lost_records.missing, part.offset_of(part.end))
             exit_code = 0 if is_allowed else RunError.exit_code
             return make_problem(
                 ProblemKind.RECORDS_LOST, text if is_disturbed else f"{text}; {CACHE_MISSES_HINT}", exit_code
@@ -174,15 +178,17 @@ class LoadCheck:
                 f"{self._missing_fraction:.0%} of a sample of the acknowledged records are gone; load the table again"
             )
             return make_problem(ProblemKind.RECORDS_LOST, f"{text}, or {CACHE_MISSES_HINT}", RunError.exit_code)
-        return self._unchecked_problem() if is_disturbed and not table.is_evictable else None
+        return self._unchecked_load_problem() if is_disturbed and not table.is_evictable else None
 
-    def _unchecked_problem(self) -> Problem | None:
+    def _unchecked_load_problem(self) -> Problem | None:
         """Return a problem if connections broke during the load, and its records could not be checked."""
         text = "connections broke, so acknowledged records may be gone"
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
         if not has_numbered_records(self._job.workload) and not self._checkpointer.has_batch_log:
             first = self._checkpointer.part.record_at(0)
-            if all(span.stop <= first + 1 for span in self._checkpointer.failover_watch.suspects.interruptions):
+            if all(
+                span.stop <= first + 1 for span in self._checkpointer.failover_watch.possibly_lost_ranges.interruptions
+            ):
                 return None  # nothing had been acknowledged yet
             remedy = self._recovery_advice("repeats the steps from there")
             return make_problem(

@@ -52,7 +52,7 @@ async def check_records(
     with suppress(ClusterError, TimeoutError):  # the run itself reports what is wrong with the cluster
         async with asyncio.timeout(_CHECK_TIMEOUT_S):
             if table is not None:
-                await _check_state(job, report, driver, table, records)
+                await _check_load_state(job, report, driver, table, records)
                 if is_cache(job.config) and table.uses_metadata and table.manifest is None:
                     text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
                     report(
@@ -62,7 +62,7 @@ async def check_records(
                     )
             scans = job.expects_all_records and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
             if scans or has_deletes(job.workload):
-                await _check_sample(job, report, driver, records)
+                await _check_record_sample(job, report, driver, records)
 
 
 async def lacks_all_records(job: JobView, driver: Driver | SyncDriver, records: range) -> bool:
@@ -77,7 +77,7 @@ async def lacks_all_records(job: JobView, driver: Driver | SyncDriver, records: 
     return False
 
 
-async def _check_state(
+async def _check_load_state(
     job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table, records: range
 ) -> None:
     """Report a problem, or raise ``RunError``, if the table is not completely loaded.
@@ -86,7 +86,7 @@ async def _check_state(
     The other shards check only the metadata.
     """
     inspect_tables = table.uses_metadata and job.settings.shard.index == 0
-    if inspect_tables and (changes := lifecycle_for(job.workload).schema_changes(table)):
+    if inspect_tables and (changes := lifecycle_for(job.workload).schema_change_warning(table)):
         report(make_problem(ProblemKind.SCHEMA_CHANGED, changes))
     state = await read_table_state(table, job.config, records, inspect_tables=inspect_tables)
     if state.status is LoadStatus.FOREIGN:
@@ -105,7 +105,7 @@ async def _check_state(
         report(make_problem(ProblemKind.NOT_LOADED, state.reason))
     elif state.status is not LoadStatus.NOT_LOADED:
         if state.status is LoadStatus.INCOMPLETE:
-            await _check_incomplete(job, report, driver, state, records)
+            await _check_incomplete_load(job, report, driver, state, records)
         await _check_lost_records(job, report, driver, table, records)
     elif job.workload.needs_load and table.uses_metadata:
         await _check_never_loaded(job, report, table)
@@ -113,7 +113,7 @@ async def _check_state(
         await _check_key_profile(job, report, driver, records)
 
 
-async def _check_incomplete(
+async def _check_incomplete_load(
     job: JobView, report: ReportProblem, driver: Driver | SyncDriver, state: TableState, records: range
 ) -> None:
     if not (rest := state.unwritten):
@@ -202,7 +202,9 @@ def _report_or_raise(job: JobView, report: ReportProblem, problem: Problem, *, i
     report(problem)
 
 
-async def _check_sample(job: JobView, report: ReportProblem, driver: Driver | SyncDriver, records: range) -> None:
+async def _check_record_sample(
+    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, records: range
+) -> None:
     """Read a sample of the records, for a run whose operations would not notice that they are missing. A scan succeeds
     with any later record, and many databases call the delete of a missing record a success."""
     fraction = await sample_missing_fraction(driver, job.workload, records)

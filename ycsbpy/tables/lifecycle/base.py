@@ -39,7 +39,7 @@ class DataLifecycle:
     """The tables that the workload declares itself, independently of the ``table`` property."""
     has_schema = False
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
-    needs_completeness_proof = False
+    lacks_record_lookup = False
     """Whether loaded records cannot be read back by number. A load then counts as complete only if all its batches are
     logged as committed, or if no failover occurred."""
     ordered_load: ScenarioLoad | None = None
@@ -47,7 +47,7 @@ class DataLifecycle:
 
     # -- plan
 
-    def complete_intent(self, intent: JobIntent) -> JobIntent:
+    def add_workload_details(self, intent: JobIntent) -> JobIntent:
         """Add workload-specific details to the job summary that the database's checks receive."""
         return intent
 
@@ -58,7 +58,7 @@ class DataLifecycle:
         """Return warnings about workload settings that behave differently on this database."""
         return ()
 
-    def unused_defaults(self, database: str, driver: DriverBase | None) -> Iterable[str]:
+    def inapplicable_properties(self, database: str, driver: DriverBase | None) -> Iterable[str]:
         """Return the properties that the workload sets only for another database. Reports omit them."""
         return ()
 
@@ -70,7 +70,7 @@ class DataLifecycle:
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
         """Return the table ``name``, by default the configured one, or ``None`` if the driver has no catalog."""
-        if (catalog := catalog_of(driver, config, lambda: _known_entry_names(config))) is None:
+        if (catalog := catalog_of(driver, config, lambda: _predictable_metadata_keys(config))) is None:
             return None
         uses_metadata = not config.boolean("ignoremanifest")
         name = name or config.text("table")
@@ -102,7 +102,7 @@ class DataLifecycle:
         """Run the one-time work after the last record, such as ``after_load``. Raises ``RunError`` or
         ``ClusterError``."""
 
-    def can_retry_finish(self) -> bool:
+    def can_retry_finish_load(self) -> bool:
         """Return whether ``finish_load`` can be retried without applying a write twice."""
         return True
 
@@ -130,7 +130,7 @@ class DataLifecycle:
     ) -> None:
         """Run the one-time setup before a run. Every worker calls this; ``broadcast`` is ``None`` without workers."""
 
-    async def end_writes(self, table: Table) -> None:
+    async def finalize_metadata(self, table: Table) -> None:
         """Called when a writing job ends, even after a failure, to store the metadata that a later drop needs."""
 
     # -- check
@@ -143,7 +143,7 @@ class DataLifecycle:
         """Format the names of the tables that a load has created. Raises ``UsageError`` if one is someone else's."""
         return ""
 
-    def schema_changes(self, table: Table) -> str:
+    def schema_change_warning(self, table: Table) -> str:
         """Return a warning if the workload's schema is known to have changed since the load, or an empty string."""
         return ""
 
@@ -171,7 +171,7 @@ class DataLifecycle:
         return await table.catalog.drop(table.name, selection)
 
 
-def _known_entry_names(config: Config) -> list[str]:
+def _predictable_metadata_keys(config: Config) -> list[str]:
     """Return the names of the metadata entries to fetch one by one if the driver cannot list a table's entries."""
     names = [DROP_MARKER, DELETES_ENTRY]
     if config.integer("recordcount"):

@@ -30,11 +30,11 @@ from ycsbpy.tables.scenarios.key_patterns import key_pattern
 from ycsbpy.tables.scenarios.ownership import ObjectInventory
 from ycsbpy.tables.scenarios.resume_point import ResumePoint, check_tables_not_emptied, scenario_resume_point
 from ycsbpy.tables.scenarios.schema import (
-    changed_functions,
     check_create_tables,
-    check_operations,
+    check_no_user_rows_deleted,
     create_tables,
     guard_schema_changes,
+    hooks_changed_since_load,
     wait_until_created,
 )
 from ycsbpy.tables.scenarios.step_checkpoints import StepCheckpointer, check_same_steps
@@ -62,7 +62,7 @@ _FINAL_METADATA_TIMEOUT_S = 60.0
 
 
 class ScenarioLifecycle(DataLifecycle):
-    needs_completeness_proof = True
+    lacks_record_lookup = True
     _after_load_guard: SchemaGuard | None = None
 
     def __init__(self, workload: ScenarioWorkload) -> None:
@@ -73,7 +73,7 @@ class ScenarioLifecycle(DataLifecycle):
         if isinstance(workload, ScenarioLoad) and workload.config.has_sequential_steps:
             self.ordered_load = workload
 
-    def complete_intent(self, intent: JobIntent) -> JobIntent:
+    def add_workload_details(self, intent: JobIntent) -> JobIntent:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
         return replace(intent, is_scenario=True, scenario_tables=self.tables, transaction_modes=transactions)
 
@@ -85,7 +85,7 @@ class ScenarioLifecycle(DataLifecycle):
     def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
         return scenario_warnings(self._scenario, self._config, database, capabilities)
 
-    def unused_defaults(self, database: str, driver: DriverBase | None) -> Iterable[str]:
+    def inapplicable_properties(self, database: str, driver: DriverBase | None) -> Iterable[str]:
         if database == DATABASE_TIKV:
             return ()
         return unused_tikv_defaults(self._scenario, self._config, capabilities_of(driver or driver_class(database)))
@@ -147,7 +147,13 @@ class ScenarioLifecycle(DataLifecycle):
         if is_first:  # the other parts may see its schema half done
             found = (await self._state_for_load(table, self._config)).ownership
             is_new_load = not (job.drops_table or adds_records)
-            if is_new_load and found and found.created.is_ready and found.owned_tables and not await table.is_empty():
+            if (
+                is_new_load
+                and found
+                and found.created.is_schema_ready
+                and found.owned_tables
+                and not await table.is_empty()
+            ):
                 raise UsageError(
                     f"an earlier load has filled {catalog.inventory.format_names(found.owned_tables)}; "
                     "-p dropdata=true starts "
@@ -214,7 +220,7 @@ class ScenarioLifecycle(DataLifecycle):
         ) as self._after_load_guard:
             await call_after_load(self._config, driver, notify)
 
-    def can_retry_finish(self) -> bool:
+    def can_retry_finish_load(self) -> bool:
         return self._after_load_guard is None or self._after_load_guard.is_retryable
 
     async def analyze(self, table: Table, notify: Callable[[str], None]) -> None:
@@ -230,7 +236,7 @@ class ScenarioLifecycle(DataLifecycle):
             state.status is LoadStatus.LOST
             and state.ownership
             and state.ownership.owned_tables
-            and state.ownership.missing
+            and state.ownership.missing_tables
         ):
             raise UsageError(f"--resume: {state.reason}")
 
@@ -248,12 +254,12 @@ class ScenarioLifecycle(DataLifecycle):
         shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._writing_before_run_steps  # noqa: SLF001
         if catalog is not None and shard.index == 0 and not self._workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
-                await catalog.inventory.watch_absent_tables()
+                await catalog.inventory.remember_absent_tables()
         created = (
             None if table is None else CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
         )
         if catalog is not None and created is not None and created.colliding_tables and not created.lacks_object_list:
-            await check_operations(catalog.inventory, notify)
+            await check_no_user_rows_deleted(catalog.inventory, notify)
         if table is not None and self.tables and created is not None and not (resets or table.is_evictable):
             await record_run_start(table)
         if resets:
@@ -277,7 +283,7 @@ class ScenarioLifecycle(DataLifecycle):
             raise UsageError(f"--shard: only the first shard gets the result of {names[0]}; use --workers instead")
         if shard.index == 0:
             if table is not None and not job.config.boolean("ignoremanifest"):
-                await self._check_reset(table, resets[0].name)
+                await self._check_before_run_may_write(table, resets[0].name)
             async with (
                 nullcontext()
                 if catalog is None
@@ -291,7 +297,7 @@ class ScenarioLifecycle(DataLifecycle):
             raise RunError("the first worker has ended during before_run")
         self._workload._before_run_results.update(results)  # noqa: SLF001  ours
 
-    async def _check_reset(self, table: Table, name: str) -> None:
+    async def _check_before_run_may_write(self, table: Table, name: str) -> None:
         """Raise ``UsageError`` if a writing ``before_run`` function could modify someone else's tables."""
         catalog, ownership = _scenario_catalog(table), (await read_table_state(table, self._config)).ownership
         if catalog is not None and ownership is not None and ownership.unowned_tables:
@@ -300,7 +306,7 @@ class ScenarioLifecycle(DataLifecycle):
                 f"{name} is not called, because it writes, and {reason}; --ignore-manifest calls it all the same"
             )
 
-    async def end_writes(self, table: Table) -> None:
+    async def finalize_metadata(self, table: Table) -> None:
         with suppress(YcsbpyError, TimeoutError):
             async with asyncio.timeout(_FINAL_METADATA_TIMEOUT_S):
                 if (catalog := _scenario_catalog(table)) is not None and CREATED_OBJECTS_ENTRY not in table.metadata:
@@ -309,7 +315,7 @@ class ScenarioLifecycle(DataLifecycle):
                 if catalog is not None and self.tables and self._config.is_load and not table.is_lost:
                     await record_load_end(table, catalog.inventory)
                 await record_run_end(table)
-                if table.is_lost and MANIFEST_ENTRY in table.known_entries:
+                if table.is_lost and MANIFEST_ENTRY in table.last_known_metadata:
                     await _record_table_loss(table)
                 if isinstance(self._workload, ScenarioLoad):
                     await self._workload.compact_batch_log()
@@ -329,9 +335,9 @@ class ScenarioLifecycle(DataLifecycle):
             else ""
         )
 
-    def schema_changes(self, table: Table) -> str:
+    def schema_change_warning(self, table: Table) -> str:
         created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
-        if created is None or not (changed := changed_functions(created, self._config)):
+        if created is None or not (changed := hooks_changed_since_load(created, self._config)):
             return ""
         return (
             f"the scenario's {' and '.join(changed)} changed after the load, so the database may lack "
@@ -347,7 +353,7 @@ class ScenarioLifecycle(DataLifecycle):
             return False
         created = (await catalog.inventory.ownership()).created
         return (
-            created.is_ready
+            created.is_schema_ready
             and (bool(created.objects) or created.lacks_object_list)
             and catalog.table_manager.has_non_table_objects
         )
@@ -373,7 +379,7 @@ class ScenarioLifecycle(DataLifecycle):
         async def delete_data() -> None:
             lines.extend(await table.catalog.drop(table.name, selection))
 
-        if _scenario_catalog(table) is None and await self._has_written(table):
+        if _scenario_catalog(table) is None and await self._has_written_table(table):
             await drop_with_hooks(self._scenario, self._config, table.driver, delete_data, selection.say)
         else:
             await delete_data()
@@ -381,7 +387,7 @@ class ScenarioLifecycle(DataLifecycle):
             await table.catalog.forget(table.name)
         return lines
 
-    async def _has_written(self, table: Table) -> bool:
+    async def _has_written_table(self, table: Table) -> bool:
         """Return whether this scenario is known to have written the table.
 
         Normally the manifest shows this. A scenario without a load step stores no manifest, so a table with data counts
@@ -399,7 +405,7 @@ async def _record_table_loss(table: Table) -> None:
     """
     await table.refresh()
     if not table.metadata.keys() & {MANIFEST_ENTRY, DROP_MARKER} and not await table.is_empty():
-        await table.catalog.write_note(table.name, MANIFEST_ENTRY, table.known_entries[MANIFEST_ENTRY])
+        await table.catalog.write_note(table.name, MANIFEST_ENTRY, table.last_known_metadata[MANIFEST_ENTRY])
 
 
 def _scenario_catalog(table: Table | None) -> ScenarioCatalog | None:

@@ -43,11 +43,11 @@ class CreatedObjects:
     """Whether ``objects`` is unknown, because releases before 0.6.0 recorded only ``tables``."""
     was_left_empty: bool = False
     """Whether the last load wrote no rows, so that empty tables do not indicate data loss."""
-    sent_ddl: frozenset[str] | None = frozenset()
+    sent_ddl_checksums: frozenset[str] | None = frozenset()
     """Checksums of the DDL statements that ``after_load`` has already sent; ``None`` if they were not recorded."""
     colliding_tables: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
-    checksums: Mapping[str, str] | None = field(default_factory=dict)
+    hook_checksums: Mapping[str, str] | None = field(default_factory=dict)
     """Checksums of the source code of the ``schema`` and ``after_load`` hooks, to detect edits after the load.
 
     ``None`` if a release before 0.7.0 wrote this list, which may then wrongly include the user's objects
@@ -59,7 +59,7 @@ class CreatedObjects:
     """The user's sizes and parameters, kept for ``--resume`` in case the load stops before it stores its manifest."""
 
     @property
-    def is_ready(self) -> bool:
+    def is_schema_ready(self) -> bool:
         return self.stage is SchemaStage.READY
 
     @classmethod
@@ -77,8 +77,8 @@ class CreatedObjects:
                 lacks_object_list=not (stored.get("whole") or stored.get("replace")),
                 was_left_empty=bool(stored.get("empty")),
                 colliding_tables=frozenset(map(str, stored.get("mistaken", ()))),
-                checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
-                sent_ddl=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
+                hook_checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
+                sent_ddl_checksums=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
                 planned_tables=tuple(map(str, stored.get("planned_tables", ()))),
                 planned_properties={name: str(text) for name, text in stored.get("planned_properties", {}).items()},
             )
@@ -90,13 +90,13 @@ class CreatedObjects:
         members = {
             "tables": self.tables,
             "objects": [each._asdict() for each in self.objects],
-            "ready": self.is_ready,
+            "ready": self.is_schema_ready,
             "unfinished": self.stage is SchemaStage.BEGUN,
             "whole": not self.lacks_object_list,
             "empty": self.was_left_empty,
-            "sent": None if self.sent_ddl is None else sorted(self.sent_ddl),
+            "sent": None if self.sent_ddl_checksums is None else sorted(self.sent_ddl_checksums),
             "mistaken": sorted(self.colliding_tables),
-            "checksums": self.checksums,
+            "checksums": self.hook_checksums,
             "planned_tables": self.planned_tables if self.stage is SchemaStage.BEGUN else (),
             "planned_properties": self.planned_properties,
         }

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["KeepReason", "KeptObjectStore", "KeptObjects"]
 
 FORMAT = Format("note of kept objects", key="format")
-_ENTRY_NAME = "kept"
+_METADATA_KEY = "kept"
 
 
 class KeepReason(Enum):
@@ -35,11 +35,11 @@ class KeepReason(Enum):
     REPLACED = "which somebody has rebuilt or replaced since the load"
     INTERRUPTED = "which an interrupted load may have created"
 
-    def allows_replacement(self, purpose: SchemaHook) -> bool:
+    def allows_replacement(self, hook: SchemaHook) -> bool:
         """Return whether the given scenario hook may drop, truncate or replace an object that is preserved for this
         reason."""
         if self is KeepReason.DOUBTFUL:
-            return purpose is SchemaHook.BEFORE_RUN
+            return hook is SchemaHook.BEFORE_RUN
         return self in (KeepReason.BEFORE_RUN, KeepReason.UNLISTED)
 
 
@@ -59,7 +59,7 @@ class KeptObjectStore:
         """Read the objects that a drop must leave in place, each with the reason. Raises ``NotSupportedError`` for a
         newer format version."""
         if self._entries is None:
-            self._entries = self._parse((await self._catalog.notes(self._metadata_table)).get(_ENTRY_NAME, ""))
+            self._entries = self._parse((await self._catalog.notes(self._metadata_table)).get(_METADATA_KEY, ""))
         return dict(self._entries)
 
     def _parse(self, text: str) -> KeptObjects:
@@ -74,8 +74,8 @@ class KeptObjectStore:
         if self._may_write and entries != await self.read():
             if objects := [{**each._asdict(), "reason": reason.name} for each, reason in entries.items()]:
                 await self._catalog.write_note(
-                    self._metadata_table, _ENTRY_NAME, json.dumps({**FORMAT.version_field, "objects": objects})
+                    self._metadata_table, _METADATA_KEY, json.dumps({**FORMAT.version_field, "objects": objects})
                 )
             else:
-                await self._catalog.delete_note(self._metadata_table, _ENTRY_NAME)
+                await self._catalog.delete_note(self._metadata_table, _METADATA_KEY)
         self._entries = dict(entries)

@@ -35,7 +35,7 @@ __all__ = [
     "Manifest",
     "apply_manifest",
     "is_explicit",
-    "manifest_may_resolve",
+    "manifest_may_fix_error",
     "manifest_properties",
     "with_legacy_masking",
 ]
@@ -77,11 +77,14 @@ _BUILT_IN_WORKLOADS = ("", "core", CLOSED_ECONOMY)
 def manifest_properties(config: Config) -> dict[str, str]:
     """Return the properties that determine which records a table has, and what they contain."""
     everything = config.everything()
-    names, usual = (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_load_parameters(config)), _implied_values(config)
+    names, usual = (
+        (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_load_parameters(config)),
+        _defaults_for_omitted_properties(config),
+    )
     return {name: everything[name] for name in names if everything[name] != usual.get(name)}
 
 
-def _implied_values(config: Config) -> dict[str, str]:
+def _defaults_for_omitted_properties(config: Config) -> dict[str, str]:
     """Return the values to assume for properties that a stored manifest omits. They match the behaviour of the releases
     that lacked these properties."""
     return {
@@ -223,7 +226,11 @@ class Manifest:
 
     def check_same_schema(self, config: Config, except_for: Collection[str] = ()) -> None:
         """Raise ``PropertyError`` if a load that adds records uses different schema parameters from the manifest."""
-        usual = {name: text for name, text in _implied_values(config).items() if name in _schema_parameters(config)}
+        usual = {
+            name: text
+            for name, text in _defaults_for_omitted_properties(config).items()
+            if name in _schema_parameters(config)
+        }
         wanted, loaded = usual | manifest_properties(config), {**usual, **self.properties}
         for name in (*(self.schema_parameters or ()), *usual):
             if wanted.get(name, stored := loaded.get(name, "")) != stored and name not in except_for:
@@ -239,7 +246,7 @@ class Manifest:
     def changed_parameters(self, config: Config) -> str:
         """Describe the load parameters that the scenario has gained or lost since the load; empty if there are none."""
         then, now = self.properties.keys() - {*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS}, set(_load_parameters(config))
-        implied = {*self.unknown_parameters(config), *_implied_values(config)}
+        implied = {*self.unknown_parameters(config), *_defaults_for_omitted_properties(config)}
         gained = (now - then - implied) & with_legacy_masking(manifest_properties(config)).keys()
         changes = [f"without the parameter {name}" for name in sorted(gained)]
         changes += [
@@ -292,7 +299,11 @@ class Manifest:
             *_LOAD_ONLY_PROPERTIES,
             *_load_parameters(config),
         }  # a cluster must not set other ones
-        usual = {name: value for name, value in _implied_values(config).items() if name not in self.properties}
+        usual = {
+            name: value
+            for name, value in _defaults_for_omitted_properties(config).items()
+            if name not in self.properties
+        }
         for name, stored in {**usual, **values}.items():
             if name not in known:
                 continue
@@ -311,7 +322,7 @@ def is_explicit(config: Config, name: str) -> bool:
     return config.was_set(name) and not config.is_example(name)
 
 
-def manifest_may_resolve(config: Config, error: UsageError, *extra_names: str) -> bool:
+def manifest_may_fix_error(config: Config, error: UsageError, *extra_names: str) -> bool:
     """Return whether reading the table's manifest might fix a configuration error.
 
     That is so if the error concerns an unset property that manifests supply, or that is in ``extra_names``.
@@ -349,7 +360,7 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
     if is_explicit(config, "recordcount"):
         wanted, stored = config.integer("recordcount"), int(values.pop("recordcount"))
         if wanted > (records := max(records, manifest.total_records)):
-            config = _with_absent_reads(config, records, advice)
+            config = _with_absent_record_reads(config, records, advice)
         if wanted < stored and config.rank("recordcount") < Rank.OPTION:
             part = f"only the first {wanted:,} of {stored:,} records of the table {table} are used"
             config = config.with_warning(f"{part} ({config.origin('recordcount')}: recordcount)")
@@ -362,7 +373,7 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
 
 def _override_advice(manifest: Manifest, config: Config) -> str:
     """Return advice on how to override the manifest while keeping the load's other properties."""
-    loaded, wanted = {**_implied_values(config), **manifest.properties}, config.everything()
+    loaded, wanted = {**_defaults_for_omitted_properties(config), **manifest.properties}, config.everything()
     names = (
         name
         for name in (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_load_parameters(config))
@@ -390,7 +401,7 @@ def _parameter_warnings(manifest: Manifest, config: Config, table: str) -> Itera
         yield f"{used}, because the table {table} was loaded with it"
 
 
-def _with_absent_reads(config: Config, records: int, advice: str) -> Config:
+def _with_absent_record_reads(config: Config, records: int, advice: str) -> Config:
     """Convert a ``recordcount`` above the loaded count into reads of absent records, as go-ycsb scripts intend.
 
     Raises ``PropertyError`` unless this is a plain read-only run in go-ycsb mode.

@@ -80,7 +80,8 @@ def _parse_checkpoint(config: Config, name: str, text: str, loaded_with: Mapping
 def read_suspect_ranges(table: Table, names: Iterable[str]) -> SuspectRanges:
     """Return the record ranges that the named checkpoints mark as possibly lost."""
     return sum(
-        (SuspectRanges.from_checkpoint(table.parse_entry(name, FORMAT) or {}) for name in names), SuspectRanges()
+        (SuspectRanges.from_checkpoint(table.parse_metadata_entry(name, FORMAT) or {}) for name in names),
+        SuspectRanges(),
     )
 
 
@@ -114,23 +115,23 @@ class Checkpointer(NullObserver):
         """The bounds of the records that have been acknowledged, in this command or earlier ones."""
         self._end_of_records = self.part.end
         self._name = self.part.checkpoint_name(config)
-        self._writing: asyncio.Task[None] | None = None
+        self._write_task: asyncio.Task[None] | None = None
         self.has_batch_log = False
         """Whether each batch commits a log row together with its records, so that the log shows which records exist."""
         self.is_unverifiable = False
         """Whether the records cannot be verified, so that the load counts as complete only if no failover occurred."""
-        self._proven_until: int | None = None
+        self._rewound_to_record: int | None = None
         self._ended_cleanly = False
         """Whether the load has ended cleanly, without writing any record beyond its checkpoint."""
 
     @property
-    def is_in_doubt(self) -> bool:
+    def may_have_lost_records(self) -> bool:
         """Whether a possible failover may have lost acknowledged records that cannot be verified."""
         failover_watch = self.failover_watch
-        if not self.is_unverifiable or not (failover_watch.servers_lost or failover_watch.has_lost_metadata):
+        if not self.is_unverifiable or not (failover_watch.server_loss_count or failover_watch.has_lost_metadata):
             return False
         return bool(self.previously_loaded) or any(
-            span.stop > self.part.first + 1 for span in failover_watch.suspects.interruptions
+            span.stop > self.part.first + 1 for span in failover_watch.possibly_lost_ranges.interruptions
         )
 
     async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
@@ -139,7 +140,7 @@ class Checkpointer(NullObserver):
         old, new, parts = table.manifest, Manifest.from_config(config, seed), read_checkpoints(table, config)
         if is_resume_origin(config.origin("insertstart")):
             self.previously_loaded = range(
-                _first_written([each for each in parts.values() if each], part.first), part.first
+                _first_written_record([each for each in parts.values() if each], part.first), part.first
             )
         if (
             self.previously_loaded and old is not None and old.schema_parameters is None
@@ -170,9 +171,11 @@ class Checkpointer(NullObserver):
             warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
         self._first = self._checkpoint_start(parts)
         if not self.previously_loaded:
-            self.failover_watch.suspects += read_suspect_ranges(table, parts.keys() & {self._name}).before(part.first)
+            self.failover_watch.possibly_lost_ranges += read_suspect_ranges(table, parts.keys() & {self._name}).before(
+                part.first
+            )
         elif table.failover_watch is not None and not new.is_scenario:  # which means that the holes will be searched
-            self.failover_watch.suspects += suspect_ranges_for_resume(table, config, part.first)
+            self.failover_watch.possibly_lost_ranges += suspect_ranges_for_resume(table, config, part.first)
         await self._write()
         if new.total_records > (loaded := config.integer("recordcount")):
             notify(
@@ -205,14 +208,14 @@ class Checkpointer(NullObserver):
 
     def progress(self, progress: Progress) -> None:
         self.failover_watch.window_ended(progress.window)
-        if self._writing is None or self._writing.done():
-            self._advance()
-            self._writing = asyncio.create_task(self._write())
+        if self._write_task is None or self._write_task.done():
+            self._update_next_record()
+            self._write_task = asyncio.create_task(self._write())
 
     async def end(self, summary: Summary) -> None:
         """Store the final checkpoint after the last operation."""
         self.failover_watch.window_ended(summary.windows[-1] if summary.windows else None)
-        self._advance()
+        self._update_next_record()
         if summary.accounting.ok == summary.accounting.planned:
             self._next = self._end_of_records
         ended = summary.accounting
@@ -224,7 +227,7 @@ class Checkpointer(NullObserver):
     async def ensure_stored(self, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Write the last checkpoint again if an outage has kept it from being stored."""
         text = await self._build_checkpoint()
-        is_outdated = self._table.known_entries.get(self._name, text) != text
+        is_outdated = self._table.last_known_metadata.get(self._name, text) != text
         if is_outdated and (reason := await self._write_with_retries(self._name, text, notify)):
             warn(f"the last checkpoint of {self._table} was not stored ({reason}); load --resume stores it")
 
@@ -243,18 +246,18 @@ class Checkpointer(NullObserver):
 
     async def rewind_to(self, record: int) -> None:
         """Rewind the checkpoint to ``record``, overriding any progress stored by this or an earlier command."""
-        self._proven_until = record
+        self._rewound_to_record = record
         await self._write_with_timeout()
 
-    async def replace_suspect_ranges(self, holes: list[range]) -> None:
+    async def replace_suspect_ranges(self, lost_ranges: list[range]) -> None:
         """Update the checkpoint after a search for lost records: replace the ranges of possible losses with the ranges
         of actual losses."""
-        self.failover_watch.suspects = self.failover_watch.suspects.before(
+        self.failover_watch.possibly_lost_ranges = self.failover_watch.possibly_lost_ranges.before(
             self.previously_loaded.start
-        ) + SuspectRanges(holes)
+        ) + SuspectRanges(lost_ranges)
         await self._write_with_timeout()
 
-    def _advance(self) -> None:
+    def _update_next_record(self) -> None:
         part = self.part
         whole_turns = self._workload.loaded_operations() // part.batch
         self._next = min(part.end, part.first + whole_turns * part.batch * part.shards)
@@ -263,8 +266,8 @@ class Checkpointer(NullObserver):
         """Store the checkpoint, giving up after a few seconds if the database is unavailable."""
         with suppress(TimeoutError):
             async with asyncio.timeout(_WRITE_TIMEOUT_S):
-                if self._writing is not None and not self._writing.done():
-                    await self._writing
+                if self._write_task is not None and not self._write_task.done():
+                    await self._write_task
                 await self._write()
 
     async def _write(self) -> None:
@@ -272,10 +275,12 @@ class Checkpointer(NullObserver):
 
     async def _build_checkpoint(self) -> str:
         part = self.part._replace(first=self._first, next=self._next)
-        if (end := self._first if self.is_in_doubt else self._proven_until) is not None:
+        if (end := self._first if self.may_have_lost_records else self._rewound_to_record) is not None:
             part = part._replace(next=min(part.next, end))
             await self._delete_checkpoints_beyond(end)
-        suspects = self.failover_watch.suspects.before(part.next)  # --resume writes the later records anyway
+        suspects = self.failover_watch.possibly_lost_ranges.before(
+            part.next
+        )  # --resume writes the later records anyway
         checkpoint = {**FORMAT.version_field, **part._asdict(), **suspects.to_checkpoint(), **self._extra_fields()}
         if self.is_unverifiable and self._ended_cleanly and end is None:
             checkpoint["exact"] = True
@@ -291,7 +296,7 @@ class Checkpointer(NullObserver):
         )
 
 
-def _first_written(parts: list[LoadPart], end: int) -> int:
+def _first_written_record(parts: list[LoadPart], end: int) -> int:
     """Return the first record of the contiguous range up to ``end`` that the checkpoints show as written. For a shard,
     its own records suffice."""
     return min(

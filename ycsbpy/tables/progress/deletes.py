@@ -45,7 +45,7 @@ FORMAT = Format("note of deletes", key="format")
 _MAX_UNRECORDED_INTERVALS = 10
 """The number of one-second intervals for which a killed run may have deleted records without recording them. More
 missing records suggest data loss."""
-_MAX_IN_FLIGHT = 4096
+_MAX_IN_FLIGHT_DELETES = 4096
 _FINAL_READ_TIMEOUT_S = 2.0
 
 
@@ -61,17 +61,17 @@ class DeletedRanges:
     """The ranges of record numbers that runs have deleted, and those that killed runs may have deleted."""
 
     confirmed: tuple[range, ...] = ()
-    in_doubt: tuple[range, ...] = ()
+    possibly_deleted: tuple[range, ...] = ()
     suggests_data_loss: bool = False
     """Whether more records are missing than the delete rate of a killed run can explain."""
 
     def __bool__(self) -> bool:
-        return bool(self.confirmed or self.in_doubt)
+        return bool(self.confirmed or self.possibly_deleted)
 
     def remaining(self, records: range) -> list[range]:
         """Return the subranges of ``records`` that no run can have deleted."""
         parts, start = [], records.start
-        for gone in _join_ranges((*self.confirmed, *self.in_doubt)):
+        for gone in _join_ranges((*self.confirmed, *self.possibly_deleted)):
             parts.append(range(start, min(gone.start, records.stop)))
             start = max(start, gone.stop)
         return [part for part in (*parts, range(start, records.stop)) if part]
@@ -81,7 +81,9 @@ class DeletedRanges:
 
     def in_doubt_message(self, records: range = range(MAX_COUNT)) -> str:
         """Return a message that counts the ``records`` which a killed run may have deleted; empty if there are none."""
-        count = sum(len(range(max(one.start, records.start), min(one.stop, records.stop))) for one in self.in_doubt)
+        count = sum(
+            len(range(max(one.start, records.start), min(one.stop, records.stop))) for one in self.possibly_deleted
+        )
         if not count:
             return ""
         return f"a run that was killed, or still runs, may have deleted {format_count(count, 'record')}, now in doubt"
@@ -110,10 +112,10 @@ async def read_deleted_ranges(
 
     Sample reads confirm the result, because another tool may have reloaded the records.
     """
-    if table is None or (stored := table.parse_entry(DELETES_ENTRY, FORMAT)) is None:
+    if table is None or (stored := table.parse_metadata_entry(DELETES_ENTRY, FORMAT)) is None:
         return DeletedRanges()
     try:
-        recorded, unfinished = _parse_entry(stored, table)
+        recorded, unfinished = _parse_deleted_ranges(stored, table)
     except (KeyError, TypeError, ValueError):
         return DeletedRanges()
     done = tuple(
@@ -124,7 +126,11 @@ async def read_deleted_ranges(
         ]
     )
     doubtful = tuple(
-        [part for part in recorded.in_doubt if await sample_missing_fraction(driver, workload, part, include_gaps=True)]
+        [
+            part
+            for part in recorded.possibly_deleted
+            if await sample_missing_fraction(driver, workload, part, include_gaps=True)
+        ]
     )
     is_suspect = recorded.suggests_data_loss and bool(doubtful)
     if unfinished is not None:
@@ -134,11 +140,11 @@ async def read_deleted_ranges(
     return DeletedRanges(done, doubtful, is_suspect)
 
 
-def _parse_entry(stored: dict[str, Any], table: Table) -> tuple[DeletedRanges, _UnfinishedRun | None]:
+def _parse_deleted_ranges(stored: dict[str, Any], table: Table) -> tuple[DeletedRanges, _UnfinishedRun | None]:
     if "done" not in stored:  # the legacy format; a killed run has left its heartbeat behind
         oldest = _parse_number(stored["oldest"])
         was_killed = any(
-            user.numbers for name, user in table_writers(table).items() if name not in table.written_entries
+            user.numbers for name, user in table_writers(table).items() if name not in table.written_metadata
         )
         killed_run = (
             _UnfinishedRun(next=oldest, in_flight=MIN_UNUSED_RECORDS, max_likely_deletes=0) if was_killed else None
@@ -166,7 +172,7 @@ async def _find_end_of_deletes(driver: Driver | SyncDriver, workload: CoreWorklo
         return records.stop
     end = await first_unused_record(driver, workload, max(first, records.stop))
     gaps = known_gaps(workload)
-    following = (gaps.record_after(first, offset) for offset in range(min(2 * run.in_flight, _MAX_IN_FLIGHT)))
+    following = (gaps.record_after(first, offset) for offset in range(min(2 * run.in_flight, _MAX_IN_FLIGHT_DELETES)))
     near = [number for number in following if number < end]
     existing = await records_exist(driver, workload, near)
     return max((number + 1 for number, is_there in zip(near, existing, strict=True) if not is_there), default=first)
@@ -178,28 +184,28 @@ class _DeleteTracker:
     def __init__(self, table: Table, workload: CoreWorkload, before: DeletedRanges, in_flight: int) -> None:
         self._table, self._workload, self._earlier_deletes, self._in_flight = table, workload, before, in_flight
         self._next_to_delete = initial_records(workload).start
-        self._max_per_interval = 0
+        self._max_deletes_per_interval = 0
         """The maximum number of records that the run has deleted between two metadata updates."""
 
-    def _advance(self) -> None:
+    def _update_next_to_delete(self) -> None:
         position = max(self._next_to_delete, next_to_delete(self._workload))
         if position == self._workload.settings.recordcount:  # without inserts, the records end here at the latest
             position = max(self._next_to_delete, initial_records(self._workload).stop)
-        self._next_to_delete, self._max_per_interval = (
+        self._next_to_delete, self._max_deletes_per_interval = (
             position,
-            max(self._max_per_interval, position - self._next_to_delete),
+            max(self._max_deletes_per_interval, position - self._next_to_delete),
         )
 
-    async def renew(self) -> None:
-        self._advance()
+    async def save_progress(self) -> None:
+        self._update_next_to_delete()
         done = max(initial_records(self._workload).start, self._next_to_delete - self._in_flight)
-        likely = min(MAX_COUNT, 2 * self._in_flight + _MAX_UNRECORDED_INTERVALS * self._max_per_interval)
+        likely = min(MAX_COUNT, 2 * self._in_flight + _MAX_UNRECORDED_INTERVALS * self._max_deletes_per_interval)
         await self._write(done, _UnfinishedRun(done, self._in_flight, likely))
 
     async def end(self, driver: Driver | SyncDriver) -> None:
         """Store the final deleted range. The last records are read first, as their deletes may have failed or not
         run."""
-        self._advance()
+        self._update_next_to_delete()
         first, done = initial_records(self._workload).start, self._next_to_delete
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_FINAL_READ_TIMEOUT_S):
@@ -221,7 +227,7 @@ class _DeleteTracker:
             **FORMAT.version_field,
             "oldest": end,  # the only key that earlier releases read
             "done": [[part.start, part.stop] for part in now.confirmed],
-            "doubtful": [[part.start, part.stop] for part in now.in_doubt],
+            "doubtful": [[part.start, part.stop] for part in now.possibly_deleted],
             "suspect": now.suggests_data_loss,
             "unfinished": unfinished,
         }
@@ -243,9 +249,9 @@ async def track_deletes(
         return
     before = await read_deleted_ranges(driver, table, workload)
     tracker = _DeleteTracker(table, workload, before, job.settings.threadcount * job.settings.batch)
-    await tracker.renew()
+    await tracker.save_progress()
     try:
-        async with call_every_second(tracker.renew):
+        async with call_every_second(tracker.save_progress):
             yield
     finally:
         await tracker.end(driver)

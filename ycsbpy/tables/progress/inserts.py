@@ -40,7 +40,7 @@ __all__ = ["end_of_inserts", "narrow_insert_gaps", "read_insert_gaps", "track_in
 
 FORMAT = Format("note of inserts", key="format")
 
-_ENTRY_NAME_PATTERN = re.compile(rf"{INSERTS_ENTRY}(?:-(?P<shard>[0-9]{{1,4}}))?")
+_METADATA_KEY_PATTERN = re.compile(rf"{INSERTS_ENTRY}(?:-(?P<shard>[0-9]{{1,4}}))?")
 _READ_BATCH_SIZE = 256
 _PROGRESS_INTERVAL_S = 5.0
 
@@ -58,7 +58,7 @@ class _PendingInserts(NamedTuple):
     numbering: InsertNumbering
 
 
-class _InsertsEntry(NamedTuple):
+class _ShardInsertState(NamedTuple):
     """One shard's metadata entry about unacknowledged inserts. ``end`` is one past the last acknowledged record."""
 
     shard: int
@@ -67,11 +67,11 @@ class _InsertsEntry(NamedTuple):
     pending: _PendingInserts | None
 
 
-def _entry_name(shard: int) -> str:
+def _metadata_key(shard: int) -> str:
     return f"{INSERTS_ENTRY}-{shard}" if shard else INSERTS_ENTRY
 
 
-def _serialize(entry: _InsertsEntry) -> str:
+def _serialize(entry: _ShardInsertState) -> str:
     """Serialise a shard's unacknowledged inserts as compact JSON.
 
     Each record range is a list of its distance from the previous range and its length. If the range may also contain
@@ -88,7 +88,7 @@ def _serialize(entry: _InsertsEntry) -> str:
     return json.dumps(stored, separators=(",", ":"))
 
 
-def _parse(shard: int, stored: dict[str, Any]) -> _InsertsEntry:
+def _parse_shard_state(shard: int, stored: dict[str, Any]) -> _ShardInsertState:
     gaps, stop = [], 0
     for distance, length, *max_missing in stored["gaps"]:
         start = stop + _parse_number(distance)
@@ -103,7 +103,7 @@ def _parse(shard: int, stored: dict[str, Any]) -> _InsertsEntry:
         pending = _PendingInserts(
             _parse_number(members["insert"]), _parse_number(members["record"]), bool(members["may_be_sent"]), numbering
         )
-    return _InsertsEntry(shard, RecordGaps.coalesce(gaps), _parse_number(stored["end"]), pending)
+    return _ShardInsertState(shard, RecordGaps.coalesce(gaps), _parse_number(stored["end"]), pending)
 
 
 def _parse_number(value: object) -> int:
@@ -112,16 +112,18 @@ def _parse_number(value: object) -> int:
     return value
 
 
-def _read_entries(table: Table) -> list[_InsertsEntry]:
+def _read_shard_states(table: Table) -> list[_ShardInsertState]:
     entries = []
     for name in table.metadata:
-        if (found := _ENTRY_NAME_PATTERN.fullmatch(name)) and (stored := table.parse_entry(name, FORMAT)) is not None:
+        if (found := _METADATA_KEY_PATTERN.fullmatch(name)) and (
+            stored := table.parse_metadata_entry(name, FORMAT)
+        ) is not None:
             with suppress(KeyError, TypeError, ValueError):
-                entries.append(_parse(int(found["shard"] or 0), stored))
+                entries.append(_parse_shard_state(int(found["shard"] or 0), stored))
     return entries
 
 
-def _collect_gaps(entries: Iterable[_InsertsEntry], workload: CoreWorkload, end: int) -> RecordGaps:
+def _collect_gaps(entries: Iterable[_ShardInsertState], workload: CoreWorkload, end: int) -> RecordGaps:
     """Return the records below ``end`` whose inserts the metadata entries do not show as acknowledged."""
     gaps: list[RecordGap] = []
     for entry in entries:
@@ -153,7 +155,7 @@ async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Wo
     ``loaded`` is the first record that runs inserted. If none of their records exists, another tool has reloaded the
     table, and the result is 0.
     """
-    end = max((entry.end for entry in _read_entries(table)), default=0)
+    end = max((entry.end for entry in _read_shard_states(table)), default=0)
     if end > loaded and await sample_missing_fraction(driver, workload, range(loaded, end)) != 1:
         return end
     return 0
@@ -162,7 +164,7 @@ async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Wo
 async def read_insert_gaps(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
     """Load the ranges of unacknowledged inserts from the metadata into the workload, so that lookups skip them."""
     reset_insert_tracking(workload, RecordGaps(), 0)
-    if table is None or not (entries := _read_entries(table)):
+    if table is None or not (entries := _read_shard_states(table)):
         return
     loaded = 0 if table.manifest is None else table.manifest.total_records  # a load has filled the gaps below
     acknowledged_end = await end_of_inserts(driver, table, workload, loaded or initial_records(workload).stop)
@@ -199,7 +201,7 @@ async def narrow_insert_gaps(
             numbers = to_read[offset : offset + _READ_BATCH_SIZE]
             for number, is_there in zip(numbers, await records_exist(driver, workload, numbers), strict=True):
                 if not is_there and excused < gap.max_missing:
-                    _append_record(gaps, number)
+                    _add_record_to_gaps(gaps, number)
                     excused += 1
             reads += len(numbers)
             if time.monotonic() > last_progress_s + _PROGRESS_INTERVAL_S:
@@ -209,7 +211,7 @@ async def narrow_insert_gaps(
     return RecordGaps.coalesce(gaps)
 
 
-def _append_record(gaps: list[RecordGap], number: int) -> None:
+def _add_record_to_gaps(gaps: list[RecordGap], number: int) -> None:
     gap = RecordGap.from_range(range(number, number + 1))
     if gaps and gaps[-1].is_exact and gaps[-1].stop == number:
         gap = gaps.pop().join(gap)
@@ -222,9 +224,9 @@ class _InsertTracker:
     def __init__(self, table: Table, workload: CoreWorkload, inherited: RecordGaps, end: int) -> None:
         self._table, self._results = table, insert_tracker(workload)
         self._inherited_gaps, self._end = inherited, end
-        self._name = _entry_name(workload.settings.shard)
+        self._name = _metadata_key(workload.settings.shard)
 
-    def _build_entry(self, *, has_ended: bool) -> _InsertsEntry:
+    def _build_shard_state(self, *, has_ended: bool) -> _ShardInsertState:
         results = self._results
         results.update()
         self._inherited_gaps = results.without_rewritten(self._inherited_gaps)
@@ -234,19 +236,19 @@ class _InsertTracker:
             pending = _PendingInserts(
                 results.settled, results.record_number(results.settled), may_be_sent, results.numbering
             )
-        return _InsertsEntry(
+        return _ShardInsertState(
             results.numbering.shard,
             self._inherited_gaps | results.current_job_gaps(),
             max(self._end, results.end),
             pending,
         )
 
-    async def renew(self) -> bool:
+    async def save_progress(self) -> bool:
         """Update the metadata entry, and return whether the write succeeded."""
-        return not await self._table.write(self._name, _serialize(self._build_entry(has_ended=False)))
+        return not await self._table.write(self._name, _serialize(self._build_shard_state(has_ended=False)))
 
     async def end(self) -> None:
-        entry = self._build_entry(has_ended=True)
+        entry = self._build_shard_state(has_ended=True)
         if entry.gaps or entry.pending is not None:
             await self._table.write(self._name, _serialize(entry))
         else:
@@ -271,16 +273,16 @@ async def track_inserts(
         yield
         return
     numbering = insert_tracker(workload).numbering
-    inherited = [entry for entry in _read_entries(table) if entry.shard % numbering.shards == numbering.shard]
+    inherited = [entry for entry in _read_shard_states(table) if entry.shard % numbering.shards == numbering.shard]
     end = numbering.firstinsert
     if inherited and not job.settings.insert_from_found:
         with suppress(ClusterError):  # the run itself reports what is wrong with the database
             end = await first_unused_record(driver, workload, end)
     writer = _InsertTracker(table, workload, _collect_gaps(inherited, workload, end), end)
-    if await writer.renew():
-        await table.delete(*(_entry_name(entry.shard) for entry in inherited if entry.shard != numbering.shard))
+    if await writer.save_progress():
+        await table.delete(*(_metadata_key(entry.shard) for entry in inherited if entry.shard != numbering.shard))
     try:
-        async with call_every_second(writer.renew):
+        async with call_every_second(writer.save_progress):
             yield
     finally:
         await writer.end()

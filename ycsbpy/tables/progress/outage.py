@@ -22,7 +22,7 @@ __all__ = ["retry_after_outage"]
 
 T = TypeVar("T")
 
-_UNCLASSIFIED_RETRIES = 2
+_MAX_UNCLASSIFIED_ERROR_RETRIES = 2
 """The maximum number of retries after errors that are not known to be either transient or permanent."""
 _FIRST_PAUSE_S, _MAX_PAUSE_S = 0.1, 60.0
 _POLL_S, _PROGRESS_DELAY_S = 0.5, 5.0
@@ -43,7 +43,7 @@ async def retry_after_outage(
                 is_transient = cause.result.error in TRANSIENT_ERRORS
             else:
                 unclassified += 1
-                is_transient = unclassified <= _UNCLASSIFIED_RETRIES
+                is_transient = unclassified <= _MAX_UNCLASSIFIED_ERROR_RETRIES
             if not (is_transient and load_backoff(config)) or (max_outage_s and paused_s > max_outage_s):
                 raise
             notify(f"retrying after an error: {error}")

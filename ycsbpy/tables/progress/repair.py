@@ -71,8 +71,8 @@ async def plan_repair(
     search = LostRecordSearch(
         driver, job.workload, AcknowledgedRecords(checkpointer.part, kept), search_margin(job.settings), notify
     )
-    holes = await search.find_all(checkpointer.failover_watch.suspects)
-    if not checkpointer.failover_watch.servers_lost:  # otherwise, the suspect ranges are read again after the load
+    holes = await search.find_all(checkpointer.failover_watch.possibly_lost_ranges)
+    if not checkpointer.failover_watch.server_loss_count:  # otherwise, the suspect ranges are read again after the load
         await checkpointer.replace_suspect_ranges(holes.ranges)
     loads = [
         _repair_load_config(

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["FailoverWatch"]
 
 _STALL_THRESHOLD_NS = 500_000_000
-_DETECTION_WINDOWS = 4
+_ROLLBACK_DETECTION_WINDOWS = 4
 """The number of recent time windows whose records count as possibly lost after a metadata rollback. A command may need
 this long to notice the rollback."""
 
@@ -32,10 +32,10 @@ class FailoverWatch:
 
     def __init__(self, part: LoadPart, workload: Workload, heartbeat_timeout_s: float) -> None:
         self._part, self._workload, self._heartbeat_timeout_s = part, workload, heartbeat_timeout_s
-        self.suspects = SuspectRanges()
-        self.servers_lost = 0
+        self.possibly_lost_ranges = SuspectRanges()
+        self.server_loss_count = 0
         self.has_lost_metadata = False
-        self._positions = deque([part.first], maxlen=_DETECTION_WINDOWS)
+        self._positions = deque([part.first], maxlen=_ROLLBACK_DETECTION_WINDOWS)
         """The record number that the load had reached at the end of each recent time window."""
         self._last_window_s = math.inf
         self._stalled_earlier = False
@@ -43,17 +43,17 @@ class FailoverWatch:
     def on_server_lost(self) -> None:
         """Called when a connection breaks or a server changes its role. Marks the records being written as possibly
         lost."""
-        self.servers_lost += 1
+        self.server_loss_count += 1
         part, position = self._part, self._position()
         start = position
         if not has_numbered_records(self._workload):  # no search can find where the hole begins
             start = max(part.first, min(self._positions[0], position - part.batch * part.shards))
-        self.suspects += SuspectRanges([range(start, position + 1)])
+        self.possibly_lost_ranges += SuspectRanges([range(start, position + 1)])
 
     def window_ended(self, window: Window | None) -> None:
         position = self._position()
         if window is not None and any(one.service.max_ns >= _STALL_THRESHOLD_NS for one in window.series.values()):
-            self.suspects += SuspectRanges(stalls=[range(self._positions[-1], position)])
+            self.possibly_lost_ranges += SuspectRanges(stalls=[range(self._positions[-1], position)])
         self._positions.append(position)
         self._stalled_earlier, self._last_window_s = self._has_stalled(), monotonic()
 
@@ -62,14 +62,16 @@ class FailoverWatch:
         lost."""
         self.has_lost_metadata = True
         lately = [range(self._positions[0], self._position() + 1)]
-        self.suspects += SuspectRanges(stalls=lately) if self.servers_lost else SuspectRanges(interruptions=lately)
+        self.possibly_lost_ranges += (
+            SuspectRanges(stalls=lately) if self.server_loss_count else SuspectRanges(interruptions=lately)
+        )
 
     def explains_missing_metadata(self) -> bool:
         """Return whether a failover is the only explanation for the table's missing metadata.
 
         If this process has stalled, another command may instead have taken it for dead and dropped the table.
         """
-        return self.servers_lost > 0 and not self._has_stalled()
+        return self.server_loss_count > 0 and not self._has_stalled()
 
     def _has_stalled(self) -> bool:
         return self._stalled_earlier or monotonic() > self._last_window_s + self._heartbeat_timeout_s

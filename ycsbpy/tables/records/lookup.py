@@ -46,11 +46,11 @@ MIN_UNUSED_RECORDS = 64
 SAMPLE_SIZE = 32
 _PROBES_PER_ROUND = 64
 _LOOKAHEAD_ROUNDS = 4
-_DISTANT_OFFSETS = [
+_DISTANT_PROBE_OFFSETS = [
     round((MIN_UNUSED_RECORDS << step) * (1 + place * 0.618034 % 1)) for step in range(20) for place in range(8)
 ]
 
-LOOKAHEAD_OFFSETS = [*range(MIN_UNUSED_RECORDS), *_DISTANT_OFFSETS]
+LOOKAHEAD_OFFSETS = [*range(MIN_UNUSED_RECORDS), *_DISTANT_PROBE_OFFSETS]
 """The distances beyond a table's apparent last record at which reads confirm that no later record exists. The largest
 are about 60 million records."""
 

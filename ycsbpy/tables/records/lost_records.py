@@ -79,7 +79,7 @@ class AcknowledgedRecords:
     def __len__(self) -> int:
         return self.first_ranks[-1]
 
-    def record(self, rank: int) -> int:
+    def record_at_rank(self, rank: int) -> int:
         index = bisect_right(self.first_ranks, rank) - 1
         return self._part.record_at(self._ranges[index][rank - self.first_ranks[index]])
 
@@ -141,7 +141,7 @@ class LostRecordSearch:
         """Find and count the lost records. Search around each possible failover, and around each record that a spot
         check finds missing."""
         spans = [self._records.ranks(span) for span in suspects.interruptions]
-        spans += [range(rank, rank + 1) for rank in await self._missing_ranks(self._probes(suspects))]
+        spans += [range(rank, rank + 1) for rank in await self._missing_ranks(self._choose_spot_checks(suspects))]
         read_until = 0
         for span in merge_ranges(spans):
             await self._scan_from(span.start, -1, limit=read_until, at_least=0)
@@ -150,9 +150,9 @@ class LostRecordSearch:
                 read_until = await self._scan_from(start, 1, limit=len(self._records), at_least=span.stop - start)
         return self.lost
 
-    async def finds_any(self, suspects: SuspectRanges) -> bool:
+    async def is_any_lost(self, suspects: SuspectRanges) -> bool:
         """Return whether any record is found missing. Unlike ``find_all``, stop at the first one."""
-        if await self._missing_ranks(self._probes(suspects)):
+        if await self._missing_ranks(self._choose_spot_checks(suspects)):
             return True
         spans = map(self._records.ranks, suspects.interruptions)
         for around in merge_ranges(range(one.start - self._margin, one.stop + self._margin) for one in spans):
@@ -161,7 +161,7 @@ class LostRecordSearch:
                     return True
         return False
 
-    def _probes(self, suspects: SuspectRanges) -> list[int]:
+    def _choose_spot_checks(self, suspects: SuspectRanges) -> list[int]:
         """Choose records to spot-check where a loss is possible but unlikely. Return their indexes among the
         acknowledged records."""
         records = self._records
@@ -201,7 +201,7 @@ class LostRecordSearch:
         return start + direction * distance
 
     def _add_lost_range(self, first_rank: int, last_rank: int, missing: int) -> None:
-        hole = range(self._records.record(first_rank), self._records.record(last_rank) + 1)
+        hole = range(self._records.record_at_rank(first_rank), self._records.record_at_rank(last_rank) + 1)
         self.lost.ranges = merge_ranges([*self.lost.ranges, hole], gap=self._margin)
         self.lost.missing += missing
 
@@ -211,7 +211,7 @@ class LostRecordSearch:
         ranks, missing = [rank for rank in ranks if 0 <= rank < len(self._records)], []
         for at in range(0, len(ranks), _READ_BATCH_SIZE):
             some = ranks[at : at + _READ_BATCH_SIZE]
-            existing = await self._exist_with_retries([self._records.record(rank) for rank in some])
+            existing = await self._exist_with_retries([self._records.record_at_rank(rank) for rank in some])
             missing += [rank for rank, is_there in zip(some, existing, strict=True) if not is_there]
             self._reads += len(some)
             if monotonic() > self._last_progress_s + _PROGRESS_INTERVAL_S:

@@ -22,35 +22,35 @@ class RecordRecognizer:
     def __init__(self, configured: Manifest, stored: Manifest | None) -> None:
         loads = (stored or configured, configured)
         key_starts = [load.properties["keyprefix"].encode(errors="surrogateescape") for load in loads]
-        self._numbered_key = re.compile(b"(?:%s)-?(?P<number>[0-9]+)" % b"|".join(map(re.escape, key_starts)))
+        self._numbered_key_pattern = re.compile(b"(?:%s)-?(?P<number>[0-9]+)" % b"|".join(map(re.escape, key_starts)))
         field_starts = [load.properties["fieldnameprefix"].lower() for load in loads]
-        self._field = re.compile(f"(?:{'|'.join(map(re.escape, field_starts))})[0-9]+")
+        self._field_pattern = re.compile(f"(?:{'|'.join(map(re.escape, field_starts))})[0-9]+")
         self._first_fields = {f"{start}0" for start in field_starts}
-        self._loaded = range(0)
+        self._loaded_key_numbers = range(0)
         if stored is not None and not stored.is_scenario:
-            self._loaded = range(_MIN_HASHED_KEY, 2**63 + 1)
+            self._loaded_key_numbers = range(_MIN_HASHED_KEY, 2**63 + 1)
             if stored.properties["insertorder"] == "ordered":
-                self._loaded = range(stored.total_records)
+                self._loaded_key_numbers = range(stored.total_records)
 
-    def is_numbered(self, key: bytes) -> bool:
+    def is_numbered_key(self, key: bytes) -> bool:
         """Return whether a key consists of ``keyprefix`` and a number."""
-        return self._numbered_key.fullmatch(key) is not None
+        return self._numbered_key_pattern.fullmatch(key) is not None
 
     def was_loaded(self, key: bytes) -> bool:
         """Return whether the load described by the manifest could have generated this key. If so, a drop need not
         inspect the value."""
-        found = self._numbered_key.fullmatch(key)
-        return found is not None and int(found["number"][-30:]) in self._loaded
+        found = self._numbered_key_pattern.fullmatch(key)
+        return found is not None and int(found["number"][-30:]) in self._loaded_key_numbers
 
-    def is_field(self, name: str) -> bool:
+    def is_benchmark_field(self, name: str) -> bool:
         """Return whether a name consists of ``fieldnameprefix`` and a number. Case is ignored, as SQL changes it."""
-        return self._field.fullmatch(name.lower()) is not None
+        return self._field_pattern.fullmatch(name.lower()) is not None
 
-    def is_record(self, key: bytes, row: Row | None) -> bool:
+    def is_benchmark_record(self, key: bytes, row: Row | None) -> bool:
         """Return whether a key and its row look like a benchmark record.
 
         Applications may have a ``field1`` too, so a row whose key is not numbered must have ``field0``.
         """
-        if not row or not all(map(self.is_field, row)):
+        if not row or not all(map(self.is_benchmark_field, row)):
             return False
-        return self.is_numbered(key) or any(name.lower() in self._first_fields for name in row)
+        return self.is_numbered_key(key) or any(name.lower() in self._first_fields for name in row)

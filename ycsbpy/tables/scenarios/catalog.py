@@ -24,7 +24,11 @@ class ScenarioCatalog(Catalog):
 
     def __init__(self, inventory: ObjectInventory, dropper: ScenarioDropper) -> None:
         self.inventory, self.dropper = inventory, dropper
-        self._catalog, self.table_manager, self.names = inventory.catalog, inventory.table_manager, inventory.names
+        self._catalog, self.table_manager, self.table_names = (
+            inventory.catalog,
+            inventory.table_manager,
+            inventory.table_names,
+        )
 
     async def notes(self, table: str) -> dict[str, str]:
         if table == self.inventory.table:
@@ -43,7 +47,7 @@ class ScenarioCatalog(Catalog):
 
     async def is_empty(self, table: str) -> bool:
         """Return whether all of the scenario's tables are empty. False if it declares none, as its data are unknown."""
-        return bool(self.names) and await self.table_manager.are_empty(self.names)
+        return bool(self.table_names) and await self.table_manager.are_empty(self.table_names)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         return await self.dropper.drop(selection)

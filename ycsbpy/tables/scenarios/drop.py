@@ -18,8 +18,8 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaStage
 from ycsbpy.tables.metadata.kept_objects import KeepReason
-from ycsbpy.tables.scenarios.legacy import unlisted_objects
-from ycsbpy.tables.scenarios.ownership import format_object_names, use_guard
+from ycsbpy.tables.scenarios.legacy import find_unrecorded_objects
+from ycsbpy.tables.scenarios.ownership import format_object_names, use_schema_guard
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
@@ -54,9 +54,11 @@ class ScenarioDropper:
     async def confirmation_prompt(self) -> str:
         """Return a prompt that lists what would be deleted and kept. Raises ``UsageError`` if the drop is not
         allowed."""
-        state, kept = await self._plan(await self._require_ownership())
-        doomed = self._format_by_kind([*await self._key_table(), *state.owned_tables], state.created.objects)
-        if self._should_call_before_drop(state):
+        ownership, kept = await self._plan_drop(await self._require_ownership())
+        doomed = self._format_by_kind(
+            [*await self._existing_key_value_tables(), *ownership.owned_tables], ownership.created.objects
+        )
+        if self._should_call_before_drop(ownership):
             doomed.append("whatever before_drop removes")
         location = f"{self._driver.name} at {self._driver.describe().get('address', 'its server')}"
         if database := await self._table_manager.database_name():
@@ -65,36 +67,36 @@ class ScenarioDropper:
             f"From {location}, this deletes:",
             *map(_TEXT_WRAPPER.fill, doomed or ["only the scenario's metadata"]),
         ]
-        if staying := await self._describe_kept(state, kept):
+        if staying := await self._describe_retained_objects(ownership, kept):
             lines += ["It keeps:", *map(_TEXT_WRAPPER.fill, staying)]
         return "\n".join([*lines, "Delete?"])
 
     async def drop(self, selection: Selection) -> Sequence[str]:
         """Drop the scenario's objects, and return the lines to print. Even ``--all-keys`` drops no other object."""
         recorded = await self._require_ownership()
-        state, kept = await self._plan(recorded)
-        not_found = await self._describe_missing(recorded, [*state.created.objects, *kept])
+        ownership, kept = await self._plan_drop(recorded)
+        not_found = await self._describe_missing(recorded, [*ownership.created.objects, *kept])
         try:
-            self._remaining_objects, kept = await self._delete(state, kept, selection.say, is_requested=True)
+            self._remaining_objects, kept = await self._delete(ownership, kept, selection.say, is_requested=True)
         except ClusterError as error:
-            if not (gone := await self._already_deleted(state)):
+            if not (gone := await self._already_deleted(ownership)):
                 raise
             selection.dropped_whole()
             raise ClusterError(f"{error}; gone already: {printable(', '.join(gone), 1000)}") from error
-        if key_table := await self._key_table():
+        if key_table := await self._existing_key_value_tables():
             await self._table_manager.drop_key_table(self._inventory.table)
         shared, taken = self._remaining_objects.objects, self._removed_by_before_drop
         dropped = self._format_by_kind(
-            [name for name in (*key_table, *state.owned_tables) if name not in taken],
-            [each for each in state.created.objects if each not in shared and each not in taken],
+            [name for name in (*key_table, *ownership.owned_tables) if name not in taken],
+            [each for each in ownership.created.objects if each not in shared and each not in taken],
         )
         lines = [f"dropped {'; '.join(dropped)}" if dropped else "the scenario has no data of its own to drop"]
         renamed = self._format_by_kind(
-            [name for name in state.owned_tables if name in taken],
-            [each for each in state.created.objects if each in taken],
+            [name for name in ownership.owned_tables if name in taken],
+            [each for each in ownership.created.objects if each in taken],
         )
         lines += [f"before_drop has renamed or removed {text}" for text in renamed]
-        lines += [f"kept {text}" for text in await self._describe_kept(state, kept)]
+        lines += [f"kept {text}" for text in await self._describe_retained_objects(ownership, kept)]
         lines += [f"kept {text}, which others use" for text in self._format_by_kind([], shared)]
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
 
@@ -104,32 +106,32 @@ class ScenarioDropper:
             await self._inventory.write(self._remaining_objects)
 
     async def drop_empty_tables(
-        self, state: Ownership, notify: Callable[[str], None]
+        self, ownership: Ownership, notify: Callable[[str], None]
     ) -> tuple[CreatedObjects, KeptObjects]:
         """Drop the empty tables of an earlier load, before the schema is recreated.
 
         Return what remains: the objects that the scenario still owns, and those that it must not delete. Raises
         ``UsageError`` if a table has rows.
         """
-        state, kept = await self._plan(state)
+        ownership, kept = await self._plan_drop(ownership)
         if (
-            state.created.lacks_object_list
+            ownership.created.lacks_object_list
         ):  # only a drop that the user has asked for lets the schema replace such a table
             kept |= {
                 each: KeepReason.DOUBTFUL for each in kept if each.kind == "table" and kept[each] is KeepReason.UNLISTED
             }
-        return await self._delete(state, kept, notify, is_requested=False)
+        return await self._delete(ownership, kept, notify, is_requested=False)
 
-    async def check_tables_empty(self, state: Ownership) -> None:
+    async def check_tables_empty(self, ownership: Ownership) -> None:
         """Raise ``UsageError`` if clearing the earlier load's tables would delete rows. Nothing is written."""
-        await self._check_no_rows(*await self._plan(state))
+        await self._check_no_rows(*await self._plan_drop(ownership))
 
-    async def _check_no_rows(self, state: Ownership, kept: KeptObjects) -> None:
-        objects = list(state.created.objects)
-        if self._should_call_before_drop(state):
+    async def _check_no_rows(self, ownership: Ownership, kept: KeptObjects) -> None:
+        objects = list(ownership.created.objects)
+        if self._should_call_before_drop(ownership):
             objects += [each for each, reason in kept.items() if reason.allows_replacement(SchemaHook.BEFORE_DROP)]
         names = [
-            *state.owned_tables,
+            *ownership.owned_tables,
             *(each.reference for each in objects if each.kind in ("table", "materialized view")),
         ]
         if names and not await self._table_manager.are_empty(names):
@@ -139,18 +141,18 @@ class ScenarioDropper:
             )
 
     async def _require_ownership(self) -> Ownership:
-        state = await self._inventory.ownership()
-        if state.unowned_tables:
-            raise await self._inventory.ownership_error(state, "so nothing is dropped")
-        return state
+        ownership = await self._inventory.ownership()
+        if ownership.unowned_tables:
+            raise await self._inventory.ownership_error(ownership, "so nothing is dropped")
+        return ownership
 
-    async def _plan(self, state: Ownership) -> tuple[Ownership, KeptObjects]:
+    async def _plan_drop(self, ownership: Ownership) -> tuple[Ownership, KeptObjects]:
         """Divide the objects into those to delete (as an ``Ownership``) and those to keep."""
-        created, kept = await self._inventory.verify_objects(state)
-        if created.lacks_object_list and (created.is_ready or state.owned_tables):
-            kept = await unlisted_objects(self._table_manager, self._inventory.scenario) | kept
+        created, kept = await self._inventory.verify_objects(ownership)
+        if created.lacks_object_list and (created.is_schema_ready or ownership.owned_tables):
+            kept = await find_unrecorded_objects(self._table_manager, self._inventory.scenario) | kept
         of_before_run = [each for each in kept if kept[each] is KeepReason.BEFORE_RUN]
-        views = await self._table_manager.dependent_views(of_before_run, state.owned_tables, created.objects)
+        views = await self._table_manager.dependent_views(of_before_run, ownership.owned_tables, created.objects)
         created = replace(
             created, objects=(*created.objects, *views)
         )  # like an index, such a view has no data of its own
@@ -158,52 +160,52 @@ class ScenarioDropper:
         kept = {
             each: reason for each, reason in kept.items() if each.identity not in tables and each not in created.objects
         }
-        return replace(state, created=created), kept
+        return replace(ownership, created=created), kept
 
     async def _delete(
-        self, state: Ownership, kept: KeptObjects, notify: Callable[[str], None], *, is_requested: bool
+        self, ownership: Ownership, kept: KeptObjects, notify: Callable[[str], None], *, is_requested: bool
     ) -> tuple[CreatedObjects, KeptObjects]:
         inventory, manager = self._inventory, self._table_manager
         if not is_requested:
-            await self._check_no_rows(state, kept)
-            await inventory.write(replace(state.stored or state.created, stage=SchemaStage.NONE))
-        if self._should_call_before_drop(state):
-            rights = inventory.rights(SchemaHook.BEFORE_DROP, state, kept, notify)
-            rights.may_remove_user_objects = not self._can_guard_before_drop(state)
-            with use_guard(manager.create_schema_guard(rights)):
-                drop_proven = partial(self._drop_still_owned, state, notify)
+            await self._check_no_rows(ownership, kept)
+            await inventory.write(replace(ownership.stored_objects or ownership.created, stage=SchemaStage.NONE))
+        if self._should_call_before_drop(ownership):
+            rights = inventory.hook_permissions(SchemaHook.BEFORE_DROP, ownership, kept, notify)
+            rights.may_remove_user_objects = not self._can_validate_drop_hook(ownership)
+            with use_schema_guard(manager.create_schema_guard(rights)):
+                drop_proven = partial(self._drop_still_owned, ownership, notify)
                 await drop_with_hooks(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
         else:
-            await manager.drop(state.owned_tables, state.created.objects, notify, all_or_nothing=True)
+            await manager.drop(ownership.owned_tables, ownership.created.objects, notify, all_or_nothing=True)
         await manager.clear_load_log(inventory.table)
         existing = {each.reference for each in await manager.objects_named_like(list(kept))}
         kept = {each: reason for each, reason in kept.items() if each.reference in existing}
-        await inventory.kept_store.write(kept)
-        tables = {name: state.created.tables[name] for name in await self._undeclared_tables(state)}
-        return CreatedObjects(tables, tuple(await manager.verified_objects(state.created.objects))), kept
+        await inventory.kept_object_store.write(kept)
+        tables = {name: ownership.created.tables[name] for name in await self._undeclared_tables(ownership)}
+        return CreatedObjects(tables, tuple(await manager.verified_objects(ownership.created.objects))), kept
 
-    async def _drop_still_owned(self, state: Ownership, notify: Callable[[str], None]) -> None:
+    async def _drop_still_owned(self, ownership: Ownership, notify: Callable[[str], None]) -> None:
         """Drop the objects that the scenario still owns after ``before_drop``, which may have renamed tables."""
         manager, lasting = self._table_manager, self._table_manager.stable_identity
-        present = await manager.identities(state.owned_tables)
-        tables = [name for name in present if lasting(present[name]) == lasting(state.existing_tables[name])]
-        objects = await manager.verified_objects(state.created.objects)
-        if self._can_guard_before_drop(state):
+        present = await manager.identities(ownership.owned_tables)
+        tables = [name for name in present if lasting(present[name]) == lasting(ownership.existing_tables[name])]
+        objects = await manager.verified_objects(ownership.created.objects)
+        if self._can_validate_drop_hook(ownership):
             references = {each.reference for each in objects}
-            gone = (each for each in state.created.objects if each.reference not in references)
-            self._removed_by_before_drop = [*set(state.owned_tables).difference(tables), *gone]
-        await manager.drop(tables, objects, notify, all_or_nothing=self._can_guard_before_drop(state))
+            gone = (each for each in ownership.created.objects if each.reference not in references)
+            self._removed_by_before_drop = [*set(ownership.owned_tables).difference(tables), *gone]
+        await manager.drop(tables, objects, notify, all_or_nothing=self._can_validate_drop_hook(ownership))
 
-    def _can_guard_before_drop(self, state: Ownership) -> bool:
+    def _can_validate_drop_hook(self, ownership: Ownership) -> bool:
         """Return whether the ``before_drop`` hook can be restricted to the scenario's own objects. That requires a
         complete list of them."""
         return (
             self._table_manager.has_non_table_objects
             and self._inventory.workload.needs_load
-            and not state.created.lacks_object_list
+            and not ownership.created.lacks_object_list
         )
 
-    def _should_call_before_drop(self, state: Ownership) -> bool:
+    def _should_call_before_drop(self, ownership: Ownership) -> bool:
         """Return whether to call the scenario's ``before_drop`` hook.
 
         If the schema was not fully created, the names in the hook may refer to the user's objects. The hook then runs
@@ -211,59 +213,63 @@ class ScenarioDropper:
         """
         if not self._has_before_drop:
             return False
-        leaves_no_metadata = not (self._inventory.names or self._inventory.workload.needs_load)
+        leaves_no_metadata = not (self._inventory.table_names or self._inventory.workload.needs_load)
         return (
-            state.created.is_ready or leaves_no_metadata or (state.has_metadata and self._can_guard_before_drop(state))
+            ownership.created.is_schema_ready
+            or leaves_no_metadata
+            or (ownership.has_metadata and self._can_validate_drop_hook(ownership))
         )
 
-    async def _key_table(self) -> list[str]:
+    async def _existing_key_value_tables(self) -> list[str]:
         table = self._inventory.table
         return [table] if self._has_keys and await self._table_manager.has_key_table(table) else []
 
-    async def _undeclared_tables(self, state: Ownership) -> dict[str, str]:
+    async def _undeclared_tables(self, ownership: Ownership) -> dict[str, str]:
         """Return the tables that a load created but the scenario no longer declares, each with its current identity
         (such as an OID)."""
         return await self._table_manager.identities(
-            [name for name in state.created.tables if name not in state.existing_tables]
+            [name for name in ownership.created.tables if name not in ownership.existing_tables]
         )
 
     # -- messages
 
-    async def _describe_kept(self, state: Ownership, kept: KeptObjects) -> list[str]:
+    async def _describe_retained_objects(self, ownership: Ownership, kept: KeptObjects) -> list[str]:
         """Describe the objects that the drop leaves in place, with reasons. Indexes and triggers of known tables are
         not listed separately."""
-        unnamed = await self._undeclared_tables(state)
-        proven = await self._table_manager.verified_tables(state.created.tables, unnamed)
+        unnamed = await self._undeclared_tables(ownership)
+        proven = await self._table_manager.verified_tables(ownership.created.tables, unnamed)
         texts = [f"{text}, which tables= does not name any more" for text in self._format_by_kind(proven, [])]
-        parents = {*state.owned_tables, *(each.name for each in (*state.created.objects, *kept))}
+        parents = {*ownership.owned_tables, *(each.name for each in (*ownership.created.objects, *kept))}
         for reason in KeepReason:
             tables = [name for name in unnamed if name not in proven and reason is KeepReason.REPLACED]
             objects = [each for each in kept if kept[each] is reason and not (each.table and each.table in parents)]
             texts += [f"{text}, {reason.value}" for text in self._format_by_kind(tables, objects)]
         return texts
 
-    async def _describe_missing(self, state: Ownership, existing: Iterable[DatabaseObject]) -> list[str]:
+    async def _describe_missing(self, ownership: Ownership, existing: Iterable[DatabaseObject]) -> list[str]:
         """Describe the objects that the load created but that no longer exist. Redis key prefixes are skipped, as they
         may just have no keys."""
         present = {
-            *state.existing_tables,
-            *await self._undeclared_tables(state),
+            *ownership.existing_tables,
+            *await self._undeclared_tables(ownership),
             *(each.reference for each in existing),
         }
-        tables = [name for name, identity in state.created.tables.items() if identity and name not in present]
-        return self._format_by_kind(tables, [each for each in state.created.objects if each.reference not in present])
+        tables = [name for name, identity in ownership.created.tables.items() if identity and name not in present]
+        return self._format_by_kind(
+            tables, [each for each in ownership.created.objects if each.reference not in present]
+        )
 
-    async def _already_deleted(self, state: Ownership) -> list[str]:
+    async def _already_deleted(self, ownership: Ownership) -> list[str]:
         """Return the names of the objects that a failed drop has already deleted, if the database responds."""
         gone = []
         with suppress(ClusterError):
             present, left = (
-                await self._table_manager.identities(state.owned_tables),
-                await self._table_manager.verified_objects(state.created.objects),
+                await self._table_manager.identities(ownership.owned_tables),
+                await self._table_manager.verified_objects(ownership.created.objects),
             )
-            gone += [name for name in state.owned_tables if name not in present]
-            gone += [each.name for each in state.created.objects if each not in left]
-        if self._should_call_before_drop(state) and not self._can_guard_before_drop(state):
+            gone += [name for name in ownership.owned_tables if name not in present]
+            gone += [each.name for each in ownership.created.objects if each not in left]
+        if self._should_call_before_drop(ownership) and not self._can_validate_drop_hook(ownership):
             gone.append("what before_drop removes")
         return gone
 

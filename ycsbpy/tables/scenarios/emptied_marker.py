@@ -27,7 +27,7 @@ async def record_run_start(table: Table) -> None:
 
 async def record_run_end(table: Table) -> None:
     """Remove the "emptied" marker unless the tables are empty. Raises ``ClusterError`` or ``TimeoutError``."""
-    if EMPTIED_MARKER not in table.written_entries or table.is_lost:
+    if EMPTIED_MARKER not in table.written_metadata or table.is_lost:
         return
     async with asyncio.timeout(_CHECK_TIMEOUT_S):
         if not await table.is_empty():
@@ -40,5 +40,5 @@ async def record_load_end(table: Table, inventory: ObjectInventory) -> None:
     if EMPTIED_MARKER in table.metadata:
         await table.delete(EMPTIED_MARKER)
     created = await inventory.read_created_objects()
-    if created is not None and created.is_ready and created.was_left_empty != await table.is_empty():
+    if created is not None and created.is_schema_ready and created.was_left_empty != await table.is_empty():
         await inventory.write(replace(created, was_left_empty=not created.was_left_empty))

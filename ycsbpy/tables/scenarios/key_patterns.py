@@ -22,10 +22,10 @@ __all__ = ["key_pattern"]
 
 _SAMPLES_PER_STEP = 100
 _MAX_KEY_GROUPS = 32
-_MAX_TAG_VALUES = 4
-_WORD = re.compile(rb"[A-Za-z_.-]*")
-_WORD_AND_SEPARATOR = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
-_TAG_BYTES = re.compile(rb"[ -/:-~]+")  # printable, but no digits
+_MAX_DISTINCT_TAG_BYTES = 4
+_WORD_PATTERN = re.compile(rb"[A-Za-z_.-]*")
+_WORD_AND_SEPARATOR_PATTERN = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
+_TAG_BYTES_PATTERN = re.compile(rb"[ -/:-~]+")  # printable, but no digits
 
 
 def key_pattern(config: ScenarioConfig, *, load_only: bool = False) -> Callable[[bytes], bool] | None:
@@ -43,7 +43,7 @@ def key_pattern(config: ScenarioConfig, *, load_only: bool = False) -> Callable[
     if None in patterns:
         return None
     if isinstance(config.source, Script):  # a rare branch may write keys such as b"refund/%d"
-        literals = re.findall(rb"""\bb["'](%s)""" % _WORD_AND_SEPARATOR.pattern, config.source.source)
+        literals = re.findall(rb"""\bb["'](%s)""" % _WORD_AND_SEPARATOR_PATTERN.pattern, config.source.source)
         patterns += map(re.escape, literals)
     matches = re.compile(b"|".join(filter(None, patterns)), re.DOTALL).match
     return lambda key: matches(key) is not None
@@ -65,13 +65,13 @@ def _sample_keys(config: ScenarioConfig, *, load_only: bool) -> set[bytes]:
 
 def _key_group(key: bytes) -> bytes:
     """Return the prefix by which keys are grouped: the first word and its separator, or else the first byte."""
-    word = _WORD_AND_SEPARATOR.match(key)
+    word = _WORD_AND_SEPARATOR_PATTERN.match(key)
     return word[0] if word else key[:1]
 
 
 def _prefix_pattern(keys: Collection[bytes]) -> bytes | None:
     """Return a regular expression for the common prefix of the keys, or ``None`` if they start with a number."""
-    if word := _WORD_AND_SEPARATOR.match(min(keys)):
+    if word := _WORD_AND_SEPARATOR_PATTERN.match(min(keys)):
         return re.escape(word[0])
     start = _leading_word(min(keys)) or min(keys)[:1]
     while not max(keys).startswith(start):
@@ -94,12 +94,12 @@ def _binary_layout_pattern(keys: Collection[bytes]) -> bytes:
     expression = b""
     for column in zip(*keys, strict=False):  # as far as the shortest key goes
         values = bytes(sorted(set(column)))
-        is_tag = len(values) <= _MAX_TAG_VALUES and _TAG_BYTES.fullmatch(values)
+        is_tag = len(values) <= _MAX_DISTINCT_TAG_BYTES and _TAG_BYTES_PATTERN.fullmatch(values)
         expression += b"[%s]" % re.escape(values) if is_tag else b"."
     have_one_length = len(set(map(len, keys))) == 1
     return expression + rb"\Z" if have_one_length else expression
 
 
 def _leading_word(key: bytes) -> bytes:
-    found = _WORD.match(key)
+    found = _WORD_PATTERN.match(key)
     return found[0] if found else b""

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.tables.metadata.kept_objects import KeptObjects
 
-__all__ = ["infer_created_objects", "split_legacy_objects", "unlisted_objects"]
+__all__ = ["find_unrecorded_objects", "infer_created_objects", "split_legacy_objects"]
 
 _VERSIONS_WITHOUT_OBJECT_LIST = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
@@ -35,7 +35,7 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
     stored = json.loads(manifest)
     is_old = str(stored.get("version")).startswith(_VERSIONS_WITHOUT_OBJECT_LIST)
     if is_old and stored["workload"] == f"scenario {scenario.name}":
-        return CreatedObjects(stage=SchemaStage.READY, lacks_object_list=True, sent_ddl=None)
+        return CreatedObjects(stage=SchemaStage.READY, lacks_object_list=True, sent_ddl_checksums=None)
     return CreatedObjects(stage=SchemaStage.READY)
 
 
@@ -47,7 +47,7 @@ async def split_legacy_objects(
     Objects that a ``before_run`` hook may have created or renamed are not owned. The hook may since have been removed
     from the scenario, so a table stays owned only if the load's statements create it.
     """
-    created_objects = replace(created_objects, checksums={})
+    created_objects = replace(created_objects, hook_checksums={})
     if not (created_objects.objects or scenario._writing_before_run_steps):
         return created_objects, {}
     load_texts, run_texts = _load_statements(scenario), collect_literals(scenario._writing_before_run_steps)
@@ -73,7 +73,7 @@ async def split_legacy_objects(
     ), kept
 
 
-async def unlisted_objects(manager: ScenarioTableManager, scenario: Scenario) -> KeptObjects:
+async def find_unrecorded_objects(manager: ScenarioTableManager, scenario: Scenario) -> KeptObjects:
     """Return the existing objects that a load before version 0.6.0 probably created without recording them."""
     created, renamed = await manager.find_defined_objects(
         [*_load_statements(scenario), *collect_literals(scenario._writing_before_run_steps)]

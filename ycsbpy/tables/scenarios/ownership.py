@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.metadata.kept_objects import KeptObjects
 
-__all__ = ["ObjectInventory", "Ownership", "format_object_names", "use_guard"]
+__all__ = ["ObjectInventory", "Ownership", "format_object_names", "use_schema_guard"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class Ownership:
     created: CreatedObjects
     """The objects that the metadata lists as created by the scenario, minus any that an earlier release listed
     wrongly."""
-    stored: CreatedObjects | None
+    stored_objects: CreatedObjects | None
     disowned: KeptObjects
     """The objects that an earlier release recorded as the scenario's, but which the scenario does not own."""
     has_manifest: bool
@@ -48,7 +48,7 @@ class Ownership:
     """Maps the name of each existing scenario table to its identity in the database, such as PostgreSQL's OID."""
     owned_tables: Sequence[str]
     """The existing tables that the scenario is proven to have created."""
-    missing: Sequence[str]
+    missing_tables: Sequence[str]
     """The declared tables that do not exist. A Redis key prefix that the load has recorded never counts as missing, as
     it may just have no keys."""
 
@@ -59,12 +59,12 @@ class Ownership:
 
     @property
     def has_metadata(self) -> bool:
-        return self.stored is not None
+        return self.stored_objects is not None
 
     @property
     def is_legacy(self) -> bool:
         """Whether a release before 0.7.0 wrote the list of created objects."""
-        return self.stored is not None and self.stored.checksums is None
+        return self.stored_objects is not None and self.stored_objects.hook_checksums is None
 
 
 class ObjectInventory:
@@ -80,25 +80,25 @@ class ObjectInventory:
         uses_metadata: bool,
     ) -> None:
         self.catalog, self.table_manager, self.table, self.workload = catalog, manager, table, workload
-        self.names, self.scenario = workload.tables, workload.scenario
+        self.table_names, self.scenario = workload.tables, workload.scenario
         self.uses_metadata = uses_metadata
-        self.kept_store = KeptObjectStore(
+        self.kept_object_store = KeptObjectStore(
             catalog, table, self.scenario.name, may_write=uses_metadata and manager.has_non_table_objects
         )
         self.absent_tables: set[str] = set()
         """The declared tables that did not exist when the run began. Tracked only for a scenario without a load, whose
         run may create them."""
         self._table_ids_before_run: Collection[str] = ()
-        self._last_entry = ""
+        self._last_created_objects_json = ""
         """The serialised list of created objects, as this command last read or wrote it."""
-        self._in_memory_entry: CreatedObjects | None = None
+        self._in_memory_created_objects: CreatedObjects | None = None
         """The list of created objects with ``--ignore-manifest``, when it is kept only in memory."""
 
     # -- the list of created objects
 
     async def read_metadata(self) -> dict[str, str]:
         metadata = await self.catalog.notes(self.table)
-        self._last_entry = metadata.get(CREATED_OBJECTS_ENTRY, self._last_entry)
+        self._last_created_objects_json = metadata.get(CREATED_OBJECTS_ENTRY, self._last_created_objects_json)
         return metadata
 
     async def read_created_objects(self) -> CreatedObjects | None:
@@ -106,19 +106,19 @@ class ObjectInventory:
 
     async def write(self, created: CreatedObjects) -> None:
         if self.uses_metadata:
-            self._last_entry = created.serialize()
-            await self.catalog.write_note(self.table, CREATED_OBJECTS_ENTRY, self._last_entry)
+            self._last_created_objects_json = created.serialize()
+            await self.catalog.write_note(self.table, CREATED_OBJECTS_ENTRY, self._last_created_objects_json)
         else:
-            self._in_memory_entry = created
+            self._in_memory_created_objects = created
 
     async def restore_created_objects(self) -> None:
         """Rewrite the list of created objects if the database has lost it, as Redis does on a restart.
 
         Data written since the loss can then be dropped, and the next load replaces it.
         """
-        if not self._last_entry or CREATED_OBJECTS_ENTRY in await self.read_metadata():
+        if not self._last_created_objects_json or CREATED_OBJECTS_ENTRY in await self.read_metadata():
             return
-        state = await self._resolve_ownership(CreatedObjects.parse(self._last_entry, self.table), "")
+        state = await self._resolve_ownership(CreatedObjects.parse(self._last_created_objects_json, self.table), "")
         if state.owned_tables:
             await self.write(replace(state.created, stage=SchemaStage.NONE))
 
@@ -129,7 +129,7 @@ class ObjectInventory:
         manifest = Manifest.parse(metadata.get(MANIFEST_ENTRY, ""), table)
         if manifest is not None and not manifest.is_scenario:
             raise UsageError(f"the table {printable(table)} belongs to another workload; name another with --table")
-        stored = self._in_memory_entry or CreatedObjects.parse(metadata.get(CREATED_OBJECTS_ENTRY, ""), table)
+        stored = self._in_memory_created_objects or CreatedObjects.parse(metadata.get(CREATED_OBJECTS_ENTRY, ""), table)
         return await self._resolve_ownership(stored, metadata[MANIFEST_ENTRY] if manifest else "")
 
     async def _resolve_ownership(self, stored: CreatedObjects | None, manifest: str) -> Ownership:
@@ -137,15 +137,17 @@ class ObjectInventory:
         disowned: KeptObjects = {}
         if stored is None and manifest:
             created = infer_created_objects(manifest, self.scenario)
-        elif created.checksums is None:
+        elif created.hook_checksums is None:
             created, disowned = await split_legacy_objects(created, self.table_manager, self.scenario)
-        present = await self.table_manager.identities(list(dict.fromkeys([*self.names, *created.planned_tables])))
+        present = await self.table_manager.identities(list(dict.fromkeys([*self.table_names, *created.planned_tables])))
         if self.scenario._tables_function is not None:  # noqa: SLF001  a load with other parameters has other names
-            others = await self.table_manager.identities([name for name in created.tables if name not in self.names])
+            others = await self.table_manager.identities(
+                [name for name in created.tables if name not in self.table_names]
+            )
             present |= {name: others[name] for name in await self.table_manager.verified_tables(created.tables, others)}
         unnamed = {each.identity for each in created.objects}  # tables= may name them only now
         recorded = {**{name: identity for name, identity in present.items() if identity in unnamed}, **created.tables}
-        missing = [name for name in self.names if name not in present and recorded.get(name) != ""]
+        missing = [name for name in self.table_names if name not in present and recorded.get(name) != ""]
         owned_tables = await self.table_manager.verified_tables(recorded, present)
         return Ownership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
 
@@ -158,7 +160,7 @@ class ObjectInventory:
         proven = await manager.verified_objects(state.created.objects)
         owned = {each.reference for each in proven}
         entries = {each: KeepReason.REPLACED for each in state.created.objects if each.reference not in owned}
-        entries |= await self.kept_store.read() | state.disowned
+        entries |= await self.kept_object_store.read() | state.disowned
         kept: KeptObjects = {}
         for reason in KeepReason:
             objects = [each for each in entries if entries[each] is reason]
@@ -167,21 +169,21 @@ class ObjectInventory:
             kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
         return replace(state.created, objects=tuple(proven)), kept
 
-    def rights(
-        self, purpose: SchemaHook, state: Ownership, kept: KeptObjects, notify: Callable[[str], None]
+    def hook_permissions(
+        self, hook: SchemaHook, state: Ownership, kept: KeptObjects, notify: Callable[[str], None]
     ) -> HookPermissions:
-        replaceable = [each for each, reason in kept.items() if reason.allows_replacement(purpose)]
+        replaceable = [each for each, reason in kept.items() if reason.allows_replacement(hook)]
         created = state.created
         rights = HookPermissions(
-            purpose,
-            self.names,
+            hook,
+            self.table_names,
             state.owned_tables,
             created.objects,
             replaceable,
             notify,
-            is_schema_done=created.is_ready,
+            is_schema_done=created.is_schema_ready,
         )
-        if purpose is not SchemaHook.SCHEMA:
+        if hook is not SchemaHook.SCHEMA:
             rights.colliding_tables = set(created.colliding_tables)
         return rights
 
@@ -193,7 +195,7 @@ class ObjectInventory:
         ]
         return await self.table_manager.table_ids() - {"", *map(self.table_manager.table_id_of, identities)}
 
-    async def without_renamed(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
+    async def without_renamed_user_tables(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
         """Return ``names`` without those that now refer to a renamed table of the user, which the scenario must not
         own."""
         present = await self.table_manager.identities(names) if unowned_table_ids else {}
@@ -203,18 +205,18 @@ class ObjectInventory:
 
     # -- for a run without a load, such as that of a cache
 
-    async def watch_absent_tables(self) -> None:
-        if self.uses_metadata and self.names:
+    async def remember_absent_tables(self) -> None:
+        if self.uses_metadata and self.table_names:
             state = await self.ownership()
-            if absent := set(self.names) - state.existing_tables.keys():
+            if absent := set(self.table_names) - state.existing_tables.keys():
                 self._table_ids_before_run = await self.unowned_table_ids(state)
                 self.absent_tables = absent
 
     async def claim_new_tables(self) -> None:
-        """Record the tables created since ``watch_absent_tables`` as owned, so that they can be dropped."""
+        """Record the tables created since ``remember_absent_tables`` as owned, so that they can be dropped."""
         names = list(await self.table_manager.identities(sorted(self.absent_tables)))
         if appeared := await self.table_manager.take_ownership(
-            await self.without_renamed(names, self._table_ids_before_run)
+            await self.without_renamed_user_tables(names, self._table_ids_before_run)
         ):
             created = (await self.ownership()).created
             await self.write(replace(created, tables={**created.tables, **appeared}, stage=SchemaStage.READY))
@@ -231,7 +233,7 @@ class ObjectInventory:
         reason = f"according to the metadata, this scenario's load has not created {names}"
         if state.created.tables.keys() & state.unowned_tables:
             return f"{reason} (a copy, a restore or a rebuild counts as another one)"
-        if state.stored is not None and state.stored.tables.keys() & state.unowned_tables:
+        if state.stored_objects is not None and state.stored_objects.tables.keys() & state.unowned_tables:
             return f"before_run may have renamed a table of yours to {names}"
         return reason
 
@@ -275,7 +277,7 @@ def format_object_names(kind: str, names: Sequence[str]) -> str:
 
 
 @contextmanager
-def use_guard(guard: SchemaGuard) -> Iterator[None]:
+def use_schema_guard(guard: SchemaGuard) -> Iterator[None]:
     """Within the context, check each statement with ``guard``, which protects the user's objects from the scenario. A
     rejected statement raises ``UsageError``."""
     token = CURRENT_SCHEMA_GUARD.set(guard)

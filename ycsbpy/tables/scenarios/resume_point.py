@@ -53,7 +53,7 @@ def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
     """Return advice on restarting a load from scratch. ycsbpy can delete only declared tables and key-value data."""
     if has_only_keys:
         return "to start over, delete its keys with ycsbpy drop, and load without --resume"
-    if table is not None and isinstance(table.catalog, ScenarioCatalog) and table.catalog.names:
+    if table is not None and isinstance(table.catalog, ScenarioCatalog) and table.catalog.table_names:
         return "start over with load -p dropdata=true, without --resume"
     return "to start over, remove what the load has written, and load without --resume"
 
@@ -62,7 +62,7 @@ async def why_batch_log_is_unreliable(table: Table) -> str:
     """Return why the log of committed batches may disagree with the tables after a crash, or an empty string if it is
     reliable."""
     assert isinstance(table.catalog, ScenarioCatalog)
-    return await table.catalog.table_manager.why_not_durable(table.catalog.names)
+    return await table.catalog.table_manager.why_not_durable(table.catalog.table_names)
 
 
 async def scenario_resume_point(table: Table, config: ScenarioConfig, this_part: LoadPart, start: int) -> ResumePoint:
@@ -97,7 +97,7 @@ async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None
 
 async def _has_tables(table: Table) -> bool:
     assert isinstance(table.catalog, ScenarioCatalog)
-    return bool(await table.catalog.table_manager.identities(table.catalog.names))
+    return bool(await table.catalog.table_manager.identities(table.catalog.table_names))
 
 
 async def _resume_from_batch_log(
@@ -144,7 +144,7 @@ def _has_ended_cleanly(table: Table, parts: dict[str, LoadPart], this_part: Load
         }
     furthest = {name: part for name, part in parts.items() if part.next >= start}
     for name, part in furthest.items():
-        is_exact = part.next == part.end or (table.parse_entry(name, FORMAT) or {}).get("exact")
+        is_exact = part.next == part.end or (table.parse_metadata_entry(name, FORMAT) or {}).get("exact")
         if part.next > start or not is_exact:
             return False
     return bool(furthest)

@@ -61,7 +61,7 @@ class StepCheckpointer(Checkpointer):
             await self.rewind_to(missing[0].start)
         return sum(map(len, missing))
 
-    def _advance(self) -> None:
+    def _update_next_record(self) -> None:
         self._next = self._load.loaded_until()
 
     def _checkpoint_start(self, parts: dict[str, LoadPart | None]) -> int:
@@ -86,7 +86,7 @@ def check_same_steps(table: Table, config: LoadConfig) -> None:
     for name, part in parts.items():
         if was_extended and part.next == part.end:  # a later load has added records to this complete one
             continue
-        stored = (table.parse_entry(name, FORMAT) or {}).get("steps")
+        stored = (table.parse_metadata_entry(name, FORMAT) or {}).get("steps")
         if stored is None and (not config.has_sequential_steps or part.recordcount == counts[0][1]):
             continue
         if stored != counts or not config.has_sequential_steps:
@@ -129,7 +129,7 @@ def added_steps_text(table: Table, config: LoadConfig, parts: list[LoadPart]) ->
 def _stored_steps(table: Table) -> list[Any] | None:
     """Return the step names and counts from the checkpoint, or ``None`` if it lists no steps."""
     checkpoints = (
-        table.parse_entry(name, FORMAT) or {} for name in table.metadata if name.startswith(CHECKPOINT_PREFIX)
+        table.parse_metadata_entry(name, FORMAT) or {} for name in table.metadata if name.startswith(CHECKPOINT_PREFIX)
     )
     return next((checkpoint["steps"] for checkpoint in checkpoints if "steps" in checkpoint), None)
 
