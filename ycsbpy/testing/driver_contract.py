@@ -49,7 +49,7 @@ _SAMPLE_VALUES = {
 
 _BINARY_KEYS = (b"user1", b"a:b", b":", b"\0", b"\xff\xff", b"sp ace", bytes(range(1, 256)))
 _TEXT_KEYS = (b"user1", b"a:b", b"sp ace", b'it\'s \\ "%s" ?', "schlüssel€".encode())
-_LETTERS = b"abcXYZ019 '\"\\%?"
+_TEXT_VALUE_ALPHABET = b"abcXYZ019 '\"\\%?"
 LoopFactory = Callable[[], asyncio.AbstractEventLoop]
 
 
@@ -124,7 +124,7 @@ def _skip_without_scans(session: Session) -> None:
         pytest.skip("this driver has no scans")
 
 
-def _first_key(session: Session) -> bytes:
+def _lowest_scan_key(session: Session) -> bytes:
     """Return the start key for scanning a whole table. Skips the test if the driver has no scans."""
     _skip_without_scans(session)
     return b"\0" if capabilities_of(session.driver).data_limits.any_bytes else b"!"
@@ -132,7 +132,7 @@ def _first_key(session: Session) -> bytes:
 
 def _random_value(rng: random.Random, limits: DataLimits) -> bytes:
     length = rng.randrange(30)
-    return rng.randbytes(length) if limits.any_bytes else bytes(rng.choices(_LETTERS, k=length))
+    return rng.randbytes(length) if limits.any_bytes else bytes(rng.choices(_TEXT_VALUE_ALPHABET, k=length))
 
 
 def _check_result_shape(kind: OpKind, result: Result) -> None:
@@ -289,7 +289,7 @@ class DriverContract:
         assert session.scan(table, b"user5", 1).rows == expected[-1:]
 
     def test_a_scan_of_nothing_is_ok_and_empty(self, session: Session, table: str) -> None:
-        assert list(session.scan(table, _first_key(session), 10).rows or []) == []
+        assert list(session.scan(table, _lowest_scan_key(session), 10).rows or []) == []
         session.insert(table, b"user1", self.record())
         assert list(session.scan(table, b"user2", 10).rows or []) == []
         assert list(session.scan(table, b"user1", 0).rows or []) == []
@@ -299,11 +299,11 @@ class DriverContract:
         for key in (b"a", b"b"):
             session.insert(table, key, record)
         name = self.fields[2]
-        assert session.scan(table, _first_key(session), 5, [name]).rows == [{name: record[name]}] * 2
+        assert session.scan(table, _lowest_scan_key(session), 5, [name]).rows == [{name: record[name]}] * 2
 
     def test_a_scan_orders_keys_by_their_bytes(self, session: Session, table: str) -> None:
         keys = [b"\0", b"A", b"Z", b"a", b"a\0", b"ab", b"\x7f", b"\x80", b"\xff", b"\xff\xff"]
-        first = _first_key(session)
+        first = _lowest_scan_key(session)
         if not capabilities_of(session.driver).data_limits.any_bytes:
             keys = [b"0", b"A", b"Z", b"_", b"a", b"a-c", b"ab", b"~", "é".encode()]
         for key in random.Random(1).sample(keys, len(keys)):  # noqa: S311  the same order each time
@@ -313,7 +313,7 @@ class DriverContract:
         assert result.keys is None or list(result.keys) == keys
 
     def test_a_scan_stays_in_its_table(self, session: Session, table: str, neighbours: Sequence[str]) -> None:
-        first = _first_key(session)
+        first = _lowest_scan_key(session)
         for other in neighbours:
             for key in (b"", b"\0", b"user5", b"\xff"):
                 session.insert(other, b"user" + key, self.record("other"))
