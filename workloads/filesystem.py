@@ -47,7 +47,7 @@ async def find_temporary_file(db: Db, near: bytes) -> tuple[bytes, bytes]:
     return found[0] if found else (b"", b"")
 
 
-async def touch(db: Db, parent: bytes, found: dict[bytes, bytes]) -> None:
+async def update_directory_time(db: Db, parent: bytes, found: dict[bytes, bytes]) -> None:
     old = found.get(parent + b"I")
     if old is None or time.time_ns() - ATTRIBUTES.unpack(old)[1] >= 100_000_000:
         await db.put(parent + b"I", pack_attributes(DIRECTORY))
@@ -103,7 +103,7 @@ async def create(db: Db, draw: Draw, directories: int) -> None:
         found = await db.get_many([parent + b"I", entry, file + b"I"])
         if entry not in found and file + b"I" not in found:  # a run with the same seed repeats these keys
             await db.put_many({entry: file, file + b"I": pack_attributes(FILE)})
-            await touch(db, parent, found)
+            await update_directory_time(db, parent, found)
 
     async with directory_locks.setdefault(parent, asyncio.Lock()):
         await db.transaction(change)
@@ -120,8 +120,8 @@ async def rename(db: Db, draw: Draw, directories: int) -> None:
         if entry in found and target not in found:
             await db.delete(entry)
             await db.put_many({target: file, file + b"I": pack_attributes(FILE)})
-            await touch(db, parent, found)
-            await touch(db, other, found)
+            await update_directory_time(db, parent, found)
+            await update_directory_time(db, other, found)
 
     async with directory_locks.setdefault(parent, asyncio.Lock()):
         await db.transaction(change)
@@ -137,7 +137,7 @@ async def unlink(db: Db, draw: Draw, directories: int) -> None:
         found = await db.get_many([parent + b"I", file + b"I", entry]) if entry else {}
         if entry in found:
             await db.delete_many([entry, file + b"I"])
-            await touch(db, parent, found)
+            await update_directory_time(db, parent, found)
 
     async with directory_locks.setdefault(parent, asyncio.Lock()):
         await db.transaction(change)

@@ -307,33 +307,33 @@ oltp.derive("reads", Reads)
 oltp.derive("writes", Writes)
 
 
-def if_chosen(name: str) -> Callable[[str], bool]:
+def if_test_is(name: str) -> Callable[[str], bool]:
     return lambda test: test == name
 
 
-@oltp.operation(weight=if_chosen("read_write"), transaction=lambda skip_trx: not skip_trx)
+@oltp.operation(weight=if_test_is("read_write"), transaction=lambda skip_trx: not skip_trx)
 async def read_write(db: Db, draw: Draw, reads: Reads, writes: Writes, dialect: str) -> None:
     await reads.send(db, draw)
     await writes.send(db, draw, dialect)
 
 
-@oltp.operation(weight=if_chosen("point_select"))
+@oltp.operation(weight=if_test_is("point_select"))
 async def point_select(db: Db, draw: Draw, names: list[str], keys: Keys) -> None:
     if not await db.sql(f"SELECT c FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw)):
         db.count(MISSING_ROWS)
 
 
-@oltp.operation(weight=if_chosen("read_only"), transaction=lambda skip_trx: not skip_trx)
+@oltp.operation(weight=if_test_is("read_only"), transaction=lambda skip_trx: not skip_trx)
 async def read_only(db: Db, draw: Draw, reads: Reads) -> None:
     await reads.send(db, draw)
 
 
-@oltp.operation(weight=if_chosen("write_only"), transaction=lambda skip_trx: not skip_trx)
+@oltp.operation(weight=if_test_is("write_only"), transaction=lambda skip_trx: not skip_trx)
 async def write_only(db: Db, draw: Draw, writes: Writes, dialect: str) -> None:
     await writes.send(db, draw, dialect)
 
 
-@oltp.operation(weight=if_chosen("update_index"))
+@oltp.operation(weight=if_test_is("update_index"))
 async def update_index(db: Db, draw: Draw, names: list[str], keys: Keys, index_updates: int) -> None:
     table = draw.choice(names)
     for _ in range(index_updates):
@@ -342,7 +342,7 @@ async def update_index(db: Db, draw: Draw, names: list[str], keys: Keys, index_u
             db.count(MISSING_ROWS)
 
 
-@oltp.operation(weight=if_chosen("update_non_index"))
+@oltp.operation(weight=if_test_is("update_non_index"))
 async def update_non_index(
     db: Db, draw: Draw, names: list[str], keys: Keys, non_index_updates: int, to_digits: bytes
 ) -> None:
@@ -354,7 +354,7 @@ async def update_non_index(
             db.count(MISSING_ROWS)
 
 
-@oltp.operation(weight=if_chosen("insert"), expect=["duplicate_key"])
+@oltp.operation(weight=if_test_is("insert"), expect=["duplicate_key"])
 async def insert(db: Db, draw: Draw, names: list[str], keys: Keys, dialect: str, *, auto_inc: bool) -> None:
     table, values = draw.choice(names), new_values(draw, keys)
     if not auto_inc:
@@ -370,7 +370,7 @@ async def insert(db: Db, draw: Draw, names: list[str], keys: Keys, dialect: str,
         raise UsageError(f"the server chose no new id for {table}; try auto_inc=false") from error
 
 
-@oltp.operation(weight=if_chosen("delete"))
+@oltp.operation(weight=if_test_is("delete"))
 async def delete(db: Db, draw: Draw, names: list[str], keys: Keys) -> None:
     deleted = await db.sql(f"DELETE FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw))
     if not deleted.changed:
@@ -383,7 +383,7 @@ def points_query(table: str, points: int) -> str:
     return f"SELECT id, k, c, pad FROM {table} WHERE k IN ({placeholders})"
 
 
-@oltp.operation(weight=if_chosen("select_random_points"))
+@oltp.operation(weight=if_test_is("select_random_points"))
 async def select_random_points(
     db: Db, draw: Draw, names: list[str], keys: Keys, random_points: int, threadcount: int
 ) -> None:
@@ -397,7 +397,7 @@ def ranges_query(table: str, ranges: int) -> str:
     return f"SELECT count(k) FROM {table} WHERE {conditions}"
 
 
-@oltp.operation(weight=if_chosen("select_random_ranges"))
+@oltp.operation(weight=if_test_is("select_random_ranges"))
 async def select_random_ranges(
     db: Db, draw: Draw, names: list[str], keys: Keys, number_of_ranges: int, delta: int, threadcount: int
 ) -> None:

@@ -13,41 +13,43 @@ sessions.parameter("lifetime", 1800, "Seconds until an unused session expires.",
 sessions.parameter("size", 250, "Bytes of data in a session.", minimum=0)
 sessions.parameter("skew", 1.2, "The Zipf exponent of the users.", minimum=0)
 
-SESSION = b"session%010d"
+SESSION_KEY = b"session%010d"
 HEADER = struct.Struct(">QQ")  # the user, and the second at which the session expires
 EXPIRY_GRACE_S = 120  # seconds, for slow writes and for clocks that differ
 
 
-def session(user: int, lifetime: int, data: bytes) -> bytes:
+def pack_session(user: int, lifetime: int, data: bytes) -> bytes:
     return HEADER.pack(user, int(time.time()) + lifetime) + data
 
 
 @sessions.load
 async def first_login(db: Db, draw: Draw, lifetime: int, size: int) -> None:
-    await db.put(SESSION % draw.number, session(draw.number, lifetime, draw.bytes(size)), ttl=lifetime)
+    await db.put(SESSION_KEY % draw.number, pack_session(draw.number, lifetime, draw.bytes(size)), ttl=lifetime)
 
 
 @sessions.operation(weight=5)
 async def login(db: Db, draw: Draw, recordcount: int, skew: float, lifetime: int, size: int) -> None:
     user = draw.zipfian(recordcount, skew)
-    await db.put(SESSION % user, session(user, lifetime, draw.bytes(size)), ttl=lifetime)
+    await db.put(SESSION_KEY % user, pack_session(user, lifetime, draw.bytes(size)), ttl=lifetime)
 
 
 @sessions.operation(weight=84)
 async def visit(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
-    await db.get(SESSION % draw.zipfian(recordcount, skew))
+    await db.get(SESSION_KEY % draw.zipfian(recordcount, skew))
 
 
 @sessions.operation(weight=10)
 async def renew(db: Db, draw: Draw, recordcount: int, skew: float, lifetime: int) -> None:
     user = draw.zipfian(recordcount, skew)
-    if old := await db.get(SESSION % user):  # a put could undo a logout that comes in between
-        await db.compare_and_swap(SESSION % user, old, session(user, lifetime, old[HEADER.size :]), ttl=lifetime)
+    if old := await db.get(SESSION_KEY % user):  # a put could undo a logout that comes in between
+        await db.compare_and_swap(
+            SESSION_KEY % user, old, pack_session(user, lifetime, old[HEADER.size :]), ttl=lifetime
+        )
 
 
 @sessions.operation(weight=1)
 async def logout(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
-    await db.delete(SESSION % draw.zipfian(recordcount, skew))
+    await db.delete(SESSION_KEY % draw.zipfian(recordcount, skew))
 
 
 @sessions.check
@@ -55,7 +57,7 @@ async def sessions_are_valid(db: Db) -> str:
     count = 0
     async for key, value in db.iterate():
         user, expires = HEADER.unpack_from(value)
-        assert key == SESSION % user, f"{key!r} has the session of user {user}"
+        assert key == SESSION_KEY % user, f"{key!r} has the session of user {user}"
         assert time.time() < expires + EXPIRY_GRACE_S, f"{key!r} should have expired"
         count += 1
     return f"{count:,} sessions belong to their users, and none is overdue"

@@ -34,12 +34,12 @@ def address_columns(prefix: str) -> str:
 
 
 DISTRICTS = 10
-DISTRICT_INFOS = [f"s_dist_{district:02}" for district in range(1, DISTRICTS + 1)]
+S_DIST_COLUMNS = [f"s_dist_{district:02}" for district in range(1, DISTRICTS + 1)]
 TABLES = {
     "item": "i_id int PRIMARY KEY, i_im_id int, i_name varchar(24), i_price decimal(5, 2), i_data varchar(50)",
     "warehouse": f"""w_id int PRIMARY KEY, w_name varchar(10), {address_columns("w")},
         w_tax decimal(4, 4), w_ytd decimal(14, 2)""",
-    "stock": f"""s_w_id int, s_i_id int, s_quantity int, {" char(24), ".join(DISTRICT_INFOS)} char(24),
+    "stock": f"""s_w_id int, s_i_id int, s_quantity int, {" char(24), ".join(S_DIST_COLUMNS)} char(24),
         s_ytd int, s_order_cnt int, s_remote_cnt int, s_data varchar(50), PRIMARY KEY (s_w_id, s_i_id)""",
     "district": f"""d_w_id int, d_id int, d_name varchar(10), {address_columns("d")},
         d_tax decimal(4, 4), d_ytd decimal(14, 2), d_next_o_id int, PRIMARY KEY (d_w_id, d_id)""",
@@ -89,7 +89,7 @@ def text(draw: Draw, min_length: int, max_length: int) -> str:
     return draw.text(draw.between(min_length, max_length))
 
 
-def description(draw: Draw) -> str:
+def random_item_data(draw: Draw) -> str:
     """Generate i_data or s_data: random text that contains "ORIGINAL" in 10% of the rows."""
     words = text(draw, 26, 50)
     if draw.chance(0.1):
@@ -102,7 +102,7 @@ def address(draw: Draw) -> tuple[str, ...]:
     return text(draw, 10, 20), text(draw, 10, 20), text(draw, 10, 20), draw.text(2), f"{draw.uniform(10_000):04}11111"
 
 
-def rate(draw: Draw, max_percent: int) -> Decimal:
+def random_rate(draw: Draw, max_percent: int) -> Decimal:
     return draw.between(0, max_percent * 100) * Decimal("0.0001")
 
 
@@ -144,15 +144,17 @@ async def create_tables(db: Db, prefix: str) -> None:
 @tpcc.load(count=lambda items: items)
 async def add_item(db: Db, draw: Draw) -> None:
     image, price = draw.between(1, 10_000), draw.between(100, 10_000) * CENT
-    await db.sql(INSERTS["item"], draw.number + 1, image, text(draw, 14, 24), price, description(draw))
+    await db.sql(INSERTS["item"], draw.number + 1, image, text(draw, 14, 24), price, random_item_data(draw))
 
 
 @tpcc.load(count=lambda warehouses: warehouses)
 async def add_warehouse(db: Db, draw: Draw, customers: int) -> None:
     warehouse, paid = draw.number + 1, customers * FIRST_PAYMENT
-    await db.sql(INSERTS["warehouse"], warehouse, text(draw, 6, 10), *address(draw), rate(draw, 20), DISTRICTS * paid)
+    await db.sql(
+        INSERTS["warehouse"], warehouse, text(draw, 6, 10), *address(draw), random_rate(draw, 20), DISTRICTS * paid
+    )
     for district in range(1, DISTRICTS + 1):
-        row = (warehouse, district, text(draw, 6, 10), *address(draw), rate(draw, 20), paid, customers + 1)
+        row = (warehouse, district, text(draw, 6, 10), *address(draw), random_rate(draw, 20), paid, customers + 1)
         await db.sql(INSERTS["district"], *row)
 
 
@@ -160,7 +162,7 @@ async def add_warehouse(db: Db, draw: Draw, customers: int) -> None:
 async def add_stock(db: Db, draw: Draw, items: int) -> None:
     warehouse, item = draw.number // items + 1, draw.number % items + 1
     infos = [draw.text(24) for _ in range(DISTRICTS)]
-    await db.sql(INSERTS["stock"], warehouse, item, draw.between(10, 100), *infos, 0, 0, 0, description(draw))
+    await db.sql(INSERTS["stock"], warehouse, item, draw.between(10, 100), *infos, 0, 0, 0, random_item_data(draw))
 
 
 @tpcc.load(count=lambda warehouses, customers: warehouses * DISTRICTS * customers)
@@ -169,7 +171,7 @@ async def add_customer(db: Db, draw: Draw, customers: int) -> None:
     name_number = customer if customer <= len(LAST_NAMES) else nurand(draw, 255, 157, len(LAST_NAMES))
     name = (text(draw, 8, 16), "OE", LAST_NAMES[name_number - 1])
     phone, now = f"{draw.uniform(10**16):016}", datetime.now()
-    credit = ("BC" if draw.chance(0.1) else "GC", 50_000, rate(draw, 50))
+    credit = ("BC" if draw.chance(0.1) else "GC", 50_000, random_rate(draw, 50))
     account = (-FIRST_PAYMENT, FIRST_PAYMENT, 1, 0, text(draw, 300, 500))
     await db.sql(INSERTS["customer"], *key, *name, *address(draw), phone, now, *credit, *account)
     await db.sql(INSERTS["history"], *key, warehouse, district, now, FIRST_PAYMENT, text(draw, 12, 24))
@@ -240,7 +242,7 @@ async def find_customer(db: Db, draw: Draw, prefix: str, warehouse: int, distric
 async def take_from_stock(db: Db, prefix: str, home: int, district: int, lines: list[OrderLine]) -> list[str]:
     """Lock and reduce the stock for the lines of an order. Return the s_dist value for each line."""
     rows = await db.sql(
-        f"""SELECT s_w_id, s_i_id, s_quantity, s_data, {", ".join(DISTRICT_INFOS)} FROM {prefix}stock
+        f"""SELECT s_w_id, s_i_id, s_quantity, s_data, {", ".join(S_DIST_COLUMNS)} FROM {prefix}stock
             WHERE (s_w_id, s_i_id) IN ($1) FOR UPDATE""",
         [(line.supplier, line.item) for line in lines],
     )
@@ -424,10 +426,10 @@ async def stock_level(
 
 ORDERS_OF_DISTRICT = "FROM @orders WHERE o_w_id = $1 AND o_d_id = d_id"
 NEW_ORDERS_OF_DISTRICT = "FROM @new_order WHERE no_w_id = $1 AND no_d_id = d_id"
-LINE_OF_ORDER = "ol_w_id = o_w_id AND ol_d_id = o_d_id AND ol_o_id = o_id"
-DELIVERED_TO_CUSTOMER = f"""(SELECT COALESCE(SUM(ol_amount), 0) FROM @orders JOIN @order_line ON {LINE_OF_ORDER}
+ORDER_LINE_JOIN = "ol_w_id = o_w_id AND ol_d_id = o_d_id AND ol_o_id = o_id"
+DELIVERED_TO_CUSTOMER = f"""(SELECT COALESCE(SUM(ol_amount), 0) FROM @orders JOIN @order_line ON {ORDER_LINE_JOIN}
     WHERE o_w_id = $1 AND o_d_id = c_d_id AND o_c_id = c_id AND ol_delivery_d IS NOT NULL)"""
-CONDITIONS = {  # the rows that each condition is about, and what must be true of each row
+CONSISTENCY_CONDITIONS = {  # the rows that each condition is about, and what must be true of each row
     1: ("@warehouse", "w_ytd = (SELECT SUM(d_ytd) FROM @district WHERE d_w_id = $1)"),
     2: (
         "@district",
@@ -444,8 +446,8 @@ CONDITIONS = {  # the rows that each condition is about, and what must be true o
         "@orders LEFT JOIN @new_order ON no_w_id = $1 AND no_d_id = o_d_id AND no_o_id = o_id",
         "(o_carrier_id IS NULL) = (no_o_id IS NOT NULL)",
     ),
-    6: ("@orders", f"o_ol_cnt = (SELECT COUNT(*) FROM @order_line WHERE {LINE_OF_ORDER})"),
-    7: (f"@order_line JOIN @orders ON {LINE_OF_ORDER}", "(ol_delivery_d IS NULL) = (o_carrier_id IS NULL)"),
+    6: ("@orders", f"o_ol_cnt = (SELECT COUNT(*) FROM @order_line WHERE {ORDER_LINE_JOIN})"),
+    7: (f"@order_line JOIN @orders ON {ORDER_LINE_JOIN}", "(ol_delivery_d IS NULL) = (o_carrier_id IS NULL)"),
     8: ("@warehouse", "w_ytd = (SELECT SUM(h_amount) FROM @history WHERE h_w_id = $1)"),
     9: (
         """@district LEFT JOIN (SELECT h_d_id, SUM(h_amount) AS paid FROM @history WHERE h_w_id = $1
@@ -495,14 +497,14 @@ async def tables_are_whole(db: Db, prefix: str, warehouses: int, items: int, cus
 @tpcc.check
 async def data_are_consistent(db: Db, prefix: str, warehouses: int, customers: int) -> str:
     """Check TPC-C's consistency conditions. Each is one statement per warehouse, so this works during a run too."""
-    wrong = dict.fromkeys(CONDITIONS, 0)
+    wrong = dict.fromkeys(CONSISTENCY_CONDITIONS, 0)
     for warehouse in range(1, warehouses + 1):
-        for number, (rows, condition) in CONDITIONS.items():
+        for number, (rows, condition) in CONSISTENCY_CONDITIONS.items():
             values = [delivered_orders(customers)] if "$2" in condition else []
             wrong[number] += await count_rows(db, prefix, rows, f"({condition}) IS NOT TRUE", warehouse, *values)
     broken = [f"condition {number} fails for {count:,} rows" for number, count in wrong.items() if count]
     assert not broken, ", ".join(broken)
-    return f"all {len(CONDITIONS)} consistency conditions"
+    return f"all {len(CONSISTENCY_CONDITIONS)} consistency conditions"
 
 
 # ---- the traits

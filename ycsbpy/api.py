@@ -323,7 +323,7 @@ class _ApiCall:
 
     files: Files
     database: str
-    values: Mapping[str, object]
+    property_values: Mapping[str, object]
     driver: Driver | SyncDriver | None = None
     workload: Workload | Scenario | None = None
     workers: str | int | None = None
@@ -349,7 +349,7 @@ class _ApiCall:
         files = [self.files] if isinstance(self.files, str | Path | Scenario) else list(self.files)
         if isinstance(self.workload, Scenario):
             files.append(self.workload)
-        values = dict(self.values)
+        values = dict(self.property_values)
         duration, check = values.pop("duration", None), values.pop("check", None)
         flags: dict[str, str] = {}
         if self.driver is not None:
@@ -389,13 +389,13 @@ class _ApiCall:
         executor: JobExecutor | None = None,
     ) -> Document:
         job = self._with_reports(job, baseline, junit)
-        return _finalize(job, _run_and_wait(job, executor or self.executor()))
+        return _finalize_report(job, _run_and_wait(job, executor or self.executor()))
 
     async def run_async(
         self, job: Job, stop: StopSignal | None, baseline: Baseline | None = None, junit: str | Path | None = None
     ) -> Document:
         job = self._with_reports(job, baseline, junit)
-        return _finalize(job, await self.executor()(job, stop=stop))
+        return _finalize_report(job, await self.executor()(job, stop=stop))
 
     def _with_reports(self, job: Job, baseline: Baseline | None, junit: str | Path | None) -> Job:
         file = "" if self.save is None else str(self.save)
@@ -428,7 +428,7 @@ def _has_event_loop() -> bool:
     return True
 
 
-def _finalize(job: Job, document: Document) -> Document:
+def _finalize_report(job: Job, document: Document) -> Document:
     own = {**document.environment, "arguments": []}  # sys.argv belongs to the program that uses the library
     if warning := extension_warning(job.json_file, "JSON"):
         document = replace(document, warnings=(*document.warnings, f"save={warning}"))

@@ -80,8 +80,8 @@ class _LoopAlarm:
         self.loop = loop
         self._sequence = itertools.count()
         self._sleepers: list[tuple[int, int, asyncio.Future[None]]] = []
-        self._armed_ns: int | None = None
-        self._fired_ns = 0
+        self._next_wakeup_ns: int | None = None
+        self._last_wakeup_ns = 0
         self._handle: asyncio.TimerHandle | None = None
         self._timer = _new_timer()
         if self._timer is not None:
@@ -90,7 +90,7 @@ class _LoopAlarm:
     def wait_until(self, deadline_ns: int) -> asyncio.Future[None]:
         sleeper: asyncio.Future[None] = self.loop.create_future()
         heapq.heappush(self._sleepers, (deadline_ns, next(self._sequence), sleeper))
-        if self._armed_ns is None or deadline_ns < self._armed_ns:
+        if self._next_wakeup_ns is None or deadline_ns < self._next_wakeup_ns:
             self._arm()
         return sleeper
 
@@ -109,10 +109,10 @@ class _LoopAlarm:
             heapq.heappop(self._sleepers)
         if not self._sleepers:
             return
-        earliest = max(self._sleepers[0][0], self._fired_ns + _MIN_WAKEUP_INTERVAL_NS)
-        if self._armed_ns is not None and self._armed_ns <= earliest:
+        earliest = max(self._sleepers[0][0], self._last_wakeup_ns + _MIN_WAKEUP_INTERVAL_NS)
+        if self._next_wakeup_ns is not None and self._next_wakeup_ns <= earliest:
             return
-        self._armed_ns = earliest
+        self._next_wakeup_ns = earliest
         if self._timer is not None:
             self._timer.arm(earliest)
             return
@@ -124,8 +124,8 @@ class _LoopAlarm:
     def _on_timer(self) -> None:
         if self._timer is not None:
             self._timer.acknowledge()
-        self._armed_ns = None
-        now = self._fired_ns = time.monotonic_ns()
+        self._next_wakeup_ns = None
+        now = self._last_wakeup_ns = time.monotonic_ns()
         while self._sleepers and self._sleepers[0][0] <= now:
             sleeper = heapq.heappop(self._sleepers)[2]
             if not sleeper.done():

@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 
 __all__ = ["OLD_DRIVERS", "MovedModuleFinder", "current_driver_name", "keep_old_flag", "keep_old_names"]
 
-_TIKV_PACKAGE = "ycsbpy.drivers.tikv"
-_TIKV_MODULES = {
+_OLD_TIKV_PACKAGE = "ycsbpy.drivers.tikv"
+_MOVED_TIKV_MODULES = {
     "pd_directory": "pd_directory",
     "tikv_client": "rust_driver",
     "tikv_driver": "driver",
@@ -37,8 +37,8 @@ _MOVED_MODULES = {
     "ycsbpy.cluster.waiting": "ycsbpy.observe.waiting",
     **{
         f"{package}.{old}": f"ycsbpy.databases.tikv.{new}"
-        for package in ("ycsbpy.drivers", _TIKV_PACKAGE)
-        for old, new in _TIKV_MODULES.items()
+        for package in ("ycsbpy.drivers", _OLD_TIKV_PACKAGE)
+        for old, new in _MOVED_TIKV_MODULES.items()
     },
     "ycsbpy.nullcluster": "ycsbpy.minicluster.null_cluster",
     "ycsbpy.parts": "ycsbpy.workload.compose",
@@ -91,7 +91,7 @@ class MovedModuleFinder:
     """An import hook for ``sys.meta_path`` that loads moved modules by their deprecated paths."""
 
     def find_spec(self, name: str, _path: object = None, _target: object = None) -> ModuleSpec | None:
-        if name == _TIKV_PACKAGE:  # an empty package, so that its old modules can be imported
+        if name == _OLD_TIKV_PACKAGE:  # an empty package, so that its old modules can be imported
             return ModuleSpec(name, None, is_package=True)
         return ModuleSpec(name, self) if name in _MOVED_MODULES else None  # type: ignore[arg-type]  # importlib.abc is slow
 
@@ -99,7 +99,7 @@ class MovedModuleFinder:
 
     def exec_module(self, module: ModuleType) -> None:
         new, old_names = import_module(_MOVED_MODULES[module.__name__]), _DEPRECATED_NAMES.get(module.__name__, {})
-        _warn(module.__name__, new.__name__)
+        _warn_deprecated(module.__name__, new.__name__)
         vars(module).update({name: one for name, one in vars(new).items() if name[0] != "_" and name not in old_names})
         vars(module)["__all__"] = new.__all__
         keep_old_names(module.__name__)
@@ -138,11 +138,11 @@ def keep_old_flag(command: click.Command, option: Any) -> bool:
 def current_driver_name(name: str) -> str:
     """Return the current name of a driver, with a warning if ``name`` is deprecated."""
     if name in OLD_DRIVERS:
-        _warn(f"the driver {name}", OLD_DRIVERS[name])
+        _warn_deprecated(f"the driver {name}", OLD_DRIVERS[name])
     return OLD_DRIVERS.get(name, name)
 
 
-def _warn(old: str, new: str) -> None:
+def _warn_deprecated(old: str, new: str) -> None:
     """Emit a ``DeprecationWarning`` attributed to the user's code, because Python would otherwise hide it."""
     frame, level = sys._getframe(), 1  # noqa: SLF001
     while frame.f_back is not None and frame.f_globals.get("__name__", "").partition(".")[0] == "ycsbpy":
@@ -173,7 +173,7 @@ def _add_deprecated_names(module: Any, names: dict[str, str]) -> None:
                 raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
             return others(name)
         if not isinstance(name, _StarImportName):
-            _warn(f"{module.__name__}.{name}", names[name])
+            _warn_deprecated(f"{module.__name__}.{name}", names[name])
         home, _, new = names[name].rpartition(".")
         value = getattr(import_module(home), new)
         return _with_old_signature(value, _OLD_SIGNATURES[name]) if name in _OLD_SIGNATURES else value
@@ -192,7 +192,7 @@ class _DeprecatedMember:
 
     def __get__(self, instance: object, owner: type) -> object:
         if instance is not None:
-            _warn(self._old, self._new.replace("__add__", "+"))
+            _warn_deprecated(self._old, self._new.replace("__add__", "+"))
         return getattr(owner if instance is None else instance, self._new)
 
 
@@ -204,7 +204,7 @@ def _with_keyword_alias(function: Callable[..., Any], old: str, new: str) -> Cal
     def call(*arguments: Any, **keywords: Any) -> Any:
         if old not in keywords:
             return function(*arguments, **keywords)
-        _warn(f"{old}= of {function.__qualname__}", f"{new}=")
+        _warn_deprecated(f"{old}= of {function.__qualname__}", f"{new}=")
         return function(*arguments, **{new: keywords.pop(old)}, **keywords)
 
     signature = inspect.signature(function)

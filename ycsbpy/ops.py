@@ -77,17 +77,17 @@ class Result(NamedTuple):
     keys: Sequence[bytes] | None = None
 
 
-_RAISED_PREFIX = "raised_"
+_EXCEPTION_ERROR_PREFIX = "raised_"
 
 
 def raised_error_name(class_name: str) -> str:
     """Return the ``Result.error`` for a Python exception of this class, such as ``raised_KeyError``."""
-    return _RAISED_PREFIX + class_name
+    return _EXCEPTION_ERROR_PREFIX + class_name
 
 
 def is_raised_error(name: str) -> bool:
     """Whether a ``Result.error`` stands for a Python exception."""
-    return name.startswith(_RAISED_PREFIX)
+    return name.startswith(_EXCEPTION_ERROR_PREFIX)
 
 
 class Phase(enum.IntEnum):

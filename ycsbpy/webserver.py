@@ -144,12 +144,12 @@ async def serving(listener: socket.socket, handler: Handler, host: str) -> Async
 class _HttpOnlyStream(IOStream):
     """A stream that rejects non-HTTP data, such as TLS, at once. Tornado would wait for the end of the headers."""
 
-    _began = False
+    _has_received_data = False
 
     def read_from_fd(self, buf: bytearray | memoryview) -> int | None:
         count = super().read_from_fd(buf)
-        if count and not self._began:
-            self._began = True
+        if count and not self._has_received_data:
+            self._has_received_data = True
             if not bytes(buf[:1]).isupper():
                 self.write_to_fd(memoryview(b"HTTP/1.1 400 Bad Request\r\n\r\n"))
                 return 0  # as if the client had closed the connection

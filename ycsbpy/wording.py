@@ -4,7 +4,7 @@ from __future__ import annotations
 
 __all__ = ["format_clock", "format_count", "format_go_duration", "format_latency", "format_rate", "format_seconds"]
 
-_UNITS = ((1e9, "s"), (1e6, "ms"), (1e3, "µs"))
+_LATENCY_UNITS = ((1e9, "s"), (1e6, "ms"), (1e3, "µs"))
 
 
 def format_count(number: int, noun: str) -> str:
@@ -14,7 +14,7 @@ def format_count(number: int, noun: str) -> str:
 
 def format_latency(ns: float) -> str:
     """Format a latency with two or three digits and its unit: ``640 µs``, ``4.8 ms``, ``12 ms``, ``1.3 s``."""
-    for size, unit in _UNITS:
+    for size, unit in _LATENCY_UNITS:
         if ns >= size * 0.9995:  # 999.6 µs are 1.0 ms
             return f"{ns / size:.1f} {unit}" if ns < 9.95 * size else f"{ns / size:,.0f} {unit}"
     return f"{ns / 1e3:.1f} µs"
@@ -25,19 +25,19 @@ def format_rate(rate: float) -> str:
     return f"{rate:,.0f}" if rate >= 100 else f"{rate:.3g}"
 
 
-def format_seconds(number: float) -> str:
+def format_seconds(seconds: float) -> str:
     """Format a duration: ``0.04 s``, ``5.3 s``, ``2 min 30 s``, ``1 h 05 min``."""
-    if number < 59.95:
-        return f"{number:.2f} s" if number < 0.1 else f"{number:.1f} s"
-    minutes, rest = divmod(round(number), 60)
+    if seconds < 59.95:
+        return f"{seconds:.2f} s" if seconds < 0.1 else f"{seconds:.1f} s"
+    minutes, rest = divmod(round(seconds), 60)
     if minutes < 60:
         return f"{minutes} min {rest:02} s"
     return f"{minutes // 60} h {minutes % 60:02} min"
 
 
-def format_clock(number: float) -> str:
+def format_clock(seconds: float) -> str:
     """Format the time since the start like a clock: ``0:45``, ``2:30``, ``1:05:00``."""
-    minutes, rest = divmod(int(number), 60)
+    minutes, rest = divmod(int(seconds), 60)
     return f"{minutes}:{rest:02}" if minutes < 60 else f"{minutes // 60}:{minutes % 60:02}:{rest:02}"
 
 
