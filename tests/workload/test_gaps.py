@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from ycsbpy.config import make_config
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.workload.core import CoreWorkload, insert_tracker, known_gaps, with_record_range
+from ycsbpy.workload.core import CoreWorkload, insert_tracker, possibly_missing_records, with_record_range
 from ycsbpy.workload.gaps import RecordGap, RecordGaps
 
 NUMBERS = st.sets(st.integers(0, 60))
@@ -41,7 +41,7 @@ def test_gaps_are_sets(numbers, others, records, count):
     assert gaps.within(records) == gaps_of(numbers & set(records))
     assert gaps.without(records) == gaps_of(numbers - set(records))
     assert gaps.count_outside(records) == len(set(records) - numbers)
-    assert gaps.record_after(records.start, count) == sorted(set(range(records.start, 200)) - numbers)[count]
+    assert gaps.advance_skipping_gaps(records.start, count) == sorted(set(range(records.start, 200)) - numbers)[count]
 
 
 @given(NUMBERS, st.integers(1, 10))
@@ -73,7 +73,7 @@ def test_a_workload_knows_its_failed_inserts(phases, shard):
                 end = record + 1
             else:
                 failed.add(record)
-        assert known_gaps(workload) == gaps_of(failed)
+        assert possibly_missing_records(workload) == gaps_of(failed)
         assert insert_tracker(workload).end == end
 
 
@@ -84,7 +84,7 @@ def test_the_next_step_of_a_search_fills_the_last_gap_and_keeps_the_others():
     second = first.with_seed(2).with_inserts_from(15)
     insert(second, 3, ok=True)
     second.draw_as(OpKind.INSERT, Phase.RUN, 0)
-    assert list(known_gaps(first)) == [
+    assert list(possibly_missing_records(first)) == [
         RecordGap.from_range(range(10, 12)),
         RecordGap.from_range(range(18, 19), is_exact=False),
     ]

@@ -176,7 +176,7 @@ class _ThreadClient:
                     continue
                 self._sleep_until(shared, begins)
             if self._key_order_slot is not None and self._key_order_slot.must_wait:
-                self._key_order_slot.block(shared.stopped)
+                self._key_order_slot.wait_blocking(shared.stopped)
             start = now_ns()
             with shared.lock:
                 begins = dispenser.begin(start)

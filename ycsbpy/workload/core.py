@@ -27,14 +27,14 @@ __all__ = ["CoreWorkload"]
 
 _LOAD, _INSERT, _OK = Phase.LOAD, OpKind.INSERT, Outcome.OK
 """Enum members cached for the hot path, because CPython 3.11 calls a function for each lookup."""
-_WRITER_BITS = 32
-_READ_ABSENT = "READ_ABSENT"
+_WRITER_ID_BITS = 32
+_READ_ABSENT_KIND_NAME = "READ_ABSENT"
 _METHODS_BYPASSED_BY_ENGINE = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")
 """The methods that the native engine never calls. If a subclass overrides one, the engine cannot generate its
 operations from the settings."""
-_SAMPLE_KEYS = 100_000
-_SAMPLE_ROWS = 1000
-_SAMPLE_BYTES = 1 << 24
+_PRESPLIT_SAMPLE_KEYS = 100_000
+_MAX_SIZE_SAMPLE_ROWS = 1000
+_MAX_SIZE_SAMPLE_BYTES = 1 << 24
 
 
 class CoreWorkload(Workload):
@@ -59,11 +59,11 @@ class CoreWorkload(Workload):
         self.seed = seed
         self.table = settings.table
         self.checks = settings.dataintegrity
-        self.strict_data = strict_data or (_new_strict_data(settings) if settings.strict else None)
+        self.strict_data = strict_data or (_new_strict_verifier(settings) if settings.strict else None)
         self.warnings = settings.warnings
         self.absent_share, self.blind_updates = settings.absentreadfraction, settings.blindupdates
         if self.absent_share:
-            self.kind_names = (*self.kind_names, _READ_ABSENT)
+            self.kind_names = (*self.kind_names, _READ_ABSENT_KIND_NAME)
         self._deletes = settings.proportions[OpKind.DELETE] > 0
         self._follows_settings = all(
             getattr(type(self), name) is getattr(CoreWorkload, name) for name in _METHODS_BYPASSED_BY_ENGINE
@@ -133,7 +133,7 @@ class CoreWorkload(Workload):
         mix = [OpKind(kind) for kind, share in enumerate(self.settings.proportions) if share]
         kinds = [OpKind.INSERT] if phase == Phase.LOAD else mix
         names = [(kind if self.settings.batchsize == 1 or kind is OpKind.SCAN else kind.batch).name for kind in kinds]
-        return [*names, _READ_ABSENT] if self.absent_share and OpKind.READ.name in names else names
+        return [*names, _READ_ABSENT_KIND_NAME] if self.absent_share and OpKind.READ.name in names else names
 
     def explanation(self) -> Explanation:
         return explain(self)
@@ -143,12 +143,12 @@ class CoreWorkload(Workload):
 
     def load_keys(self) -> Sequence[bytes]:
         first, count = self.settings.insertstart, self.settings.insertcount
-        return [self.key(number) for number in range(first, first + count, max(1, count // _SAMPLE_KEYS))]
+        return [self.key(number) for number in range(first, first + count, max(1, count // _PRESPLIT_SAMPLE_KEYS))]
 
     def load_bytes(self) -> int:
         columns = {name: index for index, name in enumerate(self.settings.fieldnames)}
         count, size, rows = self.settings.insertcount, 0, 0
-        while rows < min(count, _SAMPLE_ROWS) and size < _SAMPLE_BYTES:
+        while rows < min(count, _MAX_SIZE_SAMPLE_ROWS) and size < _MAX_SIZE_SAMPLE_BYTES:
             row = self._draw(Phase.LOAD, rows)
             size += len(self.table) + 1 + len(row.key) + len(encode_row(row.values or {}, columns))
             rows += 1
@@ -198,7 +198,7 @@ def initial_records(workload: CoreWorkload) -> range:
     return range(workload.settings.insertstart, workload.settings.insertstart + workload.settings.insertcount)
 
 
-def next_to_delete(workload: CoreWorkload) -> int:
+def next_record_to_delete(workload: CoreWorkload) -> int:
     """Return the number of the record that the next delete removes, which is the oldest remaining record."""
     return insert_tracker(workload).source.oldest
 
@@ -208,7 +208,7 @@ def insert_tracker(workload: CoreWorkload) -> InsertTracker:
     return workload._ycsbpy_results  # noqa: SLF001
 
 
-def known_gaps(workload: Workload) -> RecordGaps:
+def possibly_missing_records(workload: Workload) -> RecordGaps:
     """Return the records that may be missing, according to the table's metadata and the workload's unacknowledged
     inserts."""
     return insert_tracker(workload).all_gaps() if isinstance(workload, CoreWorkload) else RecordGaps()
@@ -244,8 +244,8 @@ def _insert_numbering(settings: WorkloadSettings, seed: int, first_insert: int) 
     )
 
 
-def _new_strict_data(settings: WorkloadSettings) -> StrictData:
-    return StrictData(writer=randbits(_WRITER_BITS), first_record=settings.insertstart, origin_ns=monotonic_ns())
+def _new_strict_verifier(settings: WorkloadSettings) -> StrictData:
+    return StrictData(writer=randbits(_WRITER_ID_BITS), first_record=settings.insertstart, origin_ns=monotonic_ns())
 
 
 def _key_text(operation: Operation) -> str:

@@ -93,7 +93,7 @@ class RecordGaps:
         """Count the records of a range that are outside all gaps."""
         return len(records) - self.within(records).size
 
-    def record_after(self, start: int, count: int) -> int:
+    def advance_skipping_gaps(self, start: int, count: int) -> int:
         """Advance ``count`` records from ``start``, skipping all gaps, and return that record's number."""
         record = start + count
         for gap in self:

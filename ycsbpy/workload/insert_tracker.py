@@ -43,40 +43,40 @@ class InsertTracker:
         self.end = 0
         """One past the highest record number that is known to be acknowledged."""
         self._previous_source_gaps = RecordGaps()
-        self._start(source, numbering)
+        self._track_source(source, numbering)
 
-    def _start(self, source: OperationSource, numbering: InsertNumbering) -> None:
+    def _track_source(self, source: OperationSource, numbering: InsertNumbering) -> None:
         self.source, self.numbering = source, numbering
-        self.settled = 0
+        self.finished_inserts = 0
         """The number of inserts from ``source`` that have finished, counted up to the first one still in flight."""
-        self._settled_records = range(0)
+        self._finished_records = range(0)
         """The range of record numbers spanned by the inserts whose results are known."""
         self._failed = RecordGaps()
 
     def switch_source(self, source: OperationSource, numbering: InsertNumbering) -> None:
         """Switch to a new operation source, keeping the insert results of the current one."""
-        self.update()
-        self._previous_source_gaps = (self.current_job_gaps() | self._in_flight()).merge_down_to(MAX_GAPS)
-        self.earlier_gaps = self.without_rewritten(self.earlier_gaps)
-        self._start(source, numbering)
+        self.fetch_insert_results()
+        self._previous_source_gaps = (self.current_job_gaps() | self._in_flight_gaps()).merge_down_to(MAX_GAPS)
+        self.earlier_gaps = self.exclude_reinserted(self.earlier_gaps)
+        self._track_source(source, numbering)
 
     def restart(self, source: OperationSource, numbering: InsertNumbering, earlier_gaps: RecordGaps, end: int) -> None:
         """Discard the insert results of any previous job, and start from the state in the table's metadata."""
         self.earlier_gaps, self.end, self._previous_source_gaps = earlier_gaps, end, RecordGaps()
-        self._start(source, numbering)
+        self._track_source(source, numbering)
 
-    def update(self) -> None:
+    def fetch_insert_results(self) -> None:
         """Fetch the results of the inserts that have ended since the last call."""
         source, settled = self.source, self.source.finished_inserts
-        if settled == self.settled:
+        if settled == self.finished_inserts:
             return
-        failed = source.failed_inserts(self.settled, settled)
+        failed = source.failed_inserts(self.finished_inserts, settled)
         records = (part for inserts in failed for part in source.records_of_inserts(inserts.start, inserts.stop))
         self._failed = RecordGaps.coalesce((*self._failed, *map(RecordGap.from_range, records))).merge_down_to(MAX_GAPS)
         after_last_success = failed[-1].start if failed and failed[-1].stop == settled else settled
-        if after_last_success > self.settled:
+        if after_last_success > self.finished_inserts:
             self.end = max(self.end, self.record_number(after_last_success - 1) + 1)
-        self.settled, self._settled_records = (
+        self.finished_inserts, self._finished_records = (
             settled,
             range(self.numbering.firstinsert, self.record_number(settled - 1) + 1),
         )
@@ -86,7 +86,7 @@ class InsertTracker:
 
         Shards stop at different points, so a slower shard leaves holes below the highest record of the others.
         """
-        self.update()
+        self.fetch_insert_results()
         first = self.source.inserted
         unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_number(first)))
         self._failed = (
@@ -97,21 +97,21 @@ class InsertTracker:
         """Return the record number of the current source's n-th insert."""
         return self.source.records_of_inserts(insert, insert + 1)[0].start
 
-    def without_rewritten(self, gaps: RecordGaps) -> RecordGaps:
+    def exclude_reinserted(self, gaps: RecordGaps) -> RecordGaps:
         """Return ``gaps`` without the records that have since been inserted again, whatever the outcome of those
         inserts."""
-        return gaps.without(self._settled_records)
+        return gaps.without(self._finished_records)
 
     def current_job_gaps(self) -> RecordGaps:
         """Return the ranges of records whose inserts failed or had an unknown outcome in this job, as of the last
-        ``update``."""
-        return self.without_rewritten(self._previous_source_gaps) | self._failed
+        ``fetch_insert_results``."""
+        return self.exclude_reinserted(self._previous_source_gaps) | self._failed
 
     def all_gaps(self) -> RecordGaps:
         """Return all records that may be missing: from earlier runs, failed inserts and inserts in flight."""
-        self.update()
-        return self.without_rewritten(self.earlier_gaps) | self.current_job_gaps() | self._in_flight()
+        self.fetch_insert_results()
+        return self.exclude_reinserted(self.earlier_gaps) | self.current_job_gaps() | self._in_flight_gaps()
 
-    def _in_flight(self) -> RecordGaps:
-        records = self.source.records_of_inserts(self.settled, self.source.inserted)
+    def _in_flight_gaps(self) -> RecordGaps:
+        records = self.source.records_of_inserts(self.finished_inserts, self.source.inserted)
         return RecordGaps.coalesce(RecordGap.from_range(part, is_exact=False) for part in records)

@@ -93,7 +93,7 @@ class KeyOrderSlot:
         self._add_waiter((begun := asyncio.Event()).set)
         await begun.wait()
 
-    def block(self, stopped: threading.Event) -> None:
+    def wait_blocking(self, stopped: threading.Event) -> None:
         """Block the thread until earlier operations on the same key have finished. Setting ``stopped`` ends the wait,
         in case an earlier operation hangs."""
         self._add_waiter((begun := threading.Event()).set)

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 __all__ = [
     "DEFAULT_STORE_COUNT",
     "SCATTER_TIMEOUT_S",
-    "check_load_keys",
+    "check_supports_presplit",
     "region_boundaries",
     "regions_for_size",
     "suggested_regions",
@@ -29,7 +29,7 @@ _MIN_REGIONS_PER_STORE = 4
 store."""
 
 
-def check_load_keys(workload: Workload) -> None:
+def check_supports_presplit(workload: Workload) -> None:
     """Raise ``NotSupportedError`` for a workload that has no keys to split at."""
     if not workload.load_keys():
         raise NotSupportedError(f"presplit: {type(workload).__name__} does not say which keys it loads (load_keys)")

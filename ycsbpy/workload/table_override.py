@@ -32,7 +32,7 @@ class _WorkloadInUse:
     """The original table of a user's workload object, and the number of API calls that are using the object."""
 
     original_table: str
-    calls: int = 0
+    active_calls: int = 0
 
 
 _workloads_in_use: dict[int, _WorkloadInUse] = {}
@@ -60,17 +60,17 @@ def override_table(workload: Workload, config: Config) -> Iterator[None]:
     usage = _workloads_in_use.get(id(workload)) or _WorkloadInUse(workload.table)
     table = _effective_table(usage.original_table, config)
     if table != workload.table and not _has_read_only_table(workload):
-        if usage.calls:
+        if usage.active_calls:
             in_use = f"this {type(workload).__name__} runs on the table {printable(workload.table)} now"
             raise UsageError(f"workload: {in_use}; make another object for {printable(table)}")
         _change_table(workload, table)
     _workloads_in_use[id(workload)] = usage
-    usage.calls += 1
+    usage.active_calls += 1
     try:
         yield
     finally:
-        usage.calls -= 1
-        if not usage.calls:
+        usage.active_calls -= 1
+        if not usage.active_calls:
             del _workloads_in_use[id(workload)]
             if vars(workload).pop(_OVERRIDE_ATTRIBUTE, None) is not None:
                 object.__setattr__(workload, "table", usage.original_table)

@@ -36,7 +36,7 @@ _MAX_PROGRESS_MESSAGES = 20
 _WRITE_KINDS = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
 _LOAD = Phase.LOAD  # enum lookups are slow in Python 3.11
 _RANDOM_POOL_BYTES = 2**22
-_PRINTABLE = bytes(0x20 + byte % 64 for byte in range(256))
+_TO_PRINTABLE_TABLE = bytes(0x20 + byte % 64 for byte in range(256))
 _RANDOM_POOL_STRIDE = 2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
 
 
@@ -101,7 +101,7 @@ class ReplayWorkload(Workload):
             _RANDOM_POOL_BYTES + max(store.max_value_bytes, self._field_length)
         )
         if as_text:
-            self._random_pool = self._random_pool.translate(_PRINTABLE)
+            self._random_pool = self._random_pool.translate(_TO_PRINTABLE_TABLE)
         self._preload_keys: DiskList | list[tuple[bytes, int | None]] = []
         self._load_bytes = 0
         self._ycsbpy_value_seed = 0

@@ -26,8 +26,8 @@ if TYPE_CHECKING:
 
 __all__ = ["DiskList", "TraceStore"]
 
-_BLOCK_ROWS = 256
-_BLOCK_BYTES = 2**17
+_MAX_BLOCK_ROWS = 256
+_MAX_BLOCK_BYTES = 2**17
 
 
 class TraceStore:
@@ -140,7 +140,7 @@ def _split_into_blocks(requests: Iterable[TraceRequest]) -> Iterator[list[TraceR
         block.append(request)
         if request.details is not None:
             size += len(request.details)
-        if len(block) == _BLOCK_ROWS or size > _BLOCK_BYTES:
+        if len(block) == _MAX_BLOCK_ROWS or size > _MAX_BLOCK_BYTES:
             yield block
             block, size = [], 0
     if block:
@@ -166,7 +166,7 @@ class DiskList:
     def extend(self, rows: Iterable[Any]) -> None:
         """Append any number of small rows."""
         rest = iter(rows)
-        while block := list(islice(rest, _BLOCK_ROWS)):
+        while block := list(islice(rest, _MAX_BLOCK_ROWS)):
             self.append_block(block)
 
     def clear(self) -> None:
@@ -213,17 +213,17 @@ class _TemporaryDatabase:
 
     def query(self, statement: str, *values: int | bytes) -> list[Any]:
         """Run a statement, and return all of its rows."""
-        with self._access():
+        with self._lock_and_translate_errors():
             return self._database.execute(statement, values).fetchall()
 
     def rows(self, selection: str) -> Iterator[Any]:
         """Run a query and yield its rows one at a time."""
-        with self._access():
+        with self._lock_and_translate_errors():
             yield from self._database.execute(selection)
 
     def insert(self, statement: str, rows: Iterable[Sequence[Any]]) -> None:
         """Run a statement for each row."""
-        with self._access():
+        with self._lock_and_translate_errors():
             self._database.executemany(statement, rows)
 
     def close(self) -> None:
@@ -232,7 +232,7 @@ class _TemporaryDatabase:
             self._database.close()
 
     @contextmanager
-    def _access(self) -> Iterator[None]:
+    def _lock_and_translate_errors(self) -> Iterator[None]:
         try:
             with self._lock:
                 yield

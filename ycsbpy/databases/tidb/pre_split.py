@@ -19,7 +19,7 @@ from ycsbpy.wording import format_count
 from ycsbpy.workload.region_boundaries import (
     DEFAULT_STORE_COUNT,
     SCATTER_TIMEOUT_S,
-    check_load_keys,
+    check_supports_presplit,
     region_boundaries,
     regions_for_size,
     suggested_regions,
@@ -55,7 +55,7 @@ class _Region(NamedTuple):
 def check_pre_split(job: Job) -> None:
     """Raise ``NotSupportedError`` for a workload whose table cannot be split."""
     if not job_intent(job, lambda _: None, is_new=False).is_scenario:
-        check_load_keys(job.workload)
+        check_supports_presplit(job.workload)
         return
     if not (tables := lifecycle_for(job.workload).key_ranges()):
         raise NotSupportedError("presplit: needs a scenario that loads its tables and declares traits(key_ranges=…)")

@@ -18,7 +18,12 @@ from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.blocking import run_to_completion
 from ycsbpy.wording import format_count
-from ycsbpy.workload.region_boundaries import SCATTER_TIMEOUT_S, check_load_keys, region_boundaries, suggested_regions
+from ycsbpy.workload.region_boundaries import (
+    SCATTER_TIMEOUT_S,
+    check_supports_presplit,
+    region_boundaries,
+    suggested_regions,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -39,7 +44,7 @@ def check_pre_split(workload: Workload, driver: type[DriverBase]) -> None:
     """Raise ``NotSupportedError`` if the workload or the driver does not support pre-splitting."""
     if not issubclass(driver, TikvPythonDriver):
         raise NotSupportedError(f"presplit: needs the driver native or python, not {driver.name}")
-    check_load_keys(workload)
+    check_supports_presplit(workload)
 
 
 async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) -> str:

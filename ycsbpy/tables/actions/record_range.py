@@ -18,7 +18,7 @@ from ycsbpy.tables.progress.deletes import DeletedRanges, has_deletes, read_dele
 from ycsbpy.tables.progress.inserts import narrow_insert_gaps, read_insert_gaps
 from ycsbpy.tables.records.lookup import first_existing_record, first_unused_record, records_exist
 from ycsbpy.wording import format_count
-from ycsbpy.workload.core import CoreWorkload, initial_records, known_gaps, with_record_range
+from ycsbpy.workload.core import CoreWorkload, initial_records, possibly_missing_records, with_record_range
 from ycsbpy.workload.gaps import RecordGaps
 from ycsbpy.workload.registry import make_workload
 
@@ -84,7 +84,7 @@ async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWork
     """Shift the workload's record range to start at the first undeleted record, even if that record was lost."""
     wanted = initial_records(workload)
     start = deleted.first_remaining(wanted.start)
-    last = known_gaps(workload).only_exact().record_after(start, len(wanted) - 1)
+    last = possibly_missing_records(workload).only_exact().advance_skipping_gaps(start, len(wanted) - 1)
     return range(start, min(last + 1, await first_unused_record(driver, workload, max(start, wanted.stop))))
 
 
@@ -102,7 +102,10 @@ async def _records_to_delete(
     if oldest is None:
         return range(0)
     end = wanted.stop if has_range else await first_unused_record(driver, workload, max(oldest, wanted.stop))
-    if sum(gap.max_missing for gap in known_gaps(workload).within(range(start, oldest))) >= oldest - start:
+    if (
+        sum(gap.max_missing for gap in possibly_missing_records(workload).within(range(start, oldest)))
+        >= oldest - start
+    ):
         return range(start, end)
     return range(oldest, end)
 
@@ -131,7 +134,9 @@ async def adapt_to_remaining_records(
         raise _no_records_error(table, deleted, wanted, gaps)
     if doubt := "; ".join(filter(None, (deleted.in_doubt_message(), _format_gaps(gaps)))):
         report(make_problem(ProblemKind.RECORDS_IN_DOUBT, doubt))
-    lost = sum(map(known_gaps(workload).count_outside, deleted.remaining(range(wanted.start, records.start))))
+    lost = sum(
+        map(possibly_missing_records(workload).count_outside, deleted.remaining(range(wanted.start, records.start)))
+    )
     if lost and table is not None and table.uses_metadata:
         text = (
             f"the oldest {format_count(lost, 'record')} of {table} cannot be found, "

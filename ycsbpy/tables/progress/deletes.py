@@ -28,7 +28,7 @@ from ycsbpy.tables.records.lookup import (
     sample_missing_fraction,
 )
 from ycsbpy.wording import format_count
-from ycsbpy.workload.core import CoreWorkload, initial_records, known_gaps, next_to_delete
+from ycsbpy.workload.core import CoreWorkload, initial_records, next_record_to_delete, possibly_missing_records
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable
@@ -135,7 +135,9 @@ async def read_deleted_ranges(
     is_suspect = recorded.suggests_data_loss and bool(doubtful)
     if unfinished is not None:
         more = range(unfinished.next, await _find_end_of_deletes(driver, workload, unfinished))
-        is_unlikely = known_gaps(workload).only_exact().count_outside(more) > unfinished.max_likely_deletes
+        is_unlikely = (
+            possibly_missing_records(workload).only_exact().count_outside(more) > unfinished.max_likely_deletes
+        )
         doubtful, is_suspect = _join_ranges((*doubtful, more)), is_suspect or is_unlikely
     return DeletedRanges(done, doubtful, is_suspect)
 
@@ -171,8 +173,10 @@ async def _find_end_of_deletes(driver: Driver | SyncDriver, workload: CoreWorklo
     if first is None:
         return records.stop
     end = await first_unused_record(driver, workload, max(first, records.stop))
-    gaps = known_gaps(workload)
-    following = (gaps.record_after(first, offset) for offset in range(min(2 * run.in_flight, _MAX_IN_FLIGHT_DELETES)))
+    gaps = possibly_missing_records(workload)
+    following = (
+        gaps.advance_skipping_gaps(first, offset) for offset in range(min(2 * run.in_flight, _MAX_IN_FLIGHT_DELETES))
+    )
     near = [number for number in following if number < end]
     existing = await records_exist(driver, workload, near)
     return max((number + 1 for number, is_there in zip(near, existing, strict=True) if not is_there), default=first)
@@ -188,7 +192,7 @@ class _DeleteTracker:
         """The maximum number of records that the run has deleted between two metadata updates."""
 
     def _update_next_to_delete(self) -> None:
-        position = max(self._next_to_delete, next_to_delete(self._workload))
+        position = max(self._next_to_delete, next_record_to_delete(self._workload))
         if position == self._workload.settings.recordcount:  # without inserts, the records end here at the latest
             position = max(self._next_to_delete, initial_records(self._workload).stop)
         self._next_to_delete, self._max_deletes_per_interval = (

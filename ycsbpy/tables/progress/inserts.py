@@ -228,13 +228,16 @@ class _InsertTracker:
 
     def _build_shard_state(self, *, has_ended: bool) -> _ShardInsertState:
         results = self._results
-        results.update()
-        self._inherited_gaps = results.without_rewritten(self._inherited_gaps)
-        may_be_sent = not has_ended or results.settled < results.source.inserted
+        results.fetch_insert_results()
+        self._inherited_gaps = results.exclude_reinserted(self._inherited_gaps)
+        may_be_sent = not has_ended or results.finished_inserts < results.source.inserted
         pending = None
         if may_be_sent or results.numbering.shards > 1:
             pending = _PendingInserts(
-                results.settled, results.record_number(results.settled), may_be_sent, results.numbering
+                results.finished_inserts,
+                results.record_number(results.finished_inserts),
+                may_be_sent,
+                results.numbering,
             )
         return _ShardInsertState(
             results.numbering.shard,

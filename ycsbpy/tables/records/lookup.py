@@ -21,7 +21,7 @@ from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import run_to_completion
-from ycsbpy.workload.core import CoreWorkload, insert_tracker, known_gaps
+from ycsbpy.workload.core import CoreWorkload, insert_tracker, possibly_missing_records
 from ycsbpy.workload.gaps import RecordGaps
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, s
     free = start
     if isinstance(workload, CoreWorkload):
         results = insert_tracker(workload)
-        results.update()
+        results.fetch_insert_results()
         free = max(start, results.end)
     while True:
         free = await _end_of_records(driver, workload, free)
@@ -98,12 +98,12 @@ async def first_existing_record(
     The next ``size`` numbers are probed densely. With ``search_beyond``, the search continues beyond them, because a
     killed run may have deleted more.
     """
-    gaps = known_gaps(workload).only_exact()
+    gaps = possibly_missing_records(workload).only_exact()
 
     async def exist_at(offsets: Iterable[int]) -> list[bool]:
-        return await records_exist(driver, workload, [gaps.record_after(start, offset) for offset in offsets])
+        return await records_exist(driver, workload, [gaps.advance_skipping_gaps(start, offset) for offset in offsets])
 
-    if await _exists(driver, workload, first := gaps.record_after(start, 0)):
+    if await _exists(driver, workload, first := gaps.advance_skipping_gaps(start, 0)):
         return first
     rounds = _LOOKAHEAD_ROUNDS if search_beyond else 0
     near = sorted({(size - 1) * step // _PROBES_PER_ROUND for step in range(_PROBES_PER_ROUND + 1)} | {size})
@@ -112,7 +112,7 @@ async def first_existing_record(
     for offsets in (near, *(far[at : at + _PROBES_PER_ROUND] for at in range(0, len(far), _PROBES_PER_ROUND))):
         for offset, is_there in zip(offsets, await exist_at(offsets), strict=True):
             if is_there:
-                return gaps.record_after(start, await _bisect_first_existing(exist_at, low, offset))
+                return gaps.advance_skipping_gaps(start, await _bisect_first_existing(exist_at, low, offset))
             low = offset
     return None
 
@@ -144,10 +144,10 @@ async def sample_missing_fraction(
     Return ``None`` if the workload has no numbered records. Unacknowledged inserts are skipped unless ``include_gaps``
     is set. Raises ``ClusterError`` if a read fails.
     """
-    gaps = RecordGaps() if include_gaps or numbers.step != 1 else known_gaps(workload).within(numbers)
+    gaps = RecordGaps() if include_gaps or numbers.step != 1 else possibly_missing_records(workload).within(numbers)
     count = gaps.count_outside(numbers)
     offsets = {(count - 1) * step // (size - 1) for step in range(size) if count}
-    sample = [gaps.record_after(numbers.start, offset * numbers.step) for offset in offsets]
+    sample = [gaps.advance_skipping_gaps(numbers.start, offset * numbers.step) for offset in offsets]
     try:
         return (await records_exist(driver, workload, sample)).count(False) / max(1, len(sample))
     except NotSupportedError:

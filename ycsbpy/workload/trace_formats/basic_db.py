@@ -18,11 +18,12 @@ from ycsbpy.workload.trace_formats.request import (
     validate_key,
 )
 
-__all__ = ["BasicDbFormat", "is_basic_db"]
+__all__ = ["BasicDbFormat", "is_basic_db_line"]
 
-_OPERATION_PREFIX = re.compile(r"\s*(READ|SCAN|INSERT|UPDATE|DELETE)\s++(?!- Takes)", re.IGNORECASE | re.ASCII)
+_OPERATION_PREFIX_PATTERN = re.compile(r"\s*(READ|SCAN|INSERT|UPDATE|DELETE)\s++(?!- Takes)", re.IGNORECASE | re.ASCII)
 _OPERATION_PATTERN = re.compile(
-    _OPERATION_PREFIX.pattern + r"(\S++)\s++(\S++)(?:\s++([0-9]{1,10}))?(?:\s++\[ ?(.*)\])?", _OPERATION_PREFIX.flags
+    _OPERATION_PREFIX_PATTERN.pattern + r"(\S++)\s++(\S++)(?:\s++([0-9]{1,10}))?(?:\s++\[ ?(.*)\])?",
+    _OPERATION_PREFIX_PATTERN.flags,
 )
 _KIND_BY_NAME = {kind.name: int(kind) for kind in OpKind}
 _SYNTAX_HINTS = {
@@ -32,14 +33,14 @@ _SYNTAX_HINTS = {
     "UPDATE": " [ FIELD=VALUE … ]",
     "DELETE": "",
 }
-_OTHER_OUTPUT = re.compile(r'[*"\[#]|\S+ +- Takes|Run finished|Using request')
+_IGNORED_LINE_PATTERN = re.compile(r'[*"\[#]|\S+ +- Takes|Run finished|Using request')
 _FIELD_NAME_PATTERN = re.compile(r"([\w.-]{0,1024}?)([0-9]{0,9})")
 _MAX_FIELD_NAME_LENGTH = 1024 + 9
 
 
-def is_basic_db(line: str) -> bool:
+def is_basic_db_line(line: str) -> bool:
     """Whether a line starts like an operation printed by YCSB's ``basic`` database."""
-    return _OPERATION_PREFIX.match(line) is not None
+    return _OPERATION_PREFIX_PATTERN.match(line) is not None
 
 
 class BasicDbFormat(LineFormat):
@@ -54,9 +55,9 @@ class BasicDbFormat(LineFormat):
 
     def parse_line(self, line: str, number: int) -> list[TraceRequest]:
         if (operation := _OPERATION_PATTERN.fullmatch(line.rstrip())) is None:
-            if beginning := _OPERATION_PREFIX.match(line):
+            if beginning := _OPERATION_PREFIX_PATTERN.match(line):
                 raise _syntax_error(beginning[1].upper())
-            if not _OTHER_OUTPUT.match(line):
+            if not _IGNORED_LINE_PATTERN.match(line):
                 self._skipped, self._first_skipped = self._skipped + 1, self._first_skipped or number
             return []
         word, table, key, count, inside = operation.groups("")

@@ -16,7 +16,7 @@ from ycsbpy.config.settings import MAX_KEY_BYTES, MAX_ROW_BYTES
 from ycsbpy.config.values import printable
 from ycsbpy.ops import OpKind
 from ycsbpy.workload.trace_formats.request import (
-    MAX_TIME,
+    MAX_TIMESTAMP,
     MAX_TTL,
     LineFormat,
     TraceRequest,
@@ -61,7 +61,7 @@ _KIND_BY_COMMAND = {
 _MAX_OP_COUNT = 1_000_000
 _MAX_CACHED_CELLS, _MAX_CACHED_CELL_LENGTH = 4096, 32
 _Number = TypeVar("_Number")
-_PADDING = b"."
+_KEY_PADDING_BYTE = b"."
 """The byte that pads a key to its recorded size. With CacheLib's zero padding, the keys 1 and 10 would collide."""
 
 
@@ -116,7 +116,7 @@ class CacheCsvFormat(LineFormat):
             raise _invalid_cell_error(self._columns[self._key], cells[self._key], "a string")
         cells.append("")  # the cell of each column that this trace does not have
         time, size, key_size, ttl, count = self._time, self._size, self._key_size, self._ttl, self._count
-        key = text.encode("utf-8", "surrogateescape").ljust(key_size[cells[key_size.index]], _PADDING)
+        key = text.encode("utf-8", "surrogateescape").ljust(key_size[cells[key_size.index]], _KEY_PADDING_BYTE)
         request = TraceRequest(
             time[cells[time.index]], kind, validate_key(key), size[cells[size.index]], ttl[cells[ttl.index]]
         )
@@ -138,7 +138,7 @@ class CacheCsvFormat(LineFormat):
             at = float(cell)
         except ValueError:
             at = math.nan
-        if not abs(at) <= MAX_TIME:
+        if not abs(at) <= MAX_TIMESTAMP:
             raise _invalid_cell_error(column, cell, "a number of seconds")
         if not at.is_integer():
             self.has_whole_seconds = False

@@ -19,7 +19,7 @@ from ycsbpy.ops import OpKind
 from ycsbpy.workload.trace_formats.request import (
     MAX_LISTED_NAMES,
     MAX_SCAN_LENGTH,
-    MAX_TIME,
+    MAX_TIMESTAMP,
     MAX_TTL,
     LineFormat,
     TraceRequest,
@@ -102,8 +102,8 @@ class JsonLinesFormat(LineFormat):
         is_plain = fields is None and values is None and length is None
         details = None if is_plain else pack_details((fields, values, 1 if length is None else length))
         at = members.get("at")
-        if at is not None and not (type(at) is float and -MAX_TIME <= at <= MAX_TIME):
-            at = _parse_number(members, "at", -MAX_TIME, MAX_TIME, "a number of seconds")
+        if at is not None and not (type(at) is float and -MAX_TIMESTAMP <= at <= MAX_TIMESTAMP):
+            at = _parse_number(members, "at", -MAX_TIMESTAMP, MAX_TIMESTAMP, "a number of seconds")
         return TraceRequest(at, kind, key, size, ttl or 0, details)
 
     def warnings(self) -> list[str]:

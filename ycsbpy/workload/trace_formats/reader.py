@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
 from ycsbpy.errors import UsageError
 from ycsbpy.wording import format_count
-from ycsbpy.workload.trace_formats.basic_db import BasicDbFormat, is_basic_db
+from ycsbpy.workload.trace_formats.basic_db import BasicDbFormat, is_basic_db_line
 from ycsbpy.workload.trace_formats.cache_csv import detect_csv_format
 from ycsbpy.workload.trace_formats.json_lines import JsonLinesFormat
 
@@ -147,7 +147,7 @@ class _TraceFile:
         size = 0
         for count, (number, line) in enumerate(self._lines):
             first = [*other, (number, line)]
-            if is_basic_db(line):
+            if is_basic_db_line(line):
                 return [BasicDbFormat(table)], first[-1:]
             if line.lstrip().startswith("{"):
                 return [JsonLinesFormat(self.name)], first

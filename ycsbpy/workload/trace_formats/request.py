@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 __all__ = [
     "MAX_LISTED_NAMES",
     "MAX_SCAN_LENGTH",
-    "MAX_TIME",
+    "MAX_TIMESTAMP",
     "MAX_TTL",
     "LineFormat",
     "TraceRequest",
@@ -25,7 +25,7 @@ __all__ = [
     "validate_key",
 ]
 
-MAX_TIME = 1e19
+MAX_TIMESTAMP = 1e19
 MAX_TTL = 2**32 - 1
 MAX_SCAN_LENGTH = 2**31 - 1
 MAX_LISTED_NAMES = 8
