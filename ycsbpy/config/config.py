@@ -406,7 +406,7 @@ def _find_file(name: str) -> tuple[Path, str]:
         )
     base = path.name if str(path.parent) == "workloads" else name
     if base == Path(base).name and (builtin := find_builtin_workload(base)) is not None:
-        return builtin, FileOrigin(f"shipped {base}", str(builtin), base)
+        return builtin, FileOrigin(f"shipped {base}", str(builtin), builtin.name)
     known = [*builtin_workload_names(), *builtin_scenario_paths()]
     hint = did_you_mean(base, [*known, *SYSBENCH_TESTS]) or (
         f"; the built-in ones are {', '.join(known)}" if known else ""
