@@ -32,12 +32,12 @@ cdef extern from *:
         return nullptr;
     }
 
-    static void resume_with(PyTypeObject* type, sendfunc send) {
+    static void set_send_slot(PyTypeObject* type, sendfunc send) {
         type->tp_as_async->am_send = send;
         type->tp_iternext = next_by_send;
     }
 
-    [[maybe_unused]] static PyObject* steps_of(PyObject* awaitable) {
+    [[maybe_unused]] static PyObject* await_iterator(PyObject* awaitable) {
         if (PyCoro_CheckExact(awaitable) || PyGen_CheckExact(awaitable)) {
             return Py_NewRef(awaitable);
         }
@@ -50,6 +50,6 @@ cdef extern from *:
     """
     # Install `send` as the am_send slot of a type with __await__, and make its objects iterators. `send` must set its
     # last argument to NULL if it raises.
-    void resume_with(PyTypeObject*, sendfunc send)
+    void set_send_slot(PyTypeObject*, sendfunc send)
     # Return the iterator that `await` would drive.
-    object steps_of(object awaitable)
+    object await_iterator(object awaitable)

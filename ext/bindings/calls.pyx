@@ -96,7 +96,7 @@ cdef class _PendingCall(_Future):
         return [(key_of(call, row), value_of(call, row)) for row in range(call.count)]
 
 
-resume_with(<PyTypeObject*> _PendingCall, send_to_future)
+set_send_slot(<PyTypeObject*> _PendingCall, send_to_future)
 
 
 cdef _PendingCall completed_call(value):

@@ -456,6 +456,6 @@ cdef _RetryingTransaction make_transaction(DbCalls outer, work, tuple arguments,
     return transaction
 
 
-resume_with(<PyTypeObject*> _CountedCall, send_to_delegating)
-resume_with(<PyTypeObject*> _RetryingTransaction, send_to_delegating)
-resume_with(<PyTypeObject*> _MergedInsert, send_to_merged_insert)
+set_send_slot(<PyTypeObject*> _CountedCall, send_to_delegating)
+set_send_slot(<PyTypeObject*> _RetryingTransaction, send_to_delegating)
+set_send_slot(<PyTypeObject*> _MergedInsert, send_to_merged_insert)

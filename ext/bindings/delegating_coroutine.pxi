@@ -5,7 +5,7 @@
 from cpython.object cimport PyObject, PyTypeObject
 from cpython.ref cimport Py_DECREF, Py_INCREF
 
-from awaitable cimport PYGEN_ERROR, PYGEN_NEXT, PYGEN_RETURN, PyIter_Send, PySendResult, resume_with, steps_of
+from awaitable cimport PYGEN_ERROR, PYGEN_NEXT, PYGEN_RETURN, PyIter_Send, PySendResult, resume_with, await_iterator
 
 from types import CoroutineType as _CoroutineType
 
@@ -35,7 +35,7 @@ cdef class _DelegatingCoroutine:
 
     @cython.final
     cdef object delegate_to(self, awaitable):
-        self.iterator = steps_of(awaitable)
+        self.iterator = await_iterator(awaitable)
 
     @cython.final
     cdef object resume(self, value, thrown):
@@ -138,4 +138,4 @@ cdef PySendResult send_directly(direct, sent, PyObject** given) except PYGEN_ERR
     return PyIter_Send((<_DirectAwaiter> direct).coroutine, sent, given)
 
 
-resume_with(<PyTypeObject*> _DirectAwaiter, send_directly)
+set_send_slot(<PyTypeObject*> _DirectAwaiter, send_directly)

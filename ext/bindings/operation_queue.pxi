@@ -62,7 +62,9 @@ cdef class OperationQueue:
         settings.has_times = due_ns is not None
         self._queue.reset(new CxxOperationQueue(settings))
         self._field_numbers = {name: number for number, name in enumerate(form.fields)}
-        self._is_plain_name, self._unsupported_batch_reason = form.is_supported_field_name, form.unsupported_batch_reason
+        self._is_plain_name, self._unsupported_batch_reason = (
+            form.is_supported_field_name, form.unsupported_batch_reason
+        )
         self._names_in_values, self._text_values = form.stores_field_names, form.needs_utf8_values
         self._text_keys, self._scans = not limits.any_bytes, limits.scans
         self._record_bytes = limits.record_bytes or 1 << 30

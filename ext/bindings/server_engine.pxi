@@ -6,19 +6,21 @@ from cxx_servers cimport StatementCounts
 cdef extern from *:
     """
     #include <stdexcept>
-    /// `reply` returns false if Python has raised; its words are then the message.
+    /// `call_handler` returns false if Python has raised; the response is then the message.
     static ycsbpy::servers::QueryCallback make_query_callback(
-        bool (*answer)(void*, const ycsbpy::servers::CodecArgs&, ycsbpy::servers::CodecArgs&), void* function) {
-        return [=](const ycsbpy::servers::CodecArgs& question) {
-            ycsbpy::servers::CodecArgs words;
-            if (!answer(function, question, words)) {
-                throw std::runtime_error(words.at(0));
+        bool (*call_handler)(void*, const ycsbpy::servers::CodecArgs&, ycsbpy::servers::CodecArgs&), void* function) {
+        return [=](const ycsbpy::servers::CodecArgs& query) {
+            ycsbpy::servers::CodecArgs response;
+            if (!call_handler(function, query, response)) {
+                throw std::runtime_error(response.at(0));
             }
-            return words;
+            return response;
         };
     }
     """
-    QueryCallback make_query_callback(cbool (*)(void*, const vector[string]&, vector[string]&) noexcept nogil, void*) except +
+    QueryCallback make_query_callback(
+        cbool (*)(void*, const vector[string]&, vector[string]&) noexcept nogil, void*
+    ) except +
 
 
 cdef list encode_arguments(args):

@@ -241,4 +241,4 @@ cdef class SqlRequest(_Future):
         return 0
 
 
-resume_with(<PyTypeObject*> SqlRequest, send_to_future)
+set_send_slot(<PyTypeObject*> SqlRequest, send_to_future)

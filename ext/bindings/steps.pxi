@@ -139,5 +139,5 @@ cdef class RecordLoadLoop(_DelegatingCoroutine):
         raise error
 
 
-resume_with(<PyTypeObject*> _OperationExecution, send_to_delegating)
-resume_with(<PyTypeObject*> RecordLoadLoop, send_to_delegating)
+set_send_slot(<PyTypeObject*> _OperationExecution, send_to_delegating)
+set_send_slot(<PyTypeObject*> RecordLoadLoop, send_to_delegating)

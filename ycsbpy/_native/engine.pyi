@@ -335,7 +335,6 @@ class ServerEngine(PhaseEngine):
 
     def lost_fd(self) -> int:
         """Return a file descriptor that becomes readable when a connection is lost."""
-        """-"""
 
     def take_lost(self) -> list[int]: ...
     def take_unanswered(self) -> list[tuple[int, int]]:

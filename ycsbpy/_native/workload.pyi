@@ -361,7 +361,7 @@ class ReadResultDecoder(Generic[_Item]):
     def to_result(self, value: bytes | None, fields: Sequence[str] | None) -> _Item: ...
 
 class DispenserBase:
-    """Hands out operation numbers to the clients of a phase. The native base of ``runner.dispenser.Dispenser``."""
+    """Hands out operation numbers to the clients of a phase. The native base of ``runner.dispenser.OperationDispenser``."""
 
     count: Final[int | None]
     shard: Any
@@ -441,7 +441,8 @@ class ClientLoop:
         not_started: object,
     ) -> None: ...
     async def run(self, key_order_slot: object) -> None:
-        """Run one client until the phase ends. ``key_order_slot`` is the client's slot in a ``KeyOrder``, if there is one.
+        """Run one client until the phase ends. ``key_order_slot`` is the client's slot in a ``KeyOrder``, if there is
+        one.
 
         A client yields to the event loop when no other client has run for a millisecond. Otherwise, a driver that never
         waits (``memory``) would block the progress display and Ctrl-C.

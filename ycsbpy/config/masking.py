@@ -331,7 +331,8 @@ def _named_secret_spans(text: str, is_hidden: Callable[[str, str], object]) -> I
 
 
 def _password_spans(text: str, address_pattern: re.Pattern[str]) -> Iterator[tuple[int, int]]:
-    """Yield the (start, end) offsets of each password in ``:password@``. ``address_pattern`` matches the candidate addresses."""
+    """Yield the (start, end) offsets of each password in ``:password@``. ``address_pattern`` matches the candidate
+    addresses."""
     for part in address_pattern.finditer(text) if "@" in text else ():
         colon, at = text.find(":", *part.span(1)), text.rfind("@", *part.span(1))
         if 0 <= colon < at - 1:

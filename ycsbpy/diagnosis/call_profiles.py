@@ -93,8 +93,8 @@ class CallProfile(NamedTuple):
 class Cause(NamedTuple):
     """A diagnosed bottleneck, with the statement that causes it.
 
-    ``server_time_fraction`` is the statement's fraction of the server's time, if the finding is based on that. ``operation`` is
-    the affected operation type, if the finding concerns only one.
+    ``server_time_fraction`` is the statement's fraction of the server's time, if the finding is based on that.
+    ``operation`` is the affected operation type, if the finding concerns only one.
     """
 
     finding: Finding

@@ -310,7 +310,8 @@ def detect_other_programs(run: PhaseMetrics) -> Finding | None:
         return None
     host = run.hosts[0]
     evidence = (
-        f"the machine is {run.machine_cpu_fraction:.0%} busy, and the stores and the client get only {host.used_cores:.1f} of its "
+        f"the machine is {run.machine_cpu_fraction:.0%} busy, "
+        f"and the stores and the client get only {host.used_cores:.1f} of its "
         f"{host.cores:g} cores"
     )
     ns = _cpu_bound_ns(run) * (1 - host.used_cores / host.cores)

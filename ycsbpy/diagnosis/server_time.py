@@ -110,8 +110,8 @@ def _max_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) 
 
 
 def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Add each call's time per server activity to ``times_by_call``, as estimated from session samples. Time that is already
-    attributed is not added again."""
+    """Add each call's time per server activity to ``times_by_call``, as estimated from session samples. Time that is
+    already attributed is not added again."""
     sampled: ActivityTimesByCall = {call: defaultdict(float) for call in times_by_call}
     waits = [wait for wait in server.waits.waits if wait.activity in LATENCY_PART_BY_ACTIVITY]
     hits: Counter[str] = Counter()

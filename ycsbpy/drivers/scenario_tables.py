@@ -179,8 +179,8 @@ class LoadLog:
     """Whether a batch was only partly committed, because one of its statements committed the transaction early."""
     batch_start_sql: Callable[[int], tuple[str, Sequence[object]]]
     batch_end_sql: Callable[[range], tuple[str, Sequence[object]]]
-    """Builds the SQL and parameters that log a batch as complete, sent last in the batch's transaction. ``batch_start_sql``
-    builds the statement that is sent first."""
+    """Builds the SQL and parameters that log a batch as complete, sent last in the batch's transaction.
+    ``batch_start_sql`` builds the statement that is sent first."""
     reload: Callable[[], Awaitable[LoadLog]]
     compact: Callable[[], Awaitable[None]]
     """Shrinks the stored log by merging adjacent record ranges."""

@@ -57,8 +57,8 @@ _MYSQL_SESSION_PREFIX = "mysql.session."
 _CONNECTION_SETTING_PATTERN = re.compile(
     r"(mysql|pg|redis|etcd|mongodb)\.(session\.|options|prepare|force_index|pool_size|serializable_reads|ssl|\w*timeout)"
 )
-"""Matches connection settings. Variants that differ only in these share a table, unless ``_LAYOUT_SETTING_PATTERN`` matches
-too."""
+"""Matches connection settings. Variants that differ only in these share a table, unless ``_LAYOUT_SETTING_PATTERN``
+matches too."""
 _LAYOUT_SETTING_PATTERN = re.compile(
     r"storage_engine|cluster(ed)?_index|row_id_bits|row_format|pre_split|scatter|compression|collation|primary_key"
     r"|search_path|role|tablespace|access_method|datatype|^mysql\.db=.*\?"

@@ -60,8 +60,8 @@ class InsertRetries:
         """Set when the phase stops. It ends all pauses and prevents further retries."""
 
     def attempts(self, operations: int, engine_attempts: Attempts | None) -> Attempts | None:
-        """Return the phase's request counts, including retries. ``engine_attempts`` has the native engine's counts, if it
-        sent the requests."""
+        """Return the phase's request counts, including retries. ``engine_attempts`` has the native engine's counts, if
+        it sent the requests."""
         if not self._limit and not self._failed:
             return engine_attempts
         return (engine_attempts or Attempts(operations + self._retry_count)) + Attempts(0, dict(self._failed))

@@ -43,7 +43,8 @@ def dry_run_lines(
     supported_apis: Collection[str],
     check_command: CommandCheck | None,
 ) -> Iterator[str]:
-    """Yield the dry-run output for ``load``, ``run`` or both. ``supported_apis`` names the APIs that the database supports.
+    """Yield the dry-run output for ``load``, ``run`` or both. ``supported_apis`` names the APIs that the database
+    supports.
 
     Raises ``RunError`` after the last line if an operation failed.
     """
@@ -223,7 +224,8 @@ def _command_lines(arguments: Sequence[object]) -> list[str]:
 
 
 def _truncate_lines(lines: list[str]) -> list[str]:
-    """Truncate a list of output lines to ``_MAX_LINES_PER_CALL`` plus an "and N more" line. Returns at least one line."""
+    """Truncate a list of output lines to ``_MAX_LINES_PER_CALL`` plus an "and N more" line. Returns at least one
+    line."""
     if len(lines) > _MAX_LINES_PER_CALL:
         return [*lines[:_MAX_LINES_PER_CALL], f"and {len(lines) - _MAX_LINES_PER_CALL:,} more"]
     return lines or [""]

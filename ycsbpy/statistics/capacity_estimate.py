@@ -58,7 +58,8 @@ class CapacityQuantiles(NamedTuple):
 class _StepObservation(NamedTuple):
     """The measurement at one tested rate, as input for the capacity model.
 
-    ``slo_misses`` operations missed the SLO, which permits ``allowed_misses``. ``log_miss_ratio`` is ``log(late / allowed)``.
+    ``slo_misses`` operations missed the SLO, which permits ``allowed_misses``. ``log_miss_ratio`` is ``log(late /
+    allowed)``.
     """
 
     log_rate: float

@@ -51,7 +51,8 @@ _STALL_CHECK_RATE_FACTOR, _STALL_CHECK_STEP_S = 0.85, 20
 
 
 class SearchStep(NamedTuple):
-    """One step of a capacity search: run at ``rate``, ignore ``warmup_seconds`` seconds, then measure for up to ``seconds``.
+    """One step of a capacity search: run at ``rate``, ignore ``warmup_seconds`` seconds, then measure for up to
+    ``seconds``.
 
     The step ends early if an SLO is clearly missed, or after ``min_seconds`` seconds if all are clearly met.
     """

@@ -27,8 +27,8 @@ __all__ = ["SPREAD_FACTORS", "SpreadPrior", "normalize_log_weights"]
 class _DistributionShape(NamedTuple):
     """A hypothesis on how much run-to-run noise differs between a sweep's tests, with its prior ``probability``.
 
-    ``deviation`` is the standard deviation of the log noise among ordinary tests. ``outlier_fraction`` is the fraction of
-    tests that can be far noisier.
+    ``deviation`` is the standard deviation of the log noise among ordinary tests. ``outlier_fraction`` is the fraction
+    of tests that can be far noisier.
     """
 
     probability: float

@@ -1,5 +1,5 @@
 // Chooses the record of an operation according to `requestdistribution`. Definition: drawing.md, section 4.
-#pragma sample_once
+#pragma once
 
 #include <algorithm>
 #include <cstdint>

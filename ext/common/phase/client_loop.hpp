@@ -26,7 +26,7 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of the workers (CRTP). `ClientContext` extends `PhaseClient` with the state `wait`, which is `nothing`,
+/// Base class of the workers (CRTP). `Client` extends `PhaseClient` with the state `wait`, which is `nothing`,
 /// `due` or a worker-specific value. `Shared` extends `SharedPhase` with a `plan`. A worker must implement:
 ///
 ///     `begin_operation`: send the first request, and call `end_operation` later

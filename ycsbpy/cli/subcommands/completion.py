@@ -31,7 +31,8 @@ def completion(ctx: click.Context, shell: str | None) -> None:
     completion_class = COMPLETION_BY_SHELL.get(name)
     if completion_class is None:
         raise UsageError(
-            f'completion: unknown shell "{name}"; choose from {", ".join(COMPLETION_BY_SHELL)}{did_you_mean(name, COMPLETION_BY_SHELL)}'
+            f'completion: unknown shell "{name}"; '
+            f"choose from {', '.join(COMPLETION_BY_SHELL)}{did_you_mean(name, COMPLETION_BY_SHELL)}"
         )
     program = ctx.find_root().info_name or "ycsbpy"
     click.echo(

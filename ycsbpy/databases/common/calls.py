@@ -85,8 +85,8 @@ class CallRunner:
     ) -> T | Result:
         """Run one database call, ``work(connection, *arguments)``, with the timeout.
 
-        Return the call's value, or a ``Result`` if the call fails. ``outcome_if_lost`` is ``LOST_READ_OUTCOME`` or ``LOST_WRITE_OUTCOME``.
-        ``work`` must not call ``run``.
+        Return the call's value, or a ``Result`` if the call fails. ``outcome_if_lost`` is ``LOST_READ_OUTCOME`` or
+        ``LOST_WRITE_OUTCOME``. ``work`` must not call ``run``.
         """
         task = asyncio.current_task()
         assert task is not None

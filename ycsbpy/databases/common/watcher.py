@@ -25,8 +25,8 @@ On TiDB, S is the statement's ``normalize_statement``, or only its verb, and the
 benchmark's statements. ``plan_misses:S`` counts plan cache misses, including ``uncacheable:S``; a connection may need
 up to ``plans:S`` plans.
 
-A database may add further counters for ``ServerReading.confirm_durability``. It reports server time per activity either as
-counters such as ``running_s``, or through a ``ActivitySampler``.
+A database may add further counters for ``ServerReading.confirm_durability``. It reports server time per activity either
+as counters such as ``running_s``, or through a ``ActivitySampler``.
 """
 
 from __future__ import annotations
@@ -88,8 +88,8 @@ _DEFAULT_REQUESTS_PER_RECORD = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, 
 class CounterSample(NamedTuple):
     """The counters of one server.
 
-    ``identity`` distinguishes servers behind the same address. ``background_pids`` has the ids of the background processes,
-    which reveal a PostgreSQL crash: they are replaced, but the uptime is not reset.
+    ``identity`` distinguishes servers behind the same address. ``background_pids`` has the ids of the background
+    processes, which reveal a PostgreSQL crash: they are replaced, but the uptime is not reset.
     """
 
     counters: Mapping[str, float]
@@ -114,8 +114,8 @@ class ServerReading:
     ``samples`` is keyed by address. ``missing_data_reason`` describes data that could not be read, and why. The other
     fields match ``ServerCounters``; ``requests_per_record`` need only list operations with more than one request.
 
-    ``confirm_durability`` takes the configured durability and a phase's counter deltas, and removes the guarantees that the
-    counters do not confirm. The first reading's ``sampler`` and ``collectors`` run during the phase. The keys of
+    ``confirm_durability`` takes the configured durability and a phase's counter deltas, and removes the guarantees that
+    the counters do not confirm. The first reading's ``sampler`` and ``collectors`` run during the phase. The keys of
     ``collectors`` are used in messages about missing data.
     """
 

@@ -102,7 +102,10 @@ async def _is_in_processlist(connection: SqlConnection, session: SessionIdentity
     is_ours = f"id = {session.connection_id}"
     if table == _CLUSTER_PROCESSLIST:
         is_ours += f" AND host = x'{session.client_address.encode().hex()}'"
-    sql = f"SELECT /*+ MAX_EXECUTION_TIME({_PROCESSLIST_TIMEOUT_MS}) */ 1 FROM information_schema.{table} WHERE {is_ours} LIMIT 1"
+    sql = (
+        f"SELECT /*+ MAX_EXECUTION_TIME({_PROCESSLIST_TIMEOUT_MS}) */ 1 FROM "
+        f"information_schema.{table} WHERE {is_ours} LIMIT 1"
+    )
     return bool(await query_text_rows(connection, sql))
 
 

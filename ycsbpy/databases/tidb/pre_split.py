@@ -167,4 +167,7 @@ def _describe_split(regions: Sequence[_Region], planned: int, what: str = "the t
     made = format_count(len(regions), "Region") + (f" instead of {planned:,}" if len(regions) < planned else "")
     if moving := sum(region.is_moving for region in regions):
         return f"split {what} into {made}; PD is still distributing {moving:,} of them"
-    return f"split {what} into {made}, with leaders on {format_count(len({each.leader_store_id for each in regions}), 'store')}"
+    return (
+        f"split {what} into {made}, "
+        f"with leaders on {format_count(len({each.leader_store_id for each in regions}), 'store')}"
+    )

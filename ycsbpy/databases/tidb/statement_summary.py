@@ -80,8 +80,8 @@ _MIN_LOCK_WAIT_TO_COMMIT_RATIO, _MIN_LOCK_WAIT_NS = 2, 20_000_000
 
 
 class SummaryRow(NamedTuple):
-    """The summary statistics of one statement and plan. ``metric_totals`` has the keys of ``_SUM_COLUMNS``, ``_MEAN_COLUMNS``
-    and ``_PLAN_CACHE_COLUMNS``."""
+    """The summary statistics of one statement and plan. ``metric_totals`` has the keys of ``_SUM_COLUMNS``,
+    ``_MEAN_COLUMNS`` and ``_PLAN_CACHE_COLUMNS``."""
 
     digest: str
     plan_digest: str

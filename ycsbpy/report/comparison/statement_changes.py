@@ -28,8 +28,8 @@ _MAX_STATEMENT_CHARS = 160
 class RunGroupCalls(NamedTuple):
     """The summed database calls of one group of runs in a comparison.
 
-    ``name`` labels the group's values, as in ``2 ms before``. ``blocking_command`` is the command that blocked all others in
-    the server, if any.
+    ``name`` labels the group's values, as in ``2 ms before``. ``blocking_command`` is the command that blocked all
+    others in the server, if any.
     """
 
     name: str

@@ -87,7 +87,8 @@ def sweep_report(result: SweepResult) -> str:
     ]
     if changes := server_changes(result.variants):
         parts.append(
-            f"<h2>{escape(server_comparison_title(changes))}</h2>\n{_table(server_comparison_table(changes), 'comparison')}"
+            f"<h2>{escape(server_comparison_title(changes))}</h2>\n"
+            f"{_table(server_comparison_table(changes), 'comparison')}"
         )
         others = overall_table(result, ("qps", "mean", "p50", "p99"))
         rows = [[*cells, runs, limit] for cells, (_, runs, *_, limit) in zip(others, result.table(), strict=False)]

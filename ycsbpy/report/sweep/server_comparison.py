@@ -107,7 +107,10 @@ def summarize_server_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
             if same := [row.change for row in rows if row.change and row.verdict == Speed.SAME.value]:
                 counts[f"within ±{format_max_change(*same)}"] = counts.pop(Speed.SAME.value)
             worst_first = sorted(counts, key=lambda verdict: (verdict != "failed", verdict != Speed.SLOWER.value))
-            yield f"{title} of {server_comparison_title(rows)}: {', '.join(f'{counts[each]} {each}' for each in worst_first)}"
+            yield (
+                f"{title} of {server_comparison_title(rows)}: "
+                f"{', '.join(f'{counts[each]} {each}' for each in worst_first)}"
+            )
 
 
 def server_comparison_table(changes: Sequence[ServerChange]) -> list[list[str]]:

@@ -93,7 +93,8 @@ async def create_tables(
         await call.check_load_steps()
     if call.missing_tables:
         raise RunError(
-            f"tables= names {inventory.format_names(call.missing_tables)}, which the scenario's schema does not create; "
+            f"tables= names {inventory.format_names(call.missing_tables)}, "
+            "which the scenario's schema does not create; "
             "write each name as in the schema, also with its quotes"
         )
 

@@ -32,7 +32,8 @@ _REPEATABLE_READ_SQL = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
 
 
 class BatchLog(NamedTuple):
-    """One load's log of committed batches: the rows of ``metadata_table`` whose ``about`` column equals ``metadata_key``."""
+    """One load's log of committed batches: the rows of ``metadata_table`` whose ``about`` column equals
+    ``metadata_key``."""
 
     dialect: Dialect
     catalog: SqlCatalog

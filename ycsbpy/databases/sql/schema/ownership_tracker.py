@@ -117,7 +117,8 @@ class OwnershipTracker:
         """Update the objects' owners after a statement has created, renamed or dropped objects.
 
         If ``is_certain`` is false, any of the statement's actions may have happened, in any order. The caller must have
-        passed the references to ``fetch_referenced_objects`` before the statement ran, except for a ``CREATE`` that certainly succeeded.
+        passed the references to ``fetch_referenced_objects`` before the statement ran, except for a ``CREATE`` that
+        certainly succeeded.
         """
         changed = [self._owner_of_name(each) for each in references if each.action.verb is ActionKind.ALTERS]
         for position, reference in enumerate(references):

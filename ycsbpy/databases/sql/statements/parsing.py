@@ -47,8 +47,8 @@ class StatementEffect(IntEnum):
 
 
 class Syntax(NamedTuple):
-    """The lexical rules and value conversion of an SQL dialect. ``token_pattern`` matches placeholders, words, quoted strings
-    and comments."""
+    """The lexical rules and value conversion of an SQL dialect. ``token_pattern`` matches placeholders, words, quoted
+    strings and comments."""
 
     token_pattern: re.Pattern[str]
     quote_and_comment_patterns: tuple[str, ...]
@@ -302,7 +302,8 @@ def _nested_comment_pattern(depth: int) -> str:
 
 _ESCAPE_STRING_PATTERN = r"'(?>[^'\\]|\\.|'')*+'"
 POSTGRES = _build_syntax(
-    rf"[Ee]{_ESCAPE_STRING_PATTERN}(?>[ \t]*+[\r\n]\s*+{_ESCAPE_STRING_PATTERN})*+",  # an escape string can continue on the next line
+    # an escape string can continue on the next line
+    rf"[Ee]{_ESCAPE_STRING_PATTERN}(?>[ \t]*+[\r\n]\s*+{_ESCAPE_STRING_PATTERN})*+",
     *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment_pattern(10)),
     r"(?P<quote>\$(?:(?![0-9])(?>\w|[^\x00-\x7f])++)?\$).*?(?P=quote)",
     is_mysql=False,

@@ -82,8 +82,8 @@ class LookupRequest(NamedTuple):
 
 
 class _DescribeResult(NamedTuple):
-    """The result of describing a statement: the types that were ``requested_types``, and the resolved parameter and column
-    types."""
+    """The result of describing a statement: the types that were ``requested_types``, and the resolved parameter and
+    column types."""
 
     requested_types: Sequence[int]
     parameters: Sequence[int]

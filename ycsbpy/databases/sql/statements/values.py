@@ -87,7 +87,8 @@ def json_text(value: object) -> str:
 
 
 def array_literal(items: Sequence[object], *, decodes_bytes: bool = False) -> str:
-    """Format a list as a PostgreSQL array literal. With ``decodes_bytes``, bytes are decoded rather than written in hex."""
+    """Format a list as a PostgreSQL array literal. With ``decodes_bytes``, bytes are decoded rather than written in
+    hex."""
     return "{" + ",".join([_array_element_literal(item, decodes_bytes) for item in items]) + "}"
 
 

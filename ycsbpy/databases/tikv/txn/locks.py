@@ -40,8 +40,8 @@ class _TxnStatus(NamedTuple):
     """A transaction's status: locked for another ``ttl_left_ms``, committed at ``commit_ts``, or rolled back if both
     are 0.
 
-    ``is_min_commit_ts_pushed`` is true if it can only commit after the reader's timestamp. ``keys`` lists all keys of an async-commit
-    transaction.
+    ``is_min_commit_ts_pushed`` is true if it can only commit after the reader's timestamp. ``keys`` lists all keys of
+    an async-commit transaction.
     """
 
     commit_ts: int = 0
