@@ -191,7 +191,7 @@ def run_and_report(
             _announce_written_files(job, document, printer.notify)
     _close_journal(job, document, was_printed=not output_errors)
     if script_errors:
-        raise ScriptError(script_errors, job.config.files, document.phases)
+        raise ScriptError(script_errors, job.config.files)
     reasons = [error.strerror for error in output_errors if error.errno not in _CLOSED_OUTPUT_ERRNOS]
     problems = [file_write_problem(f"standard output: {reason}") for reason in reasons]
     has_unprinted_problem = is_long and has_problem(document.problems, ProblemKind.FILE_NOT_WRITTEN)

@@ -171,7 +171,7 @@ class _SweepRunner:
         executor = capacity_search(options.minutes, executor, options.max_rate) if options.capacity else executor
         document = await self._run_job(options.make_job(case.database, config), executor)
         if script_errors := filter_script_errors(document.headlines):
-            raise ScriptError(script_errors, phases=document.phases)
+            raise ScriptError(script_errors)
         return document
 
     async def _load(self, job: Job) -> Document:

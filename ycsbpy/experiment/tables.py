@@ -210,7 +210,7 @@ class SweepTables:
         self._notify(f"loading {records:,} records into the {_tables_text(case, job.workload.table)}")
         document = await self._run_job(job)
         if script_errors := filter_script_errors(document.headlines):
-            raise ScriptError(script_errors, job.config.files, document.phases)
+            raise ScriptError(script_errors, job.config.files)
         if (error := exit_error(document)) is not None:
             raise type(error)(f"its table was not loaded: {error}")
 

@@ -141,7 +141,7 @@ async def _run_unmeasured(
     )
     if script_errors := filter_script_errors(summary.problems):
         if is_load:
-            raise ScriptError(script_errors, running.job.config.files, [summary])
+            raise ScriptError(script_errors, running.job.config.files)
         if not running.stop.reason:
             running.stop.request(MISTAKE)
     if running.stop.reason not in ("", INCOMPLETE_STEP):

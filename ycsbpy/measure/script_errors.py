@@ -13,7 +13,6 @@ from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
@@ -69,7 +68,7 @@ class _ScriptErrorDetails(NamedTuple):
     def from_stored_text(cls, text: str) -> _ScriptErrorDetails:
         """Split a stored problem text into the error message and the failed statement.
 
-        This is needed for a sweep's failed runs, of which only that text is saved.
+        This is the inverse of ``text``. A ``Problem`` has no field for the statement, since its fields are stored keys.
         """
         message, _, statement = text.partition(_STATEMENT_SEPARATOR)
         return cls(message, statement)
@@ -83,14 +82,13 @@ class _ScriptErrorDetails(NamedTuple):
 class ScriptError(RunError):
     """An error that shows a scenario's bugs as a compiler does: location and message, with the statement below.
 
-    Source lines are looked up in ``files``, the job's input files. ``phases`` supply the messages and statements.
+    Source lines are looked up in ``files``, the job's input files.
     """
 
-    def __init__(self, problems: Iterable[Problem], files: Sequence[str] = (), phases: Iterable[Summary] = ()) -> None:
+    def __init__(self, problems: Iterable[Problem], files: Sequence[str] = ()) -> None:
         self.problems = tuple(problems)
-        super().__init__(
-            "\n".join(_format_with_source_line(bug, files) for bug in _script_error_details(self.problems, phases))
-        )
+        errors = (_ScriptErrorDetails.from_stored_text(problem.text) for problem in self.problems)
+        super().__init__("\n".join(_format_with_source_line(error, files) for error in errors))
 
 
 def always_failing_operations(
@@ -159,16 +157,6 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
     failed = {text: counts for text, counts in statements.items() if counts.failed and text != OTHER_STATEMENTS}
     at_location = [text for text, counts in failed.items() if location in counts.places]
     return sorted(at_location or failed, key=lambda text: -failed[text].failed)
-
-
-def _script_error_details(problems: Iterable[Problem], phases: Iterable[Summary]) -> list[_ScriptErrorDetails]:
-    """Return the error message and failed statement behind each script error in ``problems``, with secrets masked."""
-    bugs = (
-        _ScriptErrorDetails.from_summary(phase, error) for phase in phases for error in phase.errors if error.is_mistake
-    )
-    masked = (_ScriptErrorDetails(safe_text(bug.message), safe_text(bug.statement)) for bug in bugs)
-    by_text = {bug.text: bug for bug in masked}
-    return [by_text.get(problem.text) or _ScriptErrorDetails.from_stored_text(problem.text) for problem in problems]
 
 
 def _source_location(message: str) -> str:
