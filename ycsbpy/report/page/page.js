@@ -11,13 +11,13 @@ const HEIGHT = 132;
 const HEIGHT_ALONE = 300; // of a figure with a single panel
 const HEIGHT_OF_BARS = 190;
 const BARS_WIDTH = 0.72; // the fraction of an axis step that a group of bars fills
-const WIDEST_BAR = 130;
+const MAX_BAR_WIDTH = 130;
 const AXIS_HEIGHT = 22;
 const LANE_HEIGHT = 25;
 const CHARACTER = 6.6; // the average width in pixels of a character in a chart
 const WIDE_CHARACTER = 8; // of digits in wide fonts
-const SHORTEST_DRAG = 6;
-const MOST_EVENTS = 3;
+const MIN_DRAG_DISTANCE = 6;
+const MAX_EVENTS_SHOWN = 3;
 const REFRESH_MS = 2000;
 // Usage hints. The first one that fits the chart's width is shown.
 const HINTS = matchMedia("(hover: none)").matches
@@ -95,26 +95,26 @@ function timeSteps(from, to, about) {
 }
 
 // Percentiles are spread like in HdrHistogram's plots: 90, 99 and 99.9 % have the same distance.
-const percentileAt = (place) => 100 * (1 - 10 ** -place);
-const nines = (place) => `${Number(percentileAt(place).toFixed(Math.max(0, Math.ceil(place) - 1) + (place % 1 > 1e-6)))} %`;
+const percentileAt = (position) => 100 * (1 - 10 ** -position);
+const nines = (position) => `${Number(percentileAt(position).toFixed(Math.max(0, Math.ceil(position) - 1) + (position % 1 > 1e-6)))} %`;
 
-// `place` converts a value of the data to its position on the axis.
+// `position` converts a value of the data to its position on the axis.
 const AXES = {
-  time: { place: (seconds) => seconds, ticks: timeSteps, tick: clock, text: clock },
+  time: { position: (seconds) => seconds, ticks: timeSteps, tick: clock, text: clock },
   percentile: {
-    place: (rank) => -Math.log10(Math.max(1e-9, 1 - rank / 100)),
-    ticks: (from, to) => [Math.log10(2), 1, 2, 3, 4, 5, 6, 7].filter((place) => place >= from && place <= to),
+    position: (rank) => -Math.log10(Math.max(1e-9, 1 - rank / 100)),
+    ticks: (from, to) => [Math.log10(2), 1, 2, 3, 4, 5, 6, 7].filter((position) => position >= from && position <= to),
     tick: nines,
-    text: (place) => `Percentile ${Number(percentileAt(place).toPrecision(Math.max(3, Math.ceil(place) + 2)))}`,
+    text: (position) => `Percentile ${Number(percentileAt(position).toPrecision(Math.max(3, Math.ceil(position) + 2)))}`,
   },
   rate: {
-    place: (rate) => rate,
+    position: (rate) => rate,
     ticks: (from, to, about) => roundSteps(from, to, about).filter((tick) => tick >= from && tick <= to),
     tick: short,
     text: (rate) => `${grouped(rate)} ops/s`,
   },
   date: {
-    place: (seconds) => seconds,
+    position: (seconds) => seconds,
     ticks: (from, to, about) => {
       const shift = -60 * new Date(from * 1000).getTimezoneOffset(); // days begin at the reader's midnight
       return timeSteps(from + shift, to + shift, about).map((at) => at - shift);
@@ -131,29 +131,29 @@ const AXES = {
 // Return a category axis, with a name at each integer. A truncated name keeps its end, where names usually differ.
 function axisOfNames(names) {
   return {
-    place: (index) => index,
+    position: (index) => index,
     ticks: (from, to) => names.map((_, index) => index).filter((index) => index >= from && index <= to),
-    tick: (index, _, room) => (names[index].length > room ? `…${names[index].slice(1 - room)}` : names[index]),
+    tick: (index, _, space) => (names[index].length > space ? `…${names[index].slice(1 - space)}` : names[index]),
     text: (at) => names[Math.round(at)] ?? "",
   };
 }
 
 // ---- points ----
 
-function nearest(places, at) {
-  let [low, high] = [0, places.length - 1];
+function nearest(positions, at) {
+  let [low, high] = [0, positions.length - 1];
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (places[middle] < at) low = middle + 1;
+    if (positions[middle] < at) low = middle + 1;
     else high = middle;
   }
-  return low > 0 && at - places[low - 1] <= places[low] - at ? low - 1 : low;
+  return low > 0 && at - positions[low - 1] <= positions[low] - at ? low - 1 : low;
 }
 
-// Sort the points of a line by their positions. `line.turn` keeps the order in which they are joined.
+// Sort the points of a line by their positions. `line.order` keeps the order in which they are joined.
 function sortPoints(line) {
-  line.turn = line.x.map((_, index) => index).sort((a, b) => line.x[a] - line.x[b]);
-  for (const key of ["x", "y", "low", "high", "hollow"]) if (line[key]) line[key] = line.turn.map((index) => line[key][index]);
+  line.order = line.x.map((_, index) => index).sort((a, b) => line.x[a] - line.x[b]);
+  for (const key of ["x", "y", "low", "high", "hollow"]) if (line[key]) line[key] = line.order.map((index) => line[key][index]);
 }
 
 // Return the index of a line's point at a position, or -1.
@@ -193,7 +193,7 @@ function pathOf(points, stepped) {
   let before = null;
   for (const point of points) {
     if (point) {
-      const [x, y] = point.map((place) => place.toFixed(1));
+      const [x, y] = point.map((position) => position.toFixed(1));
       if (!before) path += `M${x} ${y}h0`; // h0 makes a single point visible
       else path += stepped ? `H${x}V${y}` : `L${x} ${y}`;
     }
@@ -228,8 +228,8 @@ const views = new Map(); // the views of time charts, by their start time
 
 // Give each line the `top` of its layer: the sum of its values and those of the lines before it.
 function stack(lines) {
-  lines.forEach((line, place) => {
-    line.top = line.y.map((value, index) => value + (lines[place - 1]?.top[index] ?? 0));
+  lines.forEach((line, lineIndex) => {
+    line.top = line.y.map((value, index) => value + (lines[lineIndex - 1]?.top[index] ?? 0));
   });
 }
 
@@ -246,7 +246,7 @@ class Chart {
   show(source) {
     const data = JSON.parse(source.querySelector("script").textContent);
     this.axis = data.names ? axisOfNames(data.names) : AXES[data.x];
-    const axes = data.axes.map((values) => values.map(this.axis.place));
+    const axes = data.axes.map((values) => values.map(this.axis.position));
     for (const panel of data.panels)
       for (const line of panel.lines) {
         line.x = axes[line.x];
@@ -255,7 +255,7 @@ class Chart {
     const names = JSON.stringify(data.panels.map((panel) => [panel.title, panel.lines.map((line) => line.name)]));
     this.data = data;
     this.height = data.panels.length > 1 ? HEIGHT : data.panels[0]?.bars ? HEIGHT_OF_BARS : HEIGHT_ALONE;
-    this.whole = data.range.map(this.axis.place);
+    this.whole = data.range.map(this.axis.position);
     if (names !== this.names) this.build();
     this.names = names;
     if (data.x === "time" && !views.has(data.wall)) views.set(data.wall, new View());
@@ -274,8 +274,8 @@ class Chart {
     const keys = (panel, index) =>
       panel.lines
         .map(
-          (line, place) =>
-            `<button type="button" aria-pressed="true" data-panel="${index}" data-line="${place}" title="Hide or show">` +
+          (line, lineIndex) =>
+            `<button type="button" aria-pressed="true" data-panel="${index}" data-line="${lineIndex}" title="Hide or show">` +
             `<i class="swatch ${escaped(line.colour)}"></i>${escaped(line.name)}<b></b></button>`,
         )
         .join("");
@@ -391,11 +391,11 @@ class Chart {
     });
     const [from, to] = this.range;
     let free = 0;
-    const places = this.axis.ticks(from, to, this.width < 600 ? 4 : 9);
-    const room = Math.max(5, Math.floor(((right - this.left) / places.length - 9) / CHARACTER));
-    const times = places.map((at) => {
+    const positions = this.axis.ticks(from, to, this.width < 600 ? 4 : 9);
+    const space = Math.max(5, Math.floor(((right - this.left) / positions.length - 9) / CHARACTER));
+    const times = positions.map((at) => {
       const x = this.xOf(at).toFixed(1);
-      const label = this.axis.tick(at, places[1] - places[0], room);
+      const label = this.axis.tick(at, positions[1] - positions[0], space);
       const half = (CHARACTER * label.length) / 2;
       const middle = Math.min(x, this.width - half);
       const text = last && middle - half >= free
@@ -447,7 +447,7 @@ class Chart {
     }
     const colour = escaped(line.colour);
     if (panel.bars) return points.filter(Boolean).map((point) => this.drawBar(panel, line, point)).join("");
-    const joined = line.turn ? [...points].sort((a, b) => line.turn[a[2]] - line.turn[b[2]]) : thinned(points);
+    const joined = line.order ? [...points].sort((a, b) => line.order[a[2]] - line.order[b[2]]) : thinned(points);
     const path = pathOf(joined, panel.stepped);
     const bottom = panel.yOf(panel.log ? 0 : Math.max(0, 0));
     // Lower layers are drawn later, and cover the foot of this one.
@@ -466,11 +466,11 @@ class Chart {
 
   // Return the SVG for a bar with its interval, and with its value if that fits.
   drawBar(panel, line, [x, y, index]) {
-    const room = ((this.xOf(1) - this.xOf(0)) * BARS_WIDTH) / panel.lines.length;
-    const width = Math.min(WIDEST_BAR, 0.9 * room);
+    const space = ((this.xOf(1) - this.xOf(0)) * BARS_WIDTH) / panel.lines.length;
+    const width = Math.min(MAX_BAR_WIDTH, 0.9 * space);
     const [low, high] = line.low ? [line.low[index], line.high[index]].map(panel.yOf) : [y, y];
     const text = UNITS[panel.unit].text(line.y[index]);
-    const label = CHARACTER * text.length > room ? ""
+    const label = CHARACTER * text.length > space ? ""
       : `<text class="note" x="${x.toFixed(1)}" y="${(high - 5).toFixed(1)}" text-anchor="middle">${text}</text>`;
     const size = `x="${(x - width / 2).toFixed(1)}" y="${y.toFixed(1)}" width="${width.toFixed(1)}" height="${(panel.yOf(0) - y).toFixed(1)}"`;
     return `<rect class="${line.hollow?.[index] ? "hollow" : "layer"} ${escaped(line.colour)}" ${size}/>` +
@@ -483,11 +483,11 @@ class Chart {
     const bottom = TOP + this.height;
     this.data.panels.forEach((panel, index) => {
       const unit = UNITS[panel.unit];
-      const dots = panel.lines.map((line, place) => {
+      const dots = panel.lines.map((line, lineIndex) => {
         const hidden = this.hidden.has(`${panel.title} ${line.name}`);
         const found = at === null ? -1 : indexAt(line, at, panel.stepped);
         const value = at === null ? line.whole : found < 0 ? null : line.y[found];
-        const key = this.plots.querySelector(`[data-panel="${index}"][data-line="${place}"]`);
+        const key = this.plots.querySelector(`[data-panel="${index}"][data-line="${lineIndex}"]`);
         key.setAttribute("aria-pressed", String(!hidden));
         key.querySelector("b").textContent = value === null || value === undefined ? (at === null ? "" : "–") : unit.text(value);
         if (found < 0 || hidden || value === null) return "";
@@ -516,8 +516,8 @@ class Chart {
     }
     const near = this.visibleMarks().filter((mark) => Math.abs(this.xOf(mark.at) - this.xOf(at)) <= 5);
     near.sort((a, b) => Boolean(b.label) - Boolean(a.label)); // the important ones first
-    words.push(...near.slice(0, MOST_EVENTS).map((mark) => mark.text));
-    if (near.length > MOST_EVENTS) words.push(`${near.length - MOST_EVENTS} more events`);
+    words.push(...near.slice(0, MAX_EVENTS_SHOWN).map((mark) => mark.text));
+    if (near.length > MAX_EVENTS_SHOWN) words.push(`${near.length - MAX_EVENTS_SHOWN} more events`);
     return words.join(" · ");
   }
 
@@ -540,7 +540,7 @@ class Chart {
 
   listenToPointer(svg) {
     let begin = null;
-    const place = (event) => {
+    const position = (event) => {
       const box = svg.getBoundingClientRect();
       return this.atX(((event.clientX - box.left) * this.width) / box.width);
     };
@@ -550,16 +550,16 @@ class Chart {
     };
     svg.addEventListener("pointerdown", (event) => {
       if (event.pointerType === "mouse" && event.button === 0) {
-        begin = place(event);
+        begin = position(event);
         svg.setPointerCapture(event.pointerId);
-      } else this.view.point(snapped(place(event)));
+      } else this.view.point(snapped(position(event)));
     });
     svg.addEventListener("pointermove", (event) => {
-      const at = place(event);
+      const at = position(event);
       this.view.point(snapped(at), begin !== null && this.isDrag(begin, at) ? [begin, at] : null);
     });
     svg.addEventListener("pointerup", (event) => {
-      const at = place(event);
+      const at = position(event);
       const range = begin !== null && this.isDrag(begin, at) ? [begin, at].sort((a, b) => a - b) : null;
       begin = null;
       if (range) this.view.zoom(range);
@@ -571,13 +571,13 @@ class Chart {
   }
 
   isDrag(begin, end) {
-    return Math.abs(this.xOf(begin) - this.xOf(end)) >= SHORTEST_DRAG;
+    return Math.abs(this.xOf(begin) - this.xOf(end)) >= MIN_DRAG_DISTANCE;
   }
 
   press(event) {
     const [from, to] = this.range;
-    const places = this.data.panels[0]?.lines[0]?.x ?? [];
-    const seen = places.filter((at) => at >= from && at <= to);
+    const positions = this.data.panels[0]?.lines[0]?.x ?? [];
+    const seen = positions.filter((at) => at >= from && at <= to);
     if (!seen.length || event.ctrlKey || event.metaKey || event.altKey) return;
     const here = this.view.cursor === null ? -1 : nearest(seen, this.view.cursor);
     const step = event.shiftKey ? 10 : 1;
@@ -637,10 +637,10 @@ function replaceContent(element, fresh) {
 // Periodically reload a server-rendered element, as on a playground's page.
 async function refresh(element) {
   try {
-    const answer = await fetch(element.dataset.refresh, { cache: "no-store" });
-    if (!answer.ok) throw new Error(answer.statusText);
+    const response = await fetch(element.dataset.refresh, { cache: "no-store" });
+    if (!response.ok) throw new Error(response.statusText);
     const fresh = document.createElement("template");
-    fresh.innerHTML = await answer.text();
+    fresh.innerHTML = await response.text();
     replaceContent(element, fresh.content);
     drawFigures();
     document.body.classList.remove("away");
