@@ -66,7 +66,8 @@ def run_phases(databases: Databases, build: Path) -> None:
     """Run each phase on each database, inside Callgrind. Each dump has the count of one phase."""
     import ycsbpy
 
-    import_module("ycsbpy.cluster.locate").ANSWERS_WITHIN_S = 120  # type: ignore[attr-defined]  # imports are slow here
+    # Imports are slow here. Releases up to 0.7 have the second name.
+    vars(import_module("ycsbpy.cluster.locate")).update(RESPONSE_TIMEOUT_S=120, ANSWERS_WITHIN_S=120)
     if not Path(ycsbpy.__file__).is_relative_to(build):
         raise SystemExit(f"{ycsbpy.__file__} was imported instead of the build in {build}")
     count_only_phases()

@@ -36,7 +36,7 @@ from ycsbpy.cluster import statedir
 
 name, number, note = sys.argv[1], int(sys.argv[2]), Path(sys.argv[3])
 walk.STABLE_S = 0.0
-real = walk._TutorialRunner._step
+real = walk._TutorialRunner._run_step
 
 def _step(self, step, expects, do):
     def hit(made):
@@ -47,7 +47,7 @@ def _step(self, step, expects, do):
         do(made)
     real(self, step, expects, hit)
 
-walk._TutorialRunner._step = _step
+walk._TutorialRunner._run_step = _step
 sys.argv[1:] = sys.argv[4:]
 main()
 """
