@@ -36,10 +36,8 @@ _POLL_INTERVAL_S = 0.1
 
 
 class CombinedProgress:
-    """Combines the per-second measurements of all workers and passes them to the phase's observer and sinks.
-
-    SLOs are evaluated on the combined measurements.
-    """
+    """Merges the per-second measurements of all workers for the live progress display, the output files and the SLO
+    checks."""
 
     def __init__(self, request: PhaseRequest, workers: Sequence[WorkerState]) -> None:
         self.slos = SloMonitor(request.plan, request.stop, lambda _: self._target_rate)

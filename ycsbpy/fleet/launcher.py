@@ -191,8 +191,11 @@ def _adjust_job_for_workers(job: Job, count: int, workers_spec: str) -> Job:
 
 
 def _config_for_workers(job: Job) -> Config:
-    """Return the configuration to send to workers. It omits the parent's tasks: dropping the table, output files and
-    SLOs."""
+    """Return the configuration to send to workers.
+
+    The settings for dropping the table, output files and SLOs are removed, because only the parent process handles
+    those.
+    """
     config = job.config.with_value("seed", str(job.seed), Origin.WORKERS_FLAG)
     outputs = [name for name, entry in config.properties.items() if entry.section is Section.MEASUREMENT]
     config = config.without(*outputs, "startat", "slo", "slo.abort")

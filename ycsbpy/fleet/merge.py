@@ -167,7 +167,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
 
 
 def _shift_windows(summary: Summary, origin_ns: int) -> Sequence[Window]:
-    """Shift a phase's time windows to an earlier origin, padding the start with empty windows."""
+    """Align one shard's time series with shards that started earlier, at ``origin_ns``, by prepending empty windows."""
     late_ns = summary.started_wall_ns - origin_ns
     if late_ns < MAX_START_SKEW_NS:
         return summary.windows
@@ -197,7 +197,8 @@ def _with_load_generator_info(shard: Shard, document: Document, summary: Summary
 
 
 def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
-    """Rebuild the phase plan whose thresholds are used to detect problems in the merged metrics."""
+    """Rebuild a ``PhasePlan`` from a report's settings, so that the merged metrics can be checked against the run's
+    error limits."""
 
     def value(name: str) -> object:
         entry = find_property(name)
@@ -224,7 +225,8 @@ def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
 
 
 def _shard_only_problems(problems: Sequence[Problem]) -> list[Problem]:
-    """Return the problems that cannot be detected again from the merged metrics."""
+    """Select the problems to copy from a shard's report into the merged report, such as a late start. The other
+    problems are recomputed from the merged metrics."""
     return [problem for problem in problems if problem.kind not in SUMMARY_PROBLEM_KINDS]
 
 

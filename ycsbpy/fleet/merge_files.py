@@ -1,4 +1,7 @@
-"""Merges report files. Unlike reports sent by workers, files can be damaged, private or from an earlier version."""
+"""Reads the report files of several load generators, and merges them into one report.
+
+Unlike reports sent by workers, files can be damaged, marked as private, or from an earlier version.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,8 @@ _DAY_NS = 86_400 * NS_PER_SECOND
 
 
 def merge_files(paths: Iterable[str]) -> Document:
-    """Merge the reports of all load generators of a run. Raises ``UsageError``."""
+    """Merge the report files of all load generators of a run. Raises ``UsageError`` if a file is invalid or from
+    another run."""
     documents = {path: read_document(path) for path in paths}
     if all(has_problem(document.problems, ProblemKind.OLD_REPORT) for document in documents.values()):
         merged = merge_legacy_reports(documents)
@@ -40,7 +44,8 @@ def merge_files(paths: Iterable[str]) -> Document:
 
 
 def _validate_settings(path: str, document: Document) -> Document:
-    """Validate the report's settings that merging uses, and add defaults for settings that its version lacked."""
+    """Raise ``UsageError`` if a report has an invalid setting that merging needs. Return the report, with defaults for
+    any settings that it lacks."""
     everything = {**make_config().everything(), **document.everything}
     try:
         Shard.parse(document.config.get("shard", "0/1"))

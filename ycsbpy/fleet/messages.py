@@ -86,8 +86,11 @@ class AssignShard:
 
 @dataclass(frozen=True, slots=True)
 class Proceed:
-    """Releases a worker from the barrier. ``values`` has each worker's contribution, or ``None`` for a worker that has
-    ended."""
+    """Lets a worker continue once all workers have reached a barrier.
+
+    ``values`` has the value that each worker sent in its ``AtBarrier`` message, or ``None`` for a worker that has
+    ended.
+    """
 
     values: tuple[object, ...]
 
@@ -145,7 +148,8 @@ class ProblemDetected:
 
 @dataclass(frozen=True, slots=True)
 class AtBarrier:
-    """Signals that a worker has reached the barrier. ``value`` is distributed to all workers."""
+    """Signals that a worker is waiting at a barrier for the other workers. The parent passes ``value`` on to all
+    workers when it releases them."""
 
     value: object
 

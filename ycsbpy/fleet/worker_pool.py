@@ -107,8 +107,11 @@ class WorkerPool:
         return document.phases[-1]
 
     async def finish(self) -> Document:
-        """Let the workers finish, and return their merged report. Take phase results from ``run_phase``, not from this
-        report."""
+        """Wait for the workers to finish the job, and return their merged report.
+
+        After a capacity search the report has no phase summaries, so callers should use those that ``run_phase``
+        returned.
+        """
         if self._result is not None:
             return self._result
         for worker in self._workers:
@@ -318,9 +321,10 @@ class WorkerPool:
         return merge_shards(documents, None if self._progress is None else self._progress.windows)
 
     def _worker_report(self, worker: WorkerState, plan: PhasePlan, all_settings: dict[str, str]) -> Document:
-        """Return a worker's report with its start time on the parent's clock.
+        """Return a worker's report, with its start time converted to the parent's clock.
 
-        The start is the common start plus the worker's delay. The wall clock of the worker's machine is ignored.
+        The clocks of different machines can disagree. The start time is therefore the one that the parent scheduled,
+        plus the delay that the worker reported.
         """
         started_wall_ns = self._started_wall_ns + worker.metrics.late_ns
         document = worker.document

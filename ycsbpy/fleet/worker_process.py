@@ -50,7 +50,11 @@ def main(sockets: Sequence[int], modules: Sequence[str]) -> None:
 
 
 def _fork(sockets: Sequence[int]) -> tuple[int, list[int]]:
-    """Fork a process for each socket after the first. Return the calling process's socket and child pids."""
+    """Fork one worker process for each socket after the first.
+
+    Returns ``(socket, child_pids)`` in every process: the socket that this process must use, and an empty list in a
+    child.
+    """
     children = []
     for index, other in enumerate(sockets[1:], 1):
         child = os.fork()

@@ -33,7 +33,8 @@ STARTUP_TIMEOUT_S = 60
 HEARTBEAT_TIMEOUT_S = 15.0
 """A worker that sends no message for this long is considered lost."""
 _FINAL_CHECKS_TIMEOUT_S = 600.0
-"""The heartbeat timeout after a worker's last measurements. It is long because a scenario's checks can block."""
+"""How long a worker may be unresponsive after its last measurements. The timeout is long because a scenario's
+consistency checks can block the worker's heartbeats."""
 
 
 class WorkerLink(ABC):

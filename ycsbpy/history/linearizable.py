@@ -68,7 +68,8 @@ class _ValueGroup(NamedTuple):
 
     @property
     def must_hold_over_interval(self) -> bool:
-        """Whether the record must have had the value for some time, not only at one moment."""
+        """Whether the record must have kept the written value over a time span, because one call with this value ended
+        before another began."""
         return self.first_end < self.last_begin
 
     def sorted_calls_with(self, *others: _ValueGroup) -> tuple[HistoryCall, ...]:
@@ -114,7 +115,8 @@ def _find_record_violation(key: str, calls: list[HistoryCall]) -> Violation | No
 
 
 def _find_overlap_violation(key: str, groups: list[_ValueGroup]) -> Violation | None:
-    """Return a violation if a record would need two values at once (rules 2 and 3 in the module docstring)."""
+    """Return a linearizability violation if the calls could only be explained by the record having two values at the
+    same time."""
     required = sorted((group for group in groups if group.must_hold_over_interval), key=lambda group: group.first_end)
     for earlier, later in pairwise(required):
         if later.first_end < earlier.last_begin:  # in sorted order, any overlap shows between neighbours

@@ -54,7 +54,8 @@ def check_history_settings(config: Config) -> Config:
 
 
 def check_recordable(driver: DriverBase) -> Driver:
-    """Return the driver. Raises ``NotSupportedError`` if its calls cannot be recorded."""
+    """Return the driver if it is asynchronous. Raises ``NotSupportedError`` for a blocking driver, whose calls
+    ``--history`` cannot record."""
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"--history: {driver.name} is a driver with blocking calls, which are not recorded")
     return driver

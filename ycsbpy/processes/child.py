@@ -36,7 +36,8 @@ LOG_TAIL_LINES = 10
 OWNER_FD = "{owner_fd}"
 READY_FD = "{ready_fd}"
 KEEP_RUNNING_MESSAGE = b"k"
-"""Written to the owner's pipe to tell a child to keep running after its owner has ended."""
+"""The byte that a parent sends to detach a child process. Without it, the child exits when the pipe from its parent
+closes."""
 
 
 def python_environment() -> dict[str, str]:
@@ -215,7 +216,8 @@ class ProcessSupervisor:
 
 
 def _reaper_registration_message(pid: int, *, stop_signal: int = 0, group: bool = False) -> dict[str, Any]:
-    """Build the message that registers a process with the reaper, which kills it if the owner dies."""
+    """Build the message that asks the reaper (the cleanup process) to kill process ``pid`` if the current process
+    dies."""
     return {"child": pid, "start": reaper.start_time(pid), "signal": stop_signal, "group": group}
 
 
@@ -315,7 +317,8 @@ class Child:
             self._received += data
 
     def request_stop(self) -> None:
-        """Ask the child to stop, by signal or by closing the owner's pipe. Does not wait."""
+        """Ask the child process to exit, without waiting. Sends its stop signal, or closes the pipe that the child
+        watches."""
         with self._lock:
             if self._owner_fd >= 0:
                 os.close(self._owner_fd)

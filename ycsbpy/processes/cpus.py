@@ -42,7 +42,8 @@ def cpu_quota(cgroups: Path = Path("/sys/fs/cgroup"), cgroup_file: Path = Path("
 
 
 def machine_ticks() -> dict[str, float]:
-    """Return the total and busy CPU ticks of the whole machine, which a database server does not report."""
+    """Return this machine's total and busy CPU time from ``/proc/stat``, in clock ticks; empty if unavailable. A
+    database server does not report the CPU use of its whole machine."""
     try:
         with Path("/proc/stat").open("rb") as file:
             ticks = [*map(float, file.readline().split()[1:9])]

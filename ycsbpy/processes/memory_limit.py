@@ -24,7 +24,8 @@ __all__ = [
 ]
 
 RECORD_COPIES_PER_WRITE = 4
-"""The copies in memory of a record being written: its values, the row, the message, and the connection's buffer."""
+"""How many copies of a record are in memory during a write, for estimating memory use: the field values, the encoded
+row, the request and the send buffer."""
 
 _CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
 _RESERVE_BYTES = 256 * 2**20
@@ -67,7 +68,8 @@ def _system_available_bytes() -> Iterator[int]:
 
 
 class _MemoryExhausted(BaseException):
-    """Aborts the job when memory is nearly exhausted. An ``Exception`` subclass would only fail one operation."""
+    """Raised to abort the job when memory is nearly exhausted. It derives from ``BaseException``, because the runner
+    would count an ``Exception`` as one failed operation and continue."""
 
 
 class MemoryGuard:

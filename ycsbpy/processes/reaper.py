@@ -97,7 +97,8 @@ def session_processes(leader: int) -> list[tuple[int, str]]:
 
 
 def find_marked_processes(marker: str) -> list[tuple[int, str]]:
-    """Return the pid and start time of each process whose environment has the marker; empty without ``/proc``."""
+    """Return the pid and start time of each process whose environment sets ``MARKER_ENV_VAR`` to ``marker``; empty
+    without ``/proc``."""
     processes = []
     wanted = f"{MARKER_ENV_VAR}={marker}".encode()
     for entry in PROC.glob("[0-9]*/environ"):
@@ -137,9 +138,11 @@ def signal_process(pid: int, start: str, signum: int = signal.SIGKILL, *, group:
 
 
 def kill_marked_processes(marker: str, wait_s: float = GRACE_S, *, wait_for_first: bool = False) -> None:
-    """Kill all processes whose environment has the marker, including any that they start meanwhile.
+    """Kill all processes whose environment sets ``MARKER_ENV_VAR`` to ``marker``, including any that they start
+    meanwhile.
 
-    With ``wait_for_first``, wait for a process to appear: one that is just starting does not have its environment yet.
+    With ``wait_for_first``, keep looking until such a process appears, because a process that is just starting does not
+    have its environment yet.
     """
     deadline = time.monotonic() + wait_s
     while (found := find_marked_processes(marker)) or wait_for_first:
@@ -214,8 +217,11 @@ class Reaper:
             remove(path, identity)
 
     def _send_stop_signals(self) -> None:
-        """Send each child its stop signal. For a process group, first list the other processes in the session, which is
-        only safe while the session leader is alive."""
+        """Ask each child process to exit, with the signal that was registered for it.
+
+        For a child that leads a session, the session's other processes are first added to the kill list. They can be
+        identified safely only while the leader is alive.
+        """
         for pid, start in self._live_children():
             signum, group = self.stop_signals.get(pid, (0, False))
             if group:

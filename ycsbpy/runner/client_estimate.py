@@ -51,7 +51,7 @@ __all__ = [
 ]
 
 _MIN_WINDOW_OPERATIONS = 20
-"""The minimum number of operations for a window's mean service time to be used."""
+"""The number of operations that a measurement window needs for its mean latency to be reliable."""
 _MAX_BASELINE_WINDOWS = 60
 _MIN_STALL_LATENCY_NS = NS_PER_SECOND
 """A latency this high counts as a stall, which makes the mean unrepresentative."""
@@ -60,21 +60,23 @@ _SLOWDOWN_FACTOR = 1.5
 _FAILURE_SUFFIXES = ("-FAILED", "-UNKNOWN")
 _BUSY_CLIENTS_FRACTION = 0.8
 _MAX_STALL_FRACTION = 0.1
-"""No client count is advised if the server was unresponsive for this fraction of the time, which distorts the mean."""
+"""The fraction of a phase for which the server may be unresponsive. Beyond it, the mean latency is too distorted to
+recommend a client count."""
 _SCRIPT_BOUND_FRACTION = 0.75
-"""If this fraction of the time is spent in a scenario's code or sleeps, its clients barely load the cluster."""
+"""The fraction of operation time spent in a scenario's own code or sleeps above which the script, not the database,
+limits each client's rate."""
 _SLOW_WRITE_NS = 4_000_000
 """A write that takes this much longer than a read may be waiting for a slow disk or replica."""
 _SLOW_WRITES_FRACTION = 0.4
-"""If slow writes take this fraction of the service time, more clients are advised only if the server's metrics show
-what the writes wait for."""
+"""The fraction of total latency above which slow writes are a likely bottleneck. ycsbpy then recommends more clients
+only if the server has metrics on its write waits."""
 _MIN_CALLS_PER_HEAVY_OPERATION = 20
-"""The number of calls or keys from which an operation counts as heavy. Heavy operations get no early warning about too
-few clients, because they may have another bottleneck."""
+"""The mean number of database calls or keys at which operations count as heavy. Their size may be the real bottleneck,
+so the early "too few clients" warning is suppressed."""
 _MAX_MEAN_LAG_NS = 100_000_000
 _QUEUEING_LATENCY_RATIO, _QUEUEING_LATENCY_RATIO_IF_SERVER_IDLE = 2, 6
-"""The ratios of median to minimum latency that indicate queueing. The higher ratio applies if the server's metrics show
-no queue."""
+"""Requests are assumed to queue in the database if the median latency is this many times the minimum. The second,
+stricter ratio applies if the server's own metrics show no queue."""
 _CLIENT_MULTIPLIER_WITHOUT_TARGET = 4
 """Without a target rate, the advised client count is the current count times this factor."""
 
@@ -125,8 +127,10 @@ def diagnose_too_few_clients(
 
 
 def has_slow_writes(summary: Summary) -> bool:
-    """Whether much of the time went into writes that may have waited for a slow disk or replica. Read latency serves as
-    the network baseline."""
+    """Whether slow writes account for much of the total latency, which suggests a slow disk or replica.
+
+    A write counts as slow if it takes much longer than a read, whose latency approximates the network round trip.
+    """
     completed = {kind: summary.series[kind].service for kind in summary.by_kind if kind in summary.series}
     median_ns = {kind: counts.value_at_percentile(50) for kind, counts in completed.items() if counts.total}
     writes = [kind for kind in median_ns if _is_write(summary, kind)]
@@ -175,7 +179,8 @@ class ClientCountCheck:
         self._has_checked = False
 
     def check_window(self, window: Window) -> None:
-        """Check the client count once, at the first window that has a reliable mean service time."""
+        """Warn if the latency in this measurement window shows that there are too few clients for the target rate. Only
+        the first window with a reliable mean is checked."""
         if self._has_checked or not (service_ns := _reliable_mean_service_ns(window)):
             return
         self._has_checked = True
@@ -217,8 +222,11 @@ class ClientCountCheck:
 
 
 def _may_have_other_bottleneck(summary: Summary) -> bool:
-    """Whether to skip the early warning about too few clients. A scenario may instead be limited by locks, scans or too
-    many calls, which only the diagnosis after the run can show."""
+    """Whether a scenario may be limited by locks, scans or many calls per operation, rather than by its client count.
+
+    If so, the early "too few clients" warning is suppressed, because only the diagnosis after the run can find the
+    cause.
+    """
     counts = sum(summary.calls.values(), CallCounts())
     if counts.own_ns - counts.own_in_transactions_ns >= _SCRIPT_BOUND_FRACTION * _total_service_ns(summary):
         return False
@@ -236,8 +244,10 @@ def _format_max_rate(clients: int, service_ns: float, batch: float) -> str:
 
 
 def _may_be_queueing_in_cluster(summary: Summary, stores: int, *, has_headroom: bool | None) -> bool:
-    """Whether operations may be queueing in the cluster. The minimum latency is the baseline, because a phase starts
-    with no queue."""
+    """Whether requests may be queueing in the database, judging by how far the median latency exceeds the minimum.
+
+    The minimum approximates the latency without queueing, because the queues are empty when a phase starts.
+    """
     if summary.clients <= max(1, stores):
         return False
     successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]

@@ -27,8 +27,8 @@ class CommonStart:
     the warm-up."""
 
     def __init__(self, first: Callable[[Clock], Awaitable[int]]) -> None:
-        """Create a common start. ``first`` returns the first phase's start time in monotonic nanoseconds, and is called
-        once, when the phase is ready to start."""
+        """Set up a synchronized start for several load generators. The callback ``first`` returns the first phase's
+        start time in monotonic nanoseconds; it is called once, when that phase is ready."""
         self.late_ns = 0
         """How late the most recent phase started."""
         self._get_first_start = first
@@ -55,9 +55,10 @@ class CommonStart:
         return value
 
     async def wait_to_connect(self) -> None:
-        """Wait until all workers have prepared their table.
+        """Wait until all workers have prepared their table and are ready to connect their clients.
 
-        The clients then connect with no other connections in between, so a load balancer spreads them evenly.
+        Setup connections are then not interleaved with client connections, so a load balancer spreads the clients
+        evenly.
         """
         await self.all_workers_ok(is_ok=True)
 

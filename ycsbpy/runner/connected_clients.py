@@ -48,7 +48,8 @@ class ConnectedClients:
     why_python: str = ""
 
     async def connect_python_clients(self, reason: str) -> None:
-        """Connect clients in Python. Raises ``NotSupportedError`` if the phase needs the engine."""
+        """Connect the clients through the Python driver, because the native engine cannot run them for ``reason``.
+        Raises ``NotSupportedError`` if the settings require the native engine."""
         check_python_fallback_allowed(reason, self.workload, self.plan)
         self.why_python = reason
         if self.look_ahead is not None:
@@ -79,8 +80,10 @@ async def connected_clients(
     *,
     prefill: bool = True,
 ) -> AsyncIterator[ConnectedClients]:
-    """Keep a phase's clients connected within the ``with`` block. If ``prefill`` is false, no operations are generated,
-    so the clients cannot run."""
+    """Connect a phase's clients to the database for the duration of the ``with`` block.
+
+    Pass ``prefill=False`` to test the connections only: no operations are then generated for the clients to run.
+    """
     clients = ConnectedClients(plan, workload, driver, adapter, stop)
     reason = engine_unsupported_reason(driver, workload, plan)
     async with AsyncExitStack() as stack:

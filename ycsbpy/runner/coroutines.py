@@ -87,7 +87,8 @@ class _CoroutineClients(ClientLoop):
         super().__init__(phase, methods, None if does_nothing else completed, phase.checks.check, NOT_STARTED)
 
     async def stop_at_deadline(self) -> None:
-        """Wake the waiting clients at the time limit: with a low target, the next operation may be due long after."""
+        """Stop the phase at its time limit, and wake the sleeping clients. At a low target rate, they could otherwise
+        sleep long past the limit."""
         dispenser = self._phase.dispenser
         if dispenser.deadline_ns is not None:
             await self._phase.clock.sleep_until_ns(dispenser.deadline_ns)
@@ -134,7 +135,7 @@ class _CoroutineClients(ClientLoop):
                 slot.leave()
 
     def _validate_result(self, returned: object) -> Result:
-        """Validate a driver's return value whose type is unexpected. Called from the Cython client loop."""
+        """Raise ``TypeError`` unless a driver's return value is a ``Result``. Called from the Cython client loop."""
         return require_result(returned)
 
     def _result_of_error(self, kind: int, error: Exception | asyncio.CancelledError) -> Result:
@@ -144,7 +145,8 @@ class _CoroutineClients(ClientLoop):
         return result_from_exception(kind, error)
 
     def _try_uncancel(self) -> bool:
-        """Undo the current client's cancellation, unless the runner caused it. Return whether the client continues."""
+        """Keep a client's task running after a driver or user code cancelled it. Return False if ycsbpy itself
+        cancelled the task to stop the phase."""
         task = asyncio.current_task()
         if self._phase.stop.forced or self._is_aborted or task is None:
             return False

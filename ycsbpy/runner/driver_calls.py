@@ -61,7 +61,8 @@ def with_custom_calls(
 def get_custom_calls(
     driver: Driver | SyncDriver, workload: Workload, phase: Phase
 ) -> Mapping[int, Callable[[Operation], Any]]:
-    """Return the workload's custom calls by operation kind. Raises ``NotSupportedError`` if the driver is blocking."""
+    """Return the functions with which a workload executes operations itself, by operation kind. They need an async
+    driver, so a blocking driver raises ``NotSupportedError``."""
     custom = workload.own_calls(driver, phase)
     if custom and not isinstance(driver, Driver):
         raise NotSupportedError(f"the calls of {driver.name} block, and this workload needs coroutines")

@@ -57,9 +57,10 @@ async def ready_engine(
     sinks: Sinks,
     queue: OperationQueue | None = None,
 ) -> AsyncIterator[ReadyEngine]:
-    """Create an engine, and connect it to the servers before the phase starts.
+    """Create a native engine for a phase, and connect it to the database servers.
 
-    The engine takes its operations from ``queue``, if given. A stop cancels the setup, and no operation is started.
+    The engine takes its operations from ``queue``, if given. If ``stop`` is requested, connecting is cancelled and the
+    engine starts no operation.
     """
     native = _make_engine(plan, adapter, workload, sinks, queue)
     try:
@@ -97,7 +98,8 @@ def _cancel_engine(native: NativeEngine) -> None:
 
 
 class EngineCounts(NamedTuple):
-    """The engine's counters since the start of the phase. Latencies are in the recorders."""
+    """A snapshot of the native engine's operation and error counts since the start of the phase. Operation latency
+    histograms are collected separately."""
 
     started_operations: int
     integrity_violations: int
@@ -106,11 +108,12 @@ class EngineCounts(NamedTuple):
     """The operation kind, outcome, name, count and an example message of each error."""
     lost_stores: Sequence[LostStore]
     store_metrics: Mapping[int, StoreWindow]
-    """The latencies and failures of each leader store since the last collection."""
+    """The latencies and failures of the requests to each TiKV store since the previous snapshot, by store id."""
     latency_breakdown: Sequence[tuple[int, str, int]] = ()
-    """The latency breakdown since the last collection, as (operation kind, latency component, total time)."""
+    """Where operations spent their time since the previous snapshot, as (operation kind, component such as lock waits,
+    total time)."""
     sampled_keys: Sequence[tuple[bytes, int, int]] = ()
-    """A sample of the requests since the last collection, as (key, Region id, store id)."""
+    """A sample of the keys requested since the previous snapshot, as (key, TiKV Region id, store id)."""
 
 
 class EngineResult(NamedTuple):
@@ -137,7 +140,8 @@ class EngineCountsReader:
         return Attempts(int(self._engine.totals()["requests"]), self._engine.attempts())
 
     def collect_latencies_and_counters(self, recorder: Recorder, inner_recorder: Recorder) -> EngineCounts:
-        """Add the latencies since the last call to the recorders, and return the other counts."""
+        """Move the native engine's new latency measurements into the two recorders, and return its operation and error
+        counts."""
         engine = self._engine
         engine.merge_into(recorder)
         totals = engine.totals()  # read after the latencies, to cover every recorded operation
@@ -167,7 +171,8 @@ class ReadyEngine(EngineCountsReader):
         self._stop = stop
 
     async def keep_alive_until(self, wait_for_start: Callable[[], Coroutine[Any, Any, int]]) -> int:
-        """Wait for the phase to start. Meanwhile respond to PINGs, or the stores would close the connections."""
+        """Keep the idle connections alive until the phase starts, and return the start time. TiKV closes a connection
+        that does not respond to its HTTP/2 PINGs."""
         waiting = asyncio.create_task(wait_for_start())
         try:
             while True:

@@ -52,7 +52,7 @@ _UNLIMITED_COUNT = 2**62
 
 
 class _OrderDependentInsertsError(Exception):
-    """Stops generation at the first insert, if the workload's insert keys depend on call order."""
+    """Raised to stop generating operations in advance, because generating the same insert twice gave different keys."""
 
 
 class LookAhead:
@@ -113,7 +113,11 @@ class LookAhead:
     # -- generating
 
     def _generate_until_first_insert(self, phase: Phase, number: int) -> Any:
-        """Generate an operation. The first insert is generated twice, to detect keys that depend on call order."""
+        """Generate an operation, checking whether the workload's inserts are reproducible.
+
+        The first insert is generated twice. Different keys raise ``_OrderDependentInsertsError``, because such inserts
+        cannot safely be generated in advance.
+        """
         generated = self._generate_once(phase, number)
         if self._generate is self._generate_once or not (keys := _inserted_keys(generated)):
             return generated
@@ -187,9 +191,10 @@ class LookAhead:
             loop.remove_reader(self.queue.free_space_fd())
 
     def _generate_chunk(self, generate: Callable[[Phase, int], Any], count: int) -> int:
-        """Generate and enqueue the next chunk of operations, without exceeding ``count`` for the phase.
+        """Generate a chunk of operations and add it to the native engine's queue. ``count`` limits the total for the
+        phase.
 
-        Return the time since which clients have been waiting on an empty queue, or 0 if none is waiting.
+        If clients were waiting on an empty queue, return the timestamp at which that wait began; otherwise 0.
         """
         plan, queue = self._plan, self.queue
         try:
@@ -218,9 +223,10 @@ class LookAhead:
     # -- after the engine has ended
 
     def fallback_reason(self, state: PhaseState) -> str:
-        """Return why the phase must continue in Python, or an empty string if the phase is over.
+        """Return why Python clients must take over now that the native engine has stopped, or an empty string if the
+        phase is over.
 
-        Re-raises an exception from the workload's ``draw`` if the phase reached that operation.
+        If the engine ran out of operations because the workload raised an exception, that exception is re-raised.
         """
         if self._workload.key_order is not None:
             self._workload.key_order.waits += self.queue.key_waits()
@@ -252,7 +258,8 @@ class LookAhead:
 
 
 class _WorkloadWithUnsentOperations(Workload):
-    """A workload wrapper that first returns the operations that were already generated."""
+    """Wraps a workload when a phase falls back from the native engine to Python. Operations that were generated for the
+    engine but not sent are returned first."""
 
     def __init__(self, workload: Workload, generated: Iterable[Operation], *, generates_on_demand: bool) -> None:
         self._workload, self._generated = workload, deque(generated)

@@ -27,7 +27,8 @@ if TYPE_CHECKING:
 __all__ = ["CATCH_UP_POLICIES", "LATE_NS", "Schedule", "due_times"]
 
 CATCH_UP_POLICIES = {"burst": native.CATCH_UP_BURST, "paced": native.CATCH_UP_PACED, "none": native.CATCH_UP_NONE}
-"""The policies for operations that are more than ``LATE_NS`` late, by configuration value."""
+"""Maps each catch-up policy to its native constant. Operations more than ``LATE_NS`` behind schedule are sent at once
+(``burst``), sent at twice the target rate (``paced``), or dropped (``none``)."""
 
 _MAX_BACKLOG_BUCKETS = 1000
 _INT64_LIMIT = 2**63
@@ -96,9 +97,10 @@ class Schedule:
         return self.times.due_before(now_ns - self.start_ns)
 
     def backlog_waits(self, numbers: range, end_ns: int) -> Iterator[tuple[int, int]]:
-        """Yield ``(wait_ns, count)`` pairs for operations that are still waiting at ``end_ns``, the longest wait first.
+        """Yield how long the unsent operations ``numbers`` had been overdue at ``end_ns``, as ``(wait_ns, count)``
+        pairs, longest first.
 
-        Many operations are combined into groups, each with its longest wait.
+        To limit the number of pairs, consecutive operations are grouped, and each group reports its longest wait.
         """
         count = len(numbers)
         groups = min(count, _MAX_BACKLOG_BUCKETS)

@@ -46,10 +46,12 @@ class PhaseRequest:
 
 
 PhaseRunner = Callable[[PhaseRequest], Awaitable[Summary]]
-"""Runs a phase, and returns its summary. Failed operations and stops are in the summary; they raise nothing."""
+"""A function that runs a phase and returns its summary. Failed operations and early stops are reported in the summary,
+not raised."""
 
 Search = Callable[[PhaseRunner, PhaseRequest], Awaitable[Summary]]
-"""Runs several variants of a phase, as a capacity search does, and returns one representative summary."""
+"""A function that runs a phase repeatedly with different settings, such as rising rates in a capacity search, and
+returns the summary to report."""
 
 
 async def run_in_process(request: PhaseRequest) -> Summary:

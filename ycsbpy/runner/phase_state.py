@@ -148,7 +148,8 @@ def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
 
 
 def _total_counters(tally: CallCounters) -> dict[str, Any]:
-    """Return a scenario operation's counters, adding the key and byte counts that are kept per statement."""
+    """Return the database call counters of one scenario operation, with the keys and bytes of all its statements added
+    in."""
     sums = dict(tally.sums)
     for name in ("keys_found", "keys_absent", "bytes_read", "bytes_written"):
         sums[name] += sum(getattr(counts, name) for counts in tally.statements.values())
@@ -171,10 +172,10 @@ class ResultChecker:
         self.violation_example = ""
 
     def check(self, workload: Workload, operation: Operation, result: Result) -> Result:
-        """Verify a result and log its error, if any. Return the result, or a failure if its data is wrong.
+        """Verify an operation's result, and log any error. Return the result, or a failure if the data is wrong.
 
-        ``workload`` generated the operation. A deliberate read of an absent key is reassigned to a separate operation
-        kind.
+        If ``workload`` read a nonexistent key on purpose, "not found" counts as a success, and ``operation.kind`` is
+        changed so that such reads are reported separately.
         """
         if workload.checks and result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             violation = workload.check(operation, result)

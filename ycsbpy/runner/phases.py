@@ -108,7 +108,7 @@ async def run_phase(
 async def check_clients_connect(
     plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal, notify: Callable[[str], None]
 ) -> None:
-    """Connect the clients of a phase without running it. Raises what the phase would raise before it begins."""
+    """Test that a phase's clients can connect, without running any operation. Connection and setup errors propagate."""
     adapter = engine_adapter_of(unwrapped(driver))
     async with connected_clients(plan, workload, driver, adapter, stop, Sinks(), notify, prefill=False) as clients:
         if clients.engine is not None:
@@ -147,8 +147,8 @@ class _PhaseRun:
         clients: ConnectedClients,
         counting_engine: EngineCountsReader | None,
     ) -> None:
-        """Set up the monitors and the collector. ``counting_engine`` is the native engine that runs the clients or
-        serves their calls."""
+        """Set up the monitoring and latency collection for a phase. ``counting_engine`` reads the native engine's
+        counters; it is ``None`` if no native engine is used."""
         self._state = state
         self._plan = state.plan
         self._dispenser = state.dispenser

@@ -85,16 +85,17 @@ class PhasePlan:
     all_clients: int = 0
     """The total client count of all shards; 0 if the phase is not sharded."""
     steps: tuple[LoadStepSize, ...] = ()
-    """The steps of a scenario's load. ``count`` is the sum of their records, and ``batch`` is the maximum batch
-    size."""
+    """The size of each load step, if this phase loads a scenario. The plan's ``count`` is then the total of their
+    records, and ``batch`` the largest of their batch sizes."""
     stops_if_empty: bool = False
     """Whether the phase ends early if no operation finds its record. Applies only with ``expects_all_records``."""
     begins_empty: bool = False
     """Whether the run starts without records, and so can only find those that it inserts."""
     max_outage: float | None = None
-    """How many seconds without a successful operation end the phase, once at least one operation has succeeded.
+    """The longest database outage to tolerate, in seconds without a successful operation.
 
-    This limit replaces ``give_up_after``, except in a load that has had a permanent error.
+    After the phase's first success, this limit applies instead of ``give_up_after``. The exception is a load that has
+    had a non-transient error.
     """
 
     def summary(self, counts: PhaseCounts) -> Summary:
@@ -135,7 +136,8 @@ class PhasePlan:
 
     @property
     def shard_target(self) -> float | None:
-        """This shard's part of the target rate. With stages, their average rate is used."""
+        """This load generator's fraction of the target rate, per second. If the rate changes over time, this is its
+        average."""
         whole = mean_rate(self.stages) if self.stages else self.target
         return None if whole is None else whole / self.shard.count
 

@@ -45,25 +45,28 @@ _MAX_BUSY_FRACTION = 0.75
 """The CPU utilization at which the Python thread counts as saturated. At this level, a response queues for about three
 times as long as it takes to process."""
 _HIGH_RESPONSE_WAIT_FRACTION = 0.2
-"""The fraction of latency spent waiting for the Python thread at which ``_MAX_BUSY_FRACTION`` is halved. Bursts of
-responses cause such waits even at moderate CPU use."""
+"""If responses spend this fraction of their latency waiting for the Python thread, the thread counts as saturated at
+half the usual CPU threshold. Bursts of responses cause such waits even at moderate CPU use."""
 _NEGLIGIBLE_RESPONSE_WAIT_FRACTION = 0.05
-"""The fraction of latency spent waiting for the Python thread below which the thread is not reported as saturated. High
-CPU use then only comes from frequent wake-ups."""
+"""If responses spend less than this fraction of their latency waiting for the Python thread, the thread is not reported
+as saturated. Any high CPU use is then due to frequent wake-ups, which are harmless."""
 _MAX_GIL_BOUND_CPUS = 1.5
-"""The most CPUs that GIL-bound client threads can use together. Higher use means that their library releases the
-GIL."""
+"""If the client threads together use more CPUs than this, their database library must be releasing the GIL, so their
+CPU time is no evidence of GIL contention."""
 _MIN_GIL_WAIT_NS = 1_000_000
-"""The wake-up delay from which the sampler thread is assumed to have waited for the GIL. Waits for a CPU are subtracted
-first."""
+"""A thread that wakes from a sleep this much too late is assumed to have waited for the GIL. Time spent waiting for a
+CPU does not count."""
 _MIN_GIL_SAMPLES = 10
 _MODULES_CALLING_USER_CODE = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The ycsbpy modules that call the user's code. They mark where that code begins in a stack sample."""
 
 
 class EventLoopWatch:
-    """Detects whether the event loop's thread is blocked or saturated. Enter it on that thread. ``begun`` returns the
-    number of started operations."""
+    """Detects whether a blocked or CPU-bound event loop inflates the measured latencies.
+
+    Use it as a context manager on the event loop's thread. The callback ``begun`` returns the number of operations
+    started so far.
+    """
 
     def __init__(self, begun: Callable[[], int], driver: DriverBase) -> None:
         self._has_server = capabilities_of(unwrapped(driver)).is_remote
@@ -91,8 +94,10 @@ class EventLoopWatch:
         self._thread.join()
 
     def problem(self, service_ns: int, advice: str) -> Problem | None:
-        """Return a problem if Python delayed the operations, whose total latency was ``service_ns``. ``advice``
-        explains how to use more processes."""
+        """Return a warning if a blocked or CPU-bound event loop delayed the operations.
+
+        ``service_ns`` is the sum of all latencies. ``advice`` is the remedy to include in the warning.
+        """
         if (
             (blocked := self._blocking_problem(advice))
             or self.load is None
@@ -204,10 +209,10 @@ class GenerationLagWatch:
 
 
 def saturation_problem(load: ClientLoad, wait_fraction: float, advice: str = "use --workers auto") -> Problem | None:
-    """Return a problem if the Python thread was saturated.
+    """Return a warning if the Python thread was so busy that it delayed operations.
 
-    ``wait_fraction`` is the fraction of the service time that responses waited for the thread, or 0 if unknown. The
-    thread's waits for a CPU are attributed to the machine.
+    ``wait_fraction`` is the fraction of the latency that responses spent waiting for the thread, or 0 if unknown. If
+    the thread mostly waited for a CPU, the warning blames the busy machine.
     """
     waited = wait_fraction >= _HIGH_RESPONSE_WAIT_FRACTION and load.cpu >= load.waiting / 2
     if 0 < wait_fraction < _NEGLIGIBLE_RESPONSE_WAIT_FRACTION or load.cpu < (

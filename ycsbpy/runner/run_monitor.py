@@ -41,15 +41,15 @@ MIN_OPERATIONS_FOR_MISS_CHECK = 100
 """The number of operations after which the fraction of missing records is checked."""
 
 STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
-"""After this time without a successful operation, the stores' reachability is checked."""
+"""How long a phase may go without a successful operation before ycsbpy checks for unreachable TiKV stores."""
 
 LOW_RATE_MIN_FAILURES, LOW_RATE_MIN_MISSES, LOW_RATE_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
-"""Thresholds for stopping a broken phase that runs at a low rate: after ``LOW_RATE_AFTER_NS``, this many script errors
-or missing records are enough."""
+"""Reduced thresholds that stop a broken phase promptly even at a low rate. Once the phase has run for 3 seconds, 3
+script errors or 10 missing records are enough evidence."""
 
 INTERRUPT_TIMEOUT_NS = 5 * NS_PER_SECOND
-"""After Ctrl-C, operations in flight are abandoned if none succeeds for this long. Docker kills a container 10 s after
-SIGTERM."""
+"""After Ctrl-C, operations in flight are abandoned if none succeeds for this long. This leaves time for the report
+before Docker kills a container, 10 s after SIGTERM."""
 
 
 class PhaseMonitor:
@@ -128,7 +128,7 @@ class PhaseMonitor:
             self._stop.request(NO_PROGRESS)  # the next call repeats this, which interrupts operations in flight
 
     def store_outage_problems(self, now_ns: int) -> list[Problem]:
-        """Return all stores that could not be reached for some time, for the report."""
+        """Return a warning for each period in which a TiKV store was unreachable during the phase."""
         return self._stores.problems(now_ns)
 
     def _is_table_empty(self, by_kind: Mapping[str, Accounting], in_flight: int, *, use_low_rate_limits: bool) -> bool:
@@ -160,8 +160,11 @@ class PhaseMonitor:
         self._in_flight = begun - ended.done
 
     def _probe_unreachable_stores(self) -> list[LostStore]:
-        """Probe for unreachable stores during a stall. Their Regions may have no leader, so ordinary operations would
-        not reveal them."""
+        """Return the TiKV stores that cannot be reached, if the phase has stalled.
+
+        The stores are probed directly. Their Regions may have no leader, in which case failed operations do not show
+        which store is down.
+        """
         if self._probe is None or self._stalled_ns < STALL_THRESHOLD_NS:
             return []
         affected = self._affected + self._in_flight
@@ -198,7 +201,7 @@ class _ReachabilityProbe:
 
 
 class _StoreOutages:
-    """Keeps the stores that are unreachable now, and those that were unreachable for some time."""
+    """Tracks the current and past outages of TiKV stores during a phase, and reports each new outage."""
 
     def __init__(self, observer: Observer) -> None:
         self._observer = observer

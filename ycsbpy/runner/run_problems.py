@@ -116,8 +116,8 @@ _MISSED_TARGET_REASON_BY_PROBLEM: dict[str, str] = {
     ProblemKind.ENDED_EARLY: "a shard that ended early did not send its share",
     ProblemKind.NOT_TOGETHER: "the shards did not run at the same time",
 }
-"""The explanation of a missed target rate, for each problem that means a load generator did not send its part of the
-load."""
+"""The explanation to show for a missed target rate when a load generator was lost, missing or out of step, by the kind
+of that problem."""
 
 MAX_LAG_FRACTION = 0.02
 MAX_LAG_NS = 100_000_000
@@ -134,7 +134,8 @@ PYTHON_BOUND_UTILIZATION = 0.9
 
 
 def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Problem] = ()) -> tuple[Problem, ...]:
-    """Return the problems, the worst first. ``live_problems`` are problems that were detected while the phase ran."""
+    """Return the errors and warnings to show at the top of a phase's report, the most severe first. The result includes
+    ``live_problems``, which were detected while the phase ran."""
     if script_errors := find_script_errors(plan, summary):  # script errors invalidate the metrics
         others = (_wrong_data_problem(summary), _early_stop_problem(plan, summary, live_problems), *live_problems)
         return worst_first([*script_errors, *filter(None, others)])
@@ -159,7 +160,8 @@ def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Pro
 def suspected_script_errors(
     plan: PhasePlan, by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount]
 ) -> list[str]:
-    """Return the operations that have always failed with a script error so far, unless the user allows errors."""
+    """Return the names of the scenario operations that have so far always failed because of a bug in the script. Empty
+    if ``--allow-errors`` is set."""
     if plan.allowed_errors.count or plan.allowed_errors.percent:
         return []
     return always_failing_operations(by_kind, errors, is_load=plan.phase == Phase.LOAD)
@@ -221,9 +223,9 @@ def count_misses_if_table_empty(plan: PhasePlan, by_kind: Mapping[str, Accountin
 
 
 def _nothing_found_problem(summary: Summary) -> Problem | None:
-    """Return a warning for read-only scenario operations that never found a key.
+    """Return a warning if a read-only scenario operation never found any data.
 
-    An operation that also writes may read absent keys on purpose.
+    Operations that also write are exempt, because they may read absent keys on purpose.
     """
     succeeded = {name: counts for name, counts in summary.calls.items() if name in summary.series}
     names = sorted(name for name, counts in succeeded.items() if counts.finds_nothing and not counts.bytes_written)
@@ -243,9 +245,10 @@ def failed_operations_problem(
     *,
     is_running: bool = False,
 ) -> Problem | None:
-    """Return a problem if more operations failed than allowed.
+    """Return a problem if more operations failed than ``--allow-errors`` permits.
 
-    ``calls`` enables advice on conflicts. ``is_running`` selects the short text for a running phase.
+    With ``calls``, a scenario's database call statistics, the message includes advice on transaction conflicts. With
+    ``is_running``, the message is shortened for live output.
     """
     if plan.allowed_errors.allows(outcomes.failed + outcomes.unknown, outcomes.done):
         return None
@@ -290,9 +293,10 @@ def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
 
 
 def describe_top_error(errors: Sequence[ErrorCount], calls: Mapping[str, CallCounts] | None = None) -> str:
-    """Describe the most frequent error other than an interruption, with advice or its source location.
+    """Return a message suffix that names the most frequent error, ignoring interruptions; empty without errors.
 
-    Advice on conflicts needs the phase's ``calls``.
+    The suffix includes advice, or the source line of a scenario's exception. Advice on transaction conflicts is given
+    only with ``calls``, the scenario's database call statistics.
     """
     first = commonest_error(count for count in errors if count.error != INTERRUPTED)
     if first is None:
@@ -312,7 +316,8 @@ def describe_top_retried_error(attempts: Attempts | None) -> str:
 
 
 def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
-    """Return advice on a transaction conflict. ``calls`` is ``None`` for a built-in operation."""
+    """Return advice for a user whose operation failed with the transaction conflict ``name``. ``calls`` has the call
+    statistics of a scenario's operation, and is ``None`` for a YCSB operation."""
     if calls is None:
         return "on TiKV, txn.retries says how often such a transaction is retried"
     expect = f'expect=["{name}"] if that is a normal outcome'
@@ -389,7 +394,8 @@ def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequen
 
 
 def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
-    """Add the diagnosis to a summary, and use it to refine the reasons for a stall or a missed target."""
+    """Return the summary with its bottleneck diagnosis attached. Warnings about a stall or a missed target rate are
+    reworded to name the diagnosed cause."""
     if filter_script_errors(summary.problems):
         return summary
     diagnosed = replace(summary, diagnosis=diagnosis)
@@ -467,9 +473,10 @@ def is_client_bound(summary: Summary) -> bool:
 
 
 def cpu_advice(summary: Summary) -> str:
-    """Return advice for a CPU-bound client.
+    """Return what a CPU-bound load generator needs for a higher rate: more cores, threads, processes or machines.
 
-    The native engine uses all cores without more processes, unless it waits for Python to generate operations.
+    More processes are advised only if Python is the limit, because the native engine can use all cores from one
+    process.
     """
     if _uses_all_cores(summary):
         return "a machine with more cores, or more machines"

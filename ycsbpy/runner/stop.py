@@ -27,7 +27,7 @@ __all__ = [
 INTERRUPT = "interrupt"
 NO_PROGRESS = "no progress"
 MISSED_OBJECTIVE = "a missed objective"
-"""Stop reasons: the user interrupted the run, nothing has succeeded for too long, or an SLO was missed for too long."""
+"""The stop reason when an SLO was missed for longer than ``--slo-abort`` allows."""
 LOW_DISK = "low disk space"
 TABLE_LOST = "the loss of its table"
 REFUSED_CALL = "a refused call"

@@ -61,14 +61,15 @@ struct Batch {
         }
     }
 
-    /// Set the outcome of all rows, except those that do not exist.
+    /// Set every row of the batch to `outcome`. Rows that are already `not_found` keep that outcome.
     void set_all_outcomes(Outcome outcome) {
         for (std::size_t i = 0; i < count; ++i) {
             rows[i].outcome = rows[i].outcome == Outcome::not_found ? Outcome::not_found : outcome;
         }
     }
 
-    /// Outcome of the whole batch. A write is `failed` only if none of its rows can have been written.
+    /// Return the worst outcome among the batch's rows. A write batch with both successful and failed rows is
+    /// `unknown`, because it was partly applied.
     [[nodiscard]] Outcome outcome(bool is_write) const noexcept {
         bool done = false;
         Outcome worst = Outcome::ok;

@@ -150,7 +150,8 @@ class ClientLoop : public LoopThread {
         _operations.add(index);
     }
 
-    /// Record the outcome, and let the client take its next operation. A load retries a transient error instead.
+    /// Finish a client's operation: record its outcome and start the client's next operation. During a load, an
+    /// operation that failed with a transient error is scheduled for a retry instead.
     void end_operation(Client& client, std::uint32_t index, Outcome outcome, std::string_view error,
                        std::string_view detail, std::int64_t now) {
         _operations.remove(index);
@@ -274,7 +275,8 @@ class ClientLoop : public LoopThread {
         return true;
     }
 
-    /// Take the next operation from Python's queue. Returns false if the client has ended or must wait.
+    /// Give the client the next operation that Python has generated. Returns false if the queue has none; the client is
+    /// then suspended until more arrive, or ended if the phase is over.
     [[nodiscard, gnu::noinline]] bool take_from_queue(Client& client, std::uint32_t index, OperationHeader& head) {
         using TakeResult = OperationQueue::TakeResult;
         const bool has_stopped = _is_stopping || _shared.stop.load(std::memory_order_relaxed) != 0;
@@ -458,7 +460,8 @@ class ClientLoop : public LoopThread {
         }
     }
 
-    /// Report the outcome of each inserted row to the key generator.
+    /// Tell the key generator which of the client's inserts succeeded, so that later reads choose only existing
+    /// records.
     void acknowledge_inserts(const Client& client, Outcome outcome) {
         if (client.batch == nullptr) {
             acknowledge(client.op, outcome == Outcome::ok);

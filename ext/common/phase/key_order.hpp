@@ -9,7 +9,8 @@
 
 namespace ycsbpy::engine {
 
-/// A queue of operations for each key hash. A collision only causes a needless wait. `Waiter` identifies a client.
+/// Keeps the operations on each key in order, with one queue per key hash. If two keys have the same hash, their
+/// operations merely wait needlessly. `Waiter` identifies a blocked client.
 template <class Waiter>
 class KeyOrder {
     /// Operations that may run concurrently: one write, or consecutive reads.

@@ -36,7 +36,7 @@ class LoopThread {
     [[nodiscard]] Recorder& inner() noexcept { return _inner; }
     [[nodiscard]] const ErrorCounts& errors() const noexcept { return _errors; }
     [[nodiscard]] const AttemptCounts& attempts() const noexcept { return _attempts; }
-    /// Number of commands given to connections. An operation may need several.
+    /// The number of database requests that this thread has issued. One operation may need several requests.
     [[nodiscard]] std::uint64_t requests() const noexcept { return _requests; }
     [[nodiscard]] std::uint64_t begun() const noexcept { return _begun; }
     [[nodiscard]] std::uint64_t dropped() const noexcept { return _pacer.dropped(); }

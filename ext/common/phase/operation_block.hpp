@@ -42,7 +42,8 @@ class OperationBlock {
         append(value);
     }
 
-    /// Add a TiKV row's value together with its field name, for a field without a column id (see `row_codec.hpp`).
+    /// Add a field to the last row, storing its name along with its value. TiKV rows normally identify a field by a
+    /// column id; this is for fields that have none (see `row_codec.hpp`).
     void add_named_value(std::string_view name, std::string_view value) {
         add_value(row::kFirstNamedColumn + _rows.back().values, name);
         append({&row::kEndOfName, 1});

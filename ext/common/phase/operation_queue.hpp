@@ -49,14 +49,17 @@ class OperationQueue {
         _workload_info->field_names.resize(_field_count + kMaxExtraFields);
     }
 
-    /// The source that copies the keys and values of queued operations into requests.
+    /// The `OperationSource` through which engine threads read the keys and values of queued operations.
     [[nodiscard]] const OperationSource& source() const noexcept { return _source; }
     [[nodiscard]] bool has_times() const noexcept { return _settings.has_times; }
 
     // ---- for Python
 
-    /// Register an extra field name and return its index, or -1 if there are too many. No lock is needed: the list
-    /// never reallocates, and threads read a name only after taking an operation that uses it.
+    /// Register a field name that the workload's configuration does not list. Returns its index, or -1 beyond
+    /// `kMaxExtraFields`.
+    ///
+    /// No lock is needed: the list never reallocates, and threads read a name only after taking an operation that uses
+    /// it.
     [[nodiscard]] std::int64_t add_field(std::string name) {
         if (_field_count == _workload_info->field_names.size()) {
             return -1;
@@ -65,8 +68,8 @@ class OperationQueue {
         return static_cast<std::int64_t>(_field_count++);
     }
 
-    /// Move a block of operations into the queue. Returns the time since which clients have been waiting for
-    /// operations, or 0 if none is waiting.
+    /// Move a block of generated operations into the queue. If clients were waiting on an empty queue, returns the
+    /// timestamp at which that wait began; otherwise 0.
     std::int64_t put(OperationBlock& block) {
         if (block.operations() == 0) {
             return 0;
@@ -169,7 +172,8 @@ class OperationQueue {
             return true;
         }
 
-        /// Whether a client was unblocked, or the empty queue was refilled or closed.
+        /// Whether this thread has suspended clients to resume, because their key became free or the queue was refilled
+        /// or closed.
         [[nodiscard]] bool has_wakeup() const noexcept { return _has_wakeup.load(std::memory_order_acquire); }
 
         /// Return the clients that are no longer blocked by an earlier operation on their key.
@@ -179,7 +183,7 @@ class OperationQueue {
             return std::exchange(_unblocked, {});
         }
 
-        /// The waker that other threads signal when `has_wakeup` becomes true.
+        /// The handle through which other threads wake this thread's event loop when its suspended clients can resume.
         [[nodiscard]] const loop::Waker& waker() const noexcept { return _waker; }
 
       private:

@@ -23,7 +23,9 @@ class Pacer {
                               due, now);
     }
 
-    /// Apply the catch-up policy to an operation that is due `gap()` nanoseconds after this engine's previous one.
+    /// Return when to start an operation that may be behind schedule, or `pacing::kNever` to drop it, according to the
+    /// plan's catch-up policy. `gap()` returns the scheduled nanoseconds between this engine's previous operation and
+    /// this one.
     template <class Gap>
     [[nodiscard]] std::int64_t apply_catch_up(Gap&& gap, std::int64_t due, std::int64_t now) {
         if (now - due <= pacing::kLateNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
@@ -39,8 +41,8 @@ class Pacer {
     [[nodiscard]] std::uint64_t dropped() const noexcept { return _dropped; }
 
   private:
-    /// Return the start time of a late operation. All threads together catch up at twice the scheduled rate, and
-    /// compensate for timers that fire late.
+    /// Reserve a start time for an overdue operation, so that all threads together clear the backlog at twice the
+    /// scheduled rate. The time may be slightly in the past, to compensate for timers that fire late.
     [[nodiscard]] std::int64_t paced(std::int64_t gap, std::int64_t now) noexcept {
         std::int64_t last = _shared.last_catch_up_start_ns.load(std::memory_order_relaxed);
         std::int64_t start = 0;

@@ -13,7 +13,7 @@ namespace ycsbpy::engine {
 
 inline constexpr std::uint32_t kNoClient = 0xFFFFFFFF;
 
-/// The values match `ycsbpy.ops.Outcome`.
+/// How an operation ended. The values match `ycsbpy.ops.Outcome`.
 enum class Outcome : std::uint8_t { ok = 0, not_found = 1, failed = 2, unknown = 3 };
 inline constexpr std::size_t kOutcomeCount = 4;
 /// A read-modify-write consists of two inner operations: a read and an update.

@@ -20,7 +20,8 @@ namespace ycsbpy::engine {
 class LoopThread;
 class SharedPhase;
 
-/// Base class of the engines. A derived class owns the workers, so its destructor must call `stop` and `join`.
+/// Base class of the native engines, which run one benchmark phase on several threads. A derived class owns the
+/// threads' event loops, so its destructor must call `stop` and `join`.
 class PhaseEngine {
   public:
     PhaseEngine(const PhaseEngine&) = delete;
@@ -61,7 +62,8 @@ class PhaseEngine {
     [[nodiscard]] std::string broken();
 
   protected:
-    /// Throws std::invalid_argument if the plan is inconsistent or does not fit the workload.
+    /// Validate the phase's plan. Throws std::invalid_argument if the batch size is 0, or if a batched workload has
+    /// scans.
     PhaseEngine(const PhasePlan& plan, const OperationSource& source);
 
     /// Return the size of part number `part` when `all` is split evenly into `parts`.

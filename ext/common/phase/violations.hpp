@@ -23,7 +23,7 @@ struct Violations {
     std::uint64_t count = 0;
     std::string first;
 
-    /// Count a violation, and return its message prefixed with the key.
+    /// Count a read that returned wrong data, and return the error message "key: problem".
     [[nodiscard]] std::string add(std::string_view key, std::string_view problem) {
         const std::string detail = std::string(key).append(": ").append(problem);
         if (count++ == 0) {
