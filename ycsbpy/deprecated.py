@@ -69,7 +69,8 @@ _OLD_SIGNATURES = {
     "balance": {"picture": "snapshot"},
     "replication": {"picture": "snapshot"},
 }
-"""For deprecated callables whose signature has changed: the old leading parameters in order, with their new names."""
+"""The old signatures of deprecated functions and classes. Each value maps the old parameter names, in their old order,
+to the current names."""
 _RENAMED_KEYWORDS = {
     "ycsbpy.cluster.playground": {"Playground.__init__": ("say", "notify"), "Playground.attach": ("say", "notify")},
     "ycsbpy.commands.walk": {"walk": ("say", "notify")},
@@ -121,7 +122,8 @@ def keep_old_names(path: str) -> None:
 
 
 def keep_old_flag(command: click.Command, option: Any) -> bool:
-    """Return whether the option is deprecated for this command. If so, hide it and make it warn when used."""
+    """Return whether a command-line option is deprecated for ``command``. If so, also hide the option from the help,
+    and make its use emit a warning."""
     if option.name not in _DEPRECATED_FLAGS.get(command.name or "", ()):
         return False
 
@@ -216,7 +218,8 @@ def _with_keyword_alias(function: Callable[..., Any], old: str, new: str) -> Cal
 
 
 def _with_old_signature(value: Any, old_parameters: dict[str, str]) -> Any:
-    """Wrap a function or class so that it accepts its old signature. A wrapped class creates ordinary instances."""
+    """Wrap a function or class so that it accepts the parameter names and order of an earlier release. Calling a
+    wrapped class returns an instance of the original class."""
     import inspect
 
     now = inspect.signature(value).parameters

@@ -50,7 +50,7 @@ class YcsbpyError(Exception):
 
 
 class UsageError(YcsbpyError):
-    """Invalid input: a flag, a file or a combination. Raised before any work is done."""
+    """Invalid user input, such as a bad flag, a bad file or conflicting options. Raised before any work is done."""
 
     exit_code = 2
 
@@ -83,7 +83,7 @@ class DriverError(YcsbpyError):
 
 
 class RunError(YcsbpyError):
-    """The run ended early, or had more failed or unknown operations than allowed."""
+    """The run ended early, or too many operations failed or had an unknown outcome."""
 
 
 class DataIntegrityError(YcsbpyError):
@@ -121,8 +121,11 @@ def of_exit_code(code: object, text: str, default: type[YcsbpyError] = ClusterEr
 
 
 def did_you_mean(word: str, known: Iterable[str]) -> str:
-    """Return ``'; did you mean "…"?'`` with the most similar of ``known``, or an empty string if none is similar or
-    several are equally similar."""
+    """Return a spelling suggestion for an error message: ``'; did you mean "…"?'``.
+
+    The suggestion is the name in ``known`` that is closest to ``word``. The result is empty if no name is close, or if
+    there is a tie.
+    """
     import difflib
 
     near = difflib.get_close_matches(word, list(known), n=2, cutoff=0.6)

@@ -1,7 +1,7 @@
 """Avoids garbage collections at startup and exit, which would take a fifth of a short run's CPU time.
 
-Imports create many objects but no garbage. At exit, Python scans all objects several times. That matters only for user
-and plugin code, whose open files may not be flushed until then.
+Collections at startup are useless, because imports create many objects but no garbage. Collections at exit are needed
+only if user or plugin code was loaded, which may rely on them to flush its open files.
 """
 
 from __future__ import annotations

@@ -22,10 +22,10 @@ TOTAL = "TOTAL"
 
 
 class OpKind(enum.IntEnum):
-    """The kind of a YCSB operation.
+    """The type of a YCSB operation, such as a read or an update.
 
-    The values match ``ext/common/generators/operation.hpp``. The ``BATCH_`` kinds follow them, and use go-ycsb's names
-    for one call on several records.
+    The single-record values match ``ext/common/generators/operation.hpp``. A ``BATCH_`` operation handles several
+    records in one call, and is named as in go-ycsb.
     """
 
     READ = 0
@@ -42,12 +42,13 @@ class OpKind(enum.IntEnum):
 
     @property
     def batch(self) -> OpKind:
-        """The batched variant of this kind. Raises ``KeyError`` for a scan, which has none."""
+        """The batched variant of this operation type, such as ``BATCH_READ`` for ``READ``. Raises ``KeyError`` for a
+        scan."""
         return OpKind[f"BATCH_{self.name}"]
 
 
 KIND_NAMES = tuple(kind.name for kind in OpKind)
-"""The names of the operation kinds, indexed by value. A workload's custom kinds are numbered after these."""
+"""The names of the built-in operation types, indexed by ``OpKind`` value. Custom operations get higher numbers."""
 READING_KINDS = frozenset({OpKind.READ.name, OpKind.SCAN.name, OpKind.BATCH_READ.name})
 """The names of the read-only operation kinds."""
 

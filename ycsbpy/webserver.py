@@ -1,7 +1,7 @@
 """A small HTTP server that runs on the current event loop and rejects cross-site requests.
 
-A handler is a plain or async function that takes a ``Request`` and returns its ``Response``. ``page_router`` and
-``make_router`` combine handlers.
+A handler is a plain or async function that takes a ``Request`` and returns a ``Response``. ``page_router`` and
+``make_router`` choose among several handlers by the request's path.
 """
 
 from __future__ import annotations

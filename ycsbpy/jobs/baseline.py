@@ -51,8 +51,11 @@ class Baseline:
         return cls(tuple(old), conditions, fail_inconclusive, tuple(files), folders_in(paths))
 
     def compare(self, document: Document) -> tuple[Document, list[str]]:
-        """Compare a run with the baseline. Return its report with a problem per violated condition, and text to
-        print."""
+        """Compare a run's report with the baseline.
+
+        Return the report, with a problem added for each violated ``--fail-on`` condition, and the comparison as lines
+        of text.
+        """
         new = [NamedDocument("this run", document)]
         try:
             comparison = compare_documents(
@@ -68,10 +71,10 @@ class Baseline:
         return replace(document, problems=(*document.problems, *problems)), lines
 
     def redirect_failed_run(self, document: Document, json_file: str) -> tuple[Document, str]:
-        """Return the report and the path to save it to, keeping a failed run out of the baseline.
+        """Choose where to save a run's report, so that a failed run never becomes part of the baseline.
 
-        If a failed run replaced the baseline or joined its folder, the next run would pass. So the report gets another
-        file name, and a warning that says so.
+        Otherwise the next run would be compared with the failed one, and pass. Return the report and its path. If the
+        path had to change, the report has a warning about it.
         """
         if not document.exit_code or not json_file or not self._contains_path(json_file):
             return document, json_file
@@ -82,7 +85,8 @@ class Baseline:
         return replace(document, problems=(*document.problems, kept)), beside
 
     def _without_more_clients_advice(self, document: Document, comparison: Comparison) -> Document:
-        """Remove the advice to add clients from the report if the baseline was faster with as many clients or fewer."""
+        """Remove the "use more clients" advice from a report if the baseline disproves it, by having been faster
+        without more clients."""
         is_slower = comparison.behind or any(row.change.speed is Speed.SLOWER for row in comparison.rows)
         if not is_slower or any(each.run.clients > document.phases[-1].clients for each in self.runs):
             return document

@@ -96,9 +96,10 @@ async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config:
 def _build_provisional_job(
     deferred: DeferredConfig, placeholders: Mapping[str, str], database: str, driver: DriverBase | None
 ) -> Job:
-    """Build a provisional job, whose configuration is completed from the manifest after connecting.
+    """Build a provisional job, whose configuration is completed from the table's manifest after connecting.
 
-    If the user's properties are insufficient, retry with ``placeholders``. As a last resort, read the manifest now.
+    If required properties such as ``recordcount`` are unset, use the values in ``placeholders`` for now. If the job
+    still cannot be built, read the manifest at once on a separate connection.
     """
     config = deferred.config
     try:

@@ -51,7 +51,7 @@ def make_database(name: str, config: Config, driver: DriverBase | None = None) -
 
 
 class Database:
-    """The target database of a job, with the hooks that the job calls in each step.
+    """The database that a job benchmarks. It creates the driver, and has hooks for safety checks and monitoring.
 
     ``user_driver`` is the open driver that the user passed, if any. ``cluster_info`` describes the cluster in the
     report.
@@ -101,7 +101,8 @@ class Database:
         return True
 
     def driver_for_validation(self) -> DriverBase | None:
-        """Return a driver for offline validation, or ``None`` if none can be created yet."""
+        """Return a driver against which a job can be validated without connecting, or ``None`` if the driver cannot be
+        created yet."""
         return self.driver()
 
     def check_job(self, job: Job, warn: Notify) -> None:
@@ -155,7 +156,8 @@ class Database:
         """Query the server, and raise ``UsageError`` if it does not support ``--pre-split``."""
 
     def check_compatible_with(self, others: Iterable[Database]) -> None:
-        """Raise ``UsageError`` if commands on this database would interfere with commands on any of ``others``."""
+        """Raise ``UsageError`` if benchmarks on this database and on one of ``others`` would interfere with each other.
+        By default, they never do."""
 
     async def check_drop(self, notify: Notify) -> None:
         """Raise ``UsageError`` if deleting the table would harm the database."""
@@ -192,7 +194,7 @@ class Database:
         return None
 
     def extend_watcher(self, watcher: Watcher, job: Job) -> Watcher:
-        """Return a watcher that also collects statistics from the storage layer, such as TiKV below TiDB. By default,
+        """Extend a collector of server statistics to the database's storage layer, such as TiKV below TiDB. By default,
         return ``watcher`` unchanged."""
         return watcher
 
@@ -220,8 +222,8 @@ class _TrackedSettings(Mapping[str, Setting]):
         return len(self._settings)
 
     def try_replace(self, settings: Mapping[str, Setting]) -> bool:
-        """Replace the settings and return True. Return False instead if a setting that was already read would
-        change."""
+        """Switch to new ``settings``, unless that would change a value that the driver has already read. Return whether
+        the switch was made."""
         if any(self._settings[name].value != settings[name].value for name in self._accessed & self._settings.keys()):
             return False
         self._settings = settings

@@ -29,10 +29,11 @@ interval is long, because each wake-up takes the GIL from the job."""
 
 
 class JobLoop(uvloop.Loop):
-    """An event loop that aborts connections leaked by client libraries when it closes.
+    """An event loop that, when it closes, aborts the connections that client libraries have leaked.
 
-    asyncpg leaks a connection that is shutting down TLS after a failed login. PyMongo can leak one if its client is
-    closed during the search for a new primary; if warnings are errors, uvloop would then never close.
+    asyncpg leaks a connection that is shutting down TLS after a failed login. PyMongo can leak a connection if its
+    client is closed while searching for a new primary. If Python treats warnings as errors, such a leak would keep
+    uvloop from closing.
     """
 
     def __init__(self) -> None:

@@ -60,9 +60,10 @@ def with_reports(
 
 
 def check_files(job: Job) -> None:
-    """Raise ``UsageError`` if an output file is not writable, or would overwrite another file of the job.
+    """Raise ``UsageError`` if an output file is not writable, or would overwrite one of the job's inputs or other
+    outputs.
 
-    Only the JSON report may overwrite the baseline.
+    As an exception, the JSON report may overwrite the baseline report that it is compared with.
     """
     reports, measurements = report_files(job.json_file, job.html_file, job.junit_file), measurement_files(job)
     check_distinct([*input_files(job.config), *job.inputs], [*reports, *measurements])

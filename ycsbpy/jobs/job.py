@@ -66,8 +66,8 @@ class DeferredConfig:
     read_config: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
     build_job: Callable[[Config], Job]
     deferred_error: UsageError | None = None
-    """The error to raise if the manifest does not supply the missing properties. It is set only if the job was built
-    with placeholder values for them."""
+    """The error about required properties that the user has not set. It is held back, because the table's manifest may
+    still supply them. ``None`` if no property is missing."""
     on_resolved: Callable[[Job], None] = lambda _: None
     """Called with the rebuilt job after the manifest has been read."""
 
@@ -103,10 +103,10 @@ class Job:
     journal: RecoveryJournal = field(default_factory=RecoveryJournal)
     baseline: Baseline | None = None
     has_workload_object: bool = False
-    """Whether the workload was passed as an object, so that the configuration may not describe it."""
+    """Whether the user passed a ready-made ``Workload`` object. Its settings may then differ from ``config``."""
     preload: int | None = None
-    """The number of records to load, unmeasured, before a run. ``None`` means all records if the database is new, and
-    otherwise none."""
+    """The number of records to load, unmeasured, before a run. With ``None``, a newly started database gets all
+    records, and an existing database gets no load."""
     inputs: tuple[NamedFile, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
     deferred_config: DeferredConfig | None = None
@@ -216,8 +216,8 @@ class Job:
 
     @property
     def config_describes_records(self) -> bool:
-        """Whether the properties fully describe the workload's records, so that a manifest can be built from them. A
-        workload passed as an object may have other settings."""
+        """Whether ``config`` matches the records that the workload writes. Only then can a load store ``config`` as the
+        table's manifest. A ``Workload`` object passed by the user may have different settings."""
         if self.has_workload_object and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
             return self.workload.describes_table and _get_record_layout(own) == _get_record_layout(named)

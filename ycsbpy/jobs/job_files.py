@@ -76,7 +76,8 @@ def playground_files(spec: Spec) -> list[NamedFile]:
 
 
 def measurement_files(job: Job) -> list[NamedFile]:
-    """Return the measurement files that a job may write. A file name prefix is expanded to all possible names."""
+    """Return the files to which a job may write measurements, such as latency logs. If an option gives only a file name
+    prefix, list every file that could be created with that prefix."""
     outputs = job.outputs
     files = [
         *files_with_role("the final results", outputs.tables_file),

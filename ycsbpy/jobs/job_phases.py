@@ -156,7 +156,10 @@ async def _run_unmeasured(
 
 
 async def _start_checkpointing(running: RunningJob, workload: Workload, table: Table | None) -> Checkpointer | None:
-    """Write the manifest and return the checkpointer. Return ``None`` unless the job loads a persistent table."""
+    """Store the table's manifest and first load checkpoint, and return the object that stores the later checkpoints.
+
+    Return ``None`` unless the job loads a table that outlives the job.
+    """
     job = running.job
     if job.command != "load" or not job.config_describes_records or table is None:
         return None

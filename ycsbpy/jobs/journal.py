@@ -38,7 +38,7 @@ _FIRST_SAVE_DELAY_NS, _MAX_SAVE_INTERVAL_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SEC
 The interval grows with the elapsed time, because each save can delay Python clients.
 """
 _START_GRACE_NS = 50_000_000
-"""The grace period before an operation that is due but has not started counts as dropped."""
+"""How late a scheduled operation may start before the partial results count it as dropped (never sent)."""
 
 
 class RecoveryJournal(NullObserver):
@@ -64,7 +64,11 @@ class RecoveryJournal(NullObserver):
         self._new_windows: list[Window] = []
 
     def attach(self, sinks: Sinks, plan: PhasePlan, document: Document, notify: Callable[[str], None]) -> Sinks:
-        """Attach the journal to a phase, and return ``sinks`` with it added. ``document`` is the report so far."""
+        """Subscribe the crash recovery journal to the measurements of a phase.
+
+        Return ``sinks``, the receivers of the measurements, with the journal added. ``document`` is the job's report so
+        far.
+        """
         if not self._candidate_paths:
             return sinks
         self._plan, self._document, self._notify = plan, document, notify
@@ -85,7 +89,8 @@ class RecoveryJournal(NullObserver):
             self._problems.append(problem)
 
     def progress(self, progress: Progress) -> None:
-        """Collect the latest time window, and save the partial results if a save is due."""
+        """Called with each progress update. Buffers the newest measurements, and periodically saves the partial
+        results."""
         if self._thread is None or progress.window is None:
             return
         self._new_windows.append(progress.window)
@@ -119,8 +124,10 @@ class RecoveryJournal(NullObserver):
             self._folders.pop().remove()
 
     def save_final_report(self, document: Document) -> None:
-        """Save the final report in the journal, because it could not be shown or written elsewhere. If this fails too,
-        the last partial result remains."""
+        """Save the final report in the recovery journal, as a last resort after printing or writing it has failed.
+
+        If this fails too, the journal keeps its last partial result.
+        """
         if self._thread is not None:
             self._thread.shutdown()
         if self._folders and document.phases:
@@ -148,7 +155,7 @@ class RecoveryJournal(NullObserver):
 
 
 def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
-    """Summarise the phase as if it had been killed at the end of the last time window."""
+    """Build the phase summary that is recovered if the process is killed: the results so far, marked as incomplete."""
     due = 0
     if (times := plan.trace_schedule or due_times(plan)) is not None:
         due = plan.shard.local_count(times.due_before(max(0, counts.elapsed_ns - _START_GRACE_NS)))

@@ -21,7 +21,10 @@ _FREE_MEMORY_CHECK_MIN_BYTES = 8 * 2**20
 
 
 def check_memory(job: Job, choice: DriverChoice | None) -> None:
-    """Raise ``PropertyError`` if the records in flight, or those that the memory driver stores, exceed the memory."""
+    """Raise ``PropertyError`` if the job's records would not fit into this machine's memory.
+
+    This covers the records of concurrent operations and, with the in-memory driver, the whole table.
+    """
     config, settings = job.config, job.settings
     if job.preload is not None or not config.integer("recordcount") or config.value("insertcount") == 0:
         return

@@ -70,7 +70,10 @@ def check_job(
 
 
 def check_driver(job: Job, driver: DriverBase, intent: JobIntent) -> None:
-    """Check that the driver, which need not be open, supports the job. This runs again once the manifest is read."""
+    """Raise ``UsageError`` if the driver does not support the job. The driver need not be open.
+
+    The check is repeated after connecting, because the table's manifest may change the job's settings.
+    """
     capabilities, workload = capabilities_of(driver), job.workload
     _check_data_limits(job, capabilities.data_limits)
     workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
@@ -87,7 +90,10 @@ def check_driver(job: Job, driver: DriverBase, intent: JobIntent) -> None:
 
 
 def job_intent(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
-    """Summarise what the job will do, for the database's checks. In a new database, a run loads the records first."""
+    """Summarise the job's operations and record sizes, so that a driver can check whether it supports them.
+
+    ``is_new`` means that the database starts empty, so that even a run has to load records first.
+    """
     loads = job.command == "load" or is_new or bool(job.preload)
     operations = phase_operation_names(job.workload, Phase.RUN) if job.command == "run" else frozenset()
     if loads:
@@ -137,7 +143,7 @@ def _check_shard_inserts(job: Job) -> None:
 def _check_data_limits(job: Job, limits: DataLimits) -> None:
     """Raise ``NotSupportedError`` if the database cannot handle the workload's scans, key length or record size.
 
-    If a custom workload does not declare these, its individual operations fail instead.
+    A custom workload may not declare its needs. Its unsupported operations then fail during the run instead.
     """
     workload, database = job.workload, job.database
     names = workload.operation_names(Phase.RUN)

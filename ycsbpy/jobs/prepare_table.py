@@ -1,4 +1,7 @@
-"""Step 3 of a job: drops and creates the table, and starts the heartbeat. These are the job's first writes."""
+"""Prepares a job's table: drops it if requested, creates it, and registers the job as a writer.
+
+This is step 3 in ``jobs/execute.py``, and the first that writes to the database.
+"""
 
 from __future__ import annotations
 
@@ -31,9 +34,10 @@ __all__ = ["drop_data", "prepared_table"]
 
 @asynccontextmanager
 async def prepared_table(running: RunningJob, database: Database, resources: JobResources) -> AsyncIterator[None]:
-    """Prepare the table, register the job as its writer within the context, and check the data afterwards.
+    """Set up the table for the phases that run within the context, and check for lost records afterwards.
 
-    If a stop was requested, the table may not have been prepared.
+    Meanwhile, a heartbeat shows other commands that the table is in use. If the job is stopped during the setup, the
+    context is entered with the setup unfinished.
     """
     async with AsyncExitStack() as stack:
         heartbeat = await running.stop.unless_requested(_prepare_table(running, database, resources, stack))

@@ -1,4 +1,5 @@
-"""Probes whether the server is alive during a stall. Operations may merely be waiting for a lock or a pooler."""
+"""Probes the server when operations get no responses, to distinguish an outage from a wait for a lock or a connection
+pooler."""
 
 from __future__ import annotations
 
@@ -32,10 +33,10 @@ _MAX_PROBES = 20
 
 
 class LivenessProber(NullObserver):
-    """Checks whether the server is alive after each time window in which pending operations got no response.
+    """Checks whether the server is alive whenever operations get no response for a whole measurement interval.
 
-    A probe tries both the monitoring connection and a new connection, and either response is enough. The monitoring
-    connection may wait for the same lock as the operations, and a new one for the same pooler. ``new_driver`` is
+    A probe tries both the monitoring connection and a new connection, and either response is enough. Both are needed: a
+    lock may block the monitoring connection, and a full connection pooler may block a new connection. ``new_driver`` is
     ``None`` if the user supplied the driver.
     """
 

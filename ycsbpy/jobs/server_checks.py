@@ -48,8 +48,8 @@ _TABLE_READ_TIMEOUT_S = 5.0
 class JobResources(NamedTuple):
     """The open driver, table and workload of a connected job.
 
-    ``table`` is ``None`` if the data do not outlive the job, or the driver has no catalog. ``workload`` is adjusted to
-    the records that currently exist. ``is_new`` means that the database has no records yet.
+    ``table`` is ``None`` if the data do not outlive the job, or the driver cannot manage tables. ``workload`` is
+    adjusted to the records that currently exist. ``is_new`` means that the database has no records yet.
     """
 
     driver: Driver | SyncDriver
@@ -97,7 +97,8 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
 
 
 async def _check_table_has_data(table: Table) -> None:
-    """Raise ``RunError`` if the table is missing or empty, which helps more than an error about missing properties."""
+    """Raise ``RunError`` if the table is missing or empty. The user would otherwise get a confusing error about unset
+    properties, which a loaded table would have supplied."""
     with suppress(ClusterError, TimeoutError):
         async with asyncio.timeout(_TABLE_READ_TIMEOUT_S):
             if not table.metadata and await table.is_empty():
@@ -152,7 +153,8 @@ async def check_server(
 async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncDriver) -> None:
     """Check that the server accepts connections for all clients, before a load changes the table.
 
-    Shards skip this check: they must connect together to be spread evenly behind a load balancer.
+    A load that is split over several processes skips the check. Its clients must all connect at the same time, so that
+    a load balancer spreads them evenly.
     """
     job = running.job
     if job.settings.shard.is_unsharded:
@@ -219,7 +221,8 @@ async def _with_inserts_after_existing(
 
 
 def writer_info(job: Job) -> TableWriter:
-    """Describe a writing job for its heartbeat, so that other commands can detect conflicts."""
+    """Return the description of a job that its heartbeat stores in the table's metadata. Other commands read it to
+    detect conflicting writes."""
     records = {}
     if job.config_describes_records:
         manifest = Manifest.from_config(job.config)

@@ -56,9 +56,11 @@ def save_write_log(workload: Workload, path: str, began_ns: int) -> list[str]:
 def workload_from_write_logs(
     logs: Sequence[str], config: Config, gaps: Iterable[RecordGap] = ()
 ) -> tuple[CoreWorkload, Config]:
-    """Return a workload that verifies the table against write logs, and a configuration that covers all logged records.
+    """Build a workload that verifies a table against the logs of acknowledged writes from earlier commands.
 
-    ``gaps`` are ranges of unacknowledged inserts. From the first gap on, a record must exist only if a log lists it.
+    Return the workload, and ``config`` extended to all logged records. ``gaps`` are the record ranges whose inserts
+    were not acknowledged. From the first such range on, a record must exist only if a log lists it.
+
     Raises ``UsageError`` if the table was not loaded with ``dataintegrity=strict``, or if a log is incomplete.
     """
     if config.text("dataintegrity") != "strict":
@@ -87,11 +89,8 @@ def _check_log_version(log: str) -> None:
 
 
 class RecordMismatch(NamedTuple):
-    """A record that differs from its last acknowledged write.
-
-    If ``expected`` is empty, the record is valid but ambiguous: other writes overlapped the last one or have an unknown
-    outcome, so their values would have been valid too.
-    """
+    """A record whose stored value differs from its last acknowledged write, with the TiKV Region and store that served
+    the read."""
 
     key: str
     region: int

@@ -68,11 +68,10 @@ def with_manifest_warning(config: Config, error: Exception) -> Config:
 def fetch_expected_records(
     database: str, config: Config, notify: Notify, *, driver: DriverBase | None = None
 ) -> ExpectedRecords:
-    """Return the records that must exist. Records that runs have deleted, or inserted without acknowledgement, are
-    excluded.
+    """Connect to the database, and return the records that a verification must find in the table.
 
-    ``config`` must come from ``fetch_table_config``, whose errors also apply here. Raises ``RunError`` if no record is
-    left.
+    Deleted records and unacknowledged inserts are excluded. ``config`` must come from ``fetch_table_config``. Raises
+    ``RunError`` if no record is left, and ``ClusterError`` or ``DriverError`` if the database is unreachable.
     """
     everything = ExpectedRecords([config])
     if not uses_metadata(database, config, driver):
@@ -106,7 +105,8 @@ def uses_metadata(database: str, config: Config, driver: DriverBase | None) -> b
 
 
 def reads_table_properties(database: str, config: Config, driver: DriverBase | None) -> bool:
-    """Return whether a run reads properties from the database: from the manifest, or from a scenario's table sizes."""
+    """Return whether a run must query the database to complete its settings, either by reading the table's manifest or
+    by detecting the size of a scenario's tables."""
     can_find_size = isinstance(config, LoadConfig) and config.can_detect_table_size
     return uses_metadata(database, config.without("ignoremanifest") if can_find_size else config, driver)
 
@@ -118,9 +118,9 @@ def query_table(
     query: Callable[[Driver | SyncDriver, Table], Awaitable[T]],
     default: Default,
 ) -> T | Default:
-    """Open the table on a separate connection, and call ``query`` with it.
+    """Open the table on a separate connection, and return the result of ``query(driver, table)``.
 
-    Return the result, or ``default`` if there is no cluster or the driver has no catalog.
+    Return ``default`` if there is no cluster, or if the driver cannot manage tables.
     """
 
     async def connect_and_query() -> T | Default:

@@ -57,9 +57,10 @@ class StartedWorkers(Protocol):
 
 
 async def connect_if_possible(running: RunningJob, database: Database, stack: AsyncExitStack) -> JobResources | None:
-    """Connect the parent of remote workers to the database, if it needs the manifest or has to drop the table.
+    """Connect the coordinating process of remote workers to the database, to read the manifest or drop the table.
 
-    If the database is unreachable, a run continues without the manifest, and the result is ``None``.
+    Return ``None`` if neither is needed. A run also gets ``None`` if the database is unreachable from here, and
+    continues without the manifest.
     """
     job = running.job
     if job.deferred_config is None and not job.drops_table:
@@ -77,9 +78,10 @@ async def connect_if_possible(running: RunningJob, database: Database, stack: As
 async def prepare_for_workers(
     running: RunningJob, database: Database, resources: JobResources, stack: AsyncExitStack
 ) -> None:
-    """Before workers load, drop the table if requested, and check that the server accepts all clients.
+    """Before the workers load, drop the table if requested, and check that the server accepts enough connections.
 
-    A worker can do neither: it would drop what the others have loaded, and it has only some of the clients.
+    Only the parent process can do this. A worker's drop could delete what other workers have loaded, and a worker opens
+    only its own connections.
     """
     job = running.job
     if job.drops_table and resources.table is not None:

@@ -75,7 +75,7 @@ async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
 
 
 def with_hint_for_checks(job: Job, document: Document) -> Document:
-    """Add a hint to a run's report if the workload has checks that were not run."""
+    """Add a hint about ``--check`` to a run's report, if the workload has consistency checks that were not run."""
     is_plain_run = job.command == "run" and not job.needs_existing_data and document.capacity is None
     has_verdict = (
         document.proofs or has_problem(document.problems, ProblemKind.NOT_PROVEN) or job.config.boolean(_CHECK_PROPERTY)

@@ -31,9 +31,9 @@ _MetricSample = tuple[float, float, float | None, float | None]
 
 @dataclass(slots=True)
 class _BenchmarkSeries:
-    """One chart line: the per-second metrics of consecutive benchmarks with the same name.
+    """One line in a dashboard chart: the throughput and latency per second of successive benchmarks that share a name.
 
-    Each sample is a benchmark id and the values of ``METRIC_NAMES``. ``benchmark_id`` is the most recent id.
+    Each sample pairs a benchmark's id with (time, rate, p50, p99). ``benchmark_id`` identifies the latest benchmark.
     """
 
     benchmark_id: str
@@ -52,9 +52,12 @@ class BenchmarkMetrics:
         self._lock = threading.Lock()
 
     def add(self, report: Mapping[str, Any]) -> None:
-        """Add one second of a benchmark: its ``id`` and ``name``, the time ``at`` in seconds since 1970, ``rate``,
-        ``p50_us`` and ``p99_us``. Latencies of 0 mean that nothing succeeded, and are gaps in the chart. Raises
-        ``UsageError`` if a value is missing or has the wrong type."""
+        """Add the metrics that a benchmark has reported for one second.
+
+        ``report`` has the keys ``id``, ``name``, ``at`` (Unix seconds), ``rate``, ``p50_us`` and ``p99_us``. A latency
+        of 0 means that no operation succeeded, and leaves a gap in the chart. Raises ``UsageError`` if a number is
+        missing or invalid.
+        """
         values = [report.get(name) for name in METRIC_NAMES]
         if not all(isinstance(value, int | float) and math.isfinite(value) and value >= 0 for value in values):
             raise UsageError(f"a report of a benchmark needs {', '.join(METRIC_NAMES)} as numbers")
@@ -77,7 +80,8 @@ class BenchmarkMetrics:
             number += 1
 
     def panels(self, started_at: float, now_s: float) -> list[Panel]:
-        """Return throughput and latency charts, timed from ``started_at``. There are none before the first report."""
+        """Return the throughput and latency charts, whose time axis begins at ``started_at``. The list is empty until a
+        benchmark has reported metrics."""
         with self._lock:
             lines = {name: _with_line_breaks(line.samples) for name, line in self._series.items()}
         rates, latencies = [], []

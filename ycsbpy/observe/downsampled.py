@@ -10,8 +10,8 @@ _Value = TypeVar("_Value")
 
 
 class DownsampledList(list[_Value]):
-    """A list that drops every second value when it gets too long. From then on, it also keeps only every second new
-    value. The first and the newest value always stay."""
+    """A list of bounded length for a time series. Whenever it gets too long, its resolution is halved for both old and
+    future values. The first and the newest value are always kept."""
 
     def __init__(self, max_length: int) -> None:
         super().__init__()

@@ -64,7 +64,8 @@ def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Sum
 
 
 def with_ddl_jobs(events: Iterable[ClusterEvent], phases: Iterable[Summary]) -> list[ClusterEvent]:
-    """Return the events in time order, plus the DDL jobs that the diagnosis found, without duplicates."""
+    """Merge cluster events with the starts and ends of the DDL jobs that the server ran during ``phases``. The result
+    is in time order, without duplicates."""
     found = list(events)
     for counters in filter(None, (get_server_counters(phase.diagnosis) for phase in phases if phase.diagnosis)):
         for job in counters.ddl_jobs:

@@ -30,8 +30,8 @@ __all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replicatio
 EMPTY_REGION_MIB = 1
 EMPTY_REGION_BALANCE_LIMIT = 100
 MIN_REGIONS_TO_BALANCE = 5
-"""The Region count that some store must reach before an empty store counts as an imbalance. PD tolerates smaller
-differences."""
+"""An empty store counts as an imbalance only if another store has at least this many Regions. PD does not even out
+smaller differences."""
 MAX_LISTED_IDS = 5
 SCHEDULING_HALTED_MESSAGE = "halt-scheduling is true, so PD does not move Regions"
 LATE_HEARTBEAT_S = 15.0
@@ -40,7 +40,8 @@ LATE_HEARTBEAT_S = 15.0
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One problem: its kind, a sentence that describes it, and the affected Regions and stores."""
+    """One problem in a cluster's replication or balance: a category such as "no leader", a message, and the ids of the
+    affected Regions and stores."""
 
     kind: str
     text: str
@@ -58,6 +59,7 @@ class Spread:
 
     @classmethod
     def of(cls, values: Collection[float]) -> Spread:
+        """Compute the minimum, maximum and relative difference of per-store values."""
         if not values:
             return cls(0, 0, 0)
         mean = sum(values) / len(values)
@@ -82,8 +84,12 @@ class LeaderReads:
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The result of a check: ``findings`` are problems, ``hints`` are possible causes, ``warnings`` do not affect the
-    result."""
+    """The result of checking a cluster's replication or balance.
+
+    The check has failed if there are ``findings``, and ``hints`` suggest why. ``warnings`` do not make it fail.
+    ``spreads`` show how evenly the stores are loaded, and ``reads`` holds the results of test reads from the Region
+    leaders.
+    """
 
     findings: tuple[Finding, ...]
     hints: tuple[str, ...] = ()
@@ -141,7 +147,8 @@ def replication(snapshot: Snapshot) -> Verdict:
 
 
 def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verdict:
-    """Return the verdict with findings for the stores and Region leaders that failed a test read."""
+    """Return a copy of a cluster check's result, with a problem added for the stores and Region leaders that failed a
+    test read."""
     findings = list(verdict.findings)
     for store_id, problem in sorted(reads.silent.items()):
         address = snapshot.stores[store_id].address
@@ -217,8 +224,11 @@ def _isolation_problems(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _check_regions(snapshot: Snapshot) -> tuple[list[Finding], list[int]]:
-    """Return the problems of the Regions' ranges and replicas, and the Regions that have a witness. This is one loop,
-    because each pass over a large cluster takes seconds."""
+    """Check that the Regions cover each key exactly once, and that their replicas are healthy.
+
+    Return the problems, and the ids of the Regions with a witness (a replica without data). All is done in one loop,
+    because each pass over a large cluster takes seconds.
+    """
     regions, findings, witnesses = snapshot.regions, [], []
     wrong: dict[tuple[str, str], tuple[list[int], set[int]]] = {}
     reached: bytes | None = b""

@@ -1,14 +1,14 @@
 """Reads one key of every Region through its leader. This detects dead stores that PD still reports as Up.
 
-With API V2, a raw read accepts only raw keys. Regions without one are read as transactional data, at timestamp 1, where
-no lock is in the way.
+With API V2, raw reads work only in the raw key space. Regions outside it get a transactional read instead. That read
+uses timestamp 1, so that no lock can block it.
 
-All reads of a store use one BatchCommands stream, so 100,000 Regions take seconds. A store that leads no Region gets
-one read to check that it answers. If a Region refuses because it splits or changes its leader, it is looked up in PD
-and read again.
+All reads for a store share one BatchCommands stream, so 100,000 Regions take seconds. A store that leads no Region gets
+one read, to check that it responds. If a read is rejected after a split or a leader change, the Region is looked up in
+PD and read again.
 
-The first read of each store is sent alone, and shows whether the API version is right. TiKV merges gets of normal
-priority that arrive together, and does not answer merged gets with the wrong version at all.
+The first read for each store is sent alone, to find out the API version. TiKV merges normal-priority gets that arrive
+together, and never responds to merged gets that have the wrong version.
 """
 
 from __future__ import annotations
@@ -63,10 +63,11 @@ def read_regions(
     retry_s: float = RETRY_TIMEOUT_S,
     notify: Callable[[str], None] = lambda _line: None,
 ) -> LeaderReads:
-    """Read one key of each Region through its leader.
+    """Read one key of each Region through its leader, to prove that all leaders serve requests.
 
-    ``fetch_snapshot`` fetches a new snapshot of a key range, for retries. An unresponsive store ends the reads after
-    the current group. Raises ``ClusterError`` if PD does not respond.
+    Before a retry, ``fetch_snapshot`` fetches the current Regions of a key range from PD. Regions are read in large
+    groups; if a store does not respond, the remaining groups are skipped. Raises ``ClusterError`` if PD does not
+    respond.
     """
     reader, regions = _RegionReader(tls), iter(snapshot.regions)
     read, without_key, seconds, refused = 0, 0, 0.0, dict[int, str]()
@@ -130,7 +131,11 @@ class _RegionReader:
             self.read(snapshot, timeout_s)
 
     def _group_by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:
-        """Group the unread Regions, each with a key to read, by leader. Every store with a voter gets an entry."""
+        """Map each store id to the Regions that the store leads and that still need a test read, each with a key to
+        read.
+
+        A store that holds voters but leads no such Region maps to an empty list.
+        """
         voters = {peer.store_id for region in snapshot.regions for peer in region.peers if peer.role == "Voter"}
         region_keys: dict[int, list[tuple[RegionFacts, bytes]]] = {
             store_id: [] for store_id in voters if store_id in snapshot.stores

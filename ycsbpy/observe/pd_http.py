@@ -51,7 +51,10 @@ class StoreView:
 
 
 def answer_or(ask: Callable[[], T], otherwise: Default) -> T | Default:
-    """Return the result of a PD request, or ``otherwise`` if it fails, as it does before the first store has joined."""
+    """Call ``ask``, which sends a request to PD, and return its result, or ``otherwise`` after a ``ClusterError``.
+
+    PD rejects requests until the first store has joined, for example.
+    """
     try:
         return ask()
     except ClusterError:
@@ -111,7 +114,8 @@ class PdHttp:
         self._request("DELETE", f"/store/{store_id}")
 
     def leaderless(self) -> int:
-        """Count the Regions without a leader. Return 1 if the cluster has no Region yet."""
+        """Count the Regions without a leader. A cluster that has no Region yet counts as 1, so that it does not appear
+        ready."""
         response = self._request("GET", "/regions")
         regions = response.get("regions") or []
         return sum(not (region.get("leader") or {}).get("store_id") for region in regions) if regions else 1
@@ -121,8 +125,8 @@ class PdHttp:
         return self._request("GET", path)
 
     def start_operator(self, name: str, region: int, **arguments: object) -> None:
-        """Start an operator for a Region, such as ``transfer-leader``. Raises ``ClusterError`` with PD's reason if it
-        refuses."""
+        """Make PD start a scheduling action (an "operator") on a Region, such as ``transfer-leader``. Raises
+        ``ClusterError`` if PD rejects it."""
         self._request("POST", "/operators", {"name": name, "region_id": region, **arguments})
 
     def _request(

@@ -32,14 +32,19 @@ class Rule:
     constraints: tuple[tuple[str, str, tuple[str, ...]], ...] = ()
     """Conditions for the labels of stores: key, operator and values."""
     isolation: tuple[str, ...] = ()
-    """The location labels down to the isolation level. Any two replicas must differ in at least one of them."""
+    """The store labels, such as ("zone", "rack"), that keep replicas apart. The stores of any two replicas must differ
+    in at least one of these labels."""
 
     @property
     def is_for_tiflash(self) -> bool:
         return any(key == "engine" and operator == "in" for key, operator, _ in self.constraints)
 
     def isolation_problem(self, replicas: Iterable[tuple[str, Mapping[str, str]]]) -> str:
-        """Describe how replicas, given as (role, store labels), violate the isolation level; empty if they do not."""
+        """Return a message if replicas share a location, such as a zone, although this rule requires them to be apart.
+        Otherwise return an empty string.
+
+        Each replica is given as its role and its store's labels.
+        """
         locations = [
             tuple(labels.get(key, "") for key in self.isolation)
             for role, labels in replicas
@@ -87,13 +92,15 @@ def read_rules(pd: PdHttp) -> tuple[Rule, ...]:
 
 
 def uniform_voter_count(rules: Sequence[Rule]) -> int:
-    """Return the number of voters that every Region needs, or 0 if the rules do not reduce to one such number."""
+    """Return the number of voting replicas that the placement rules require of every Region, or 0 if the rules are too
+    complex for a single number."""
     special = any(rule.start or rule.end or rule.overrides or rule.role == "learner" for rule in rules)
     return 0 if special or len({rule.group for rule in rules}) > 1 else sum(rule.count for rule in rules)
 
 
 def rules_by_range(rules: Sequence[Rule]) -> Iterator[tuple[bytes, list[Rule]]]:
-    """Yield each key at which the applicable rules change, in order, with the rules that apply from that key."""
+    """Divide the key space at the boundaries of the placement rules. Yield each range's start key and its rules, in key
+    order."""
     for key in sorted({b"", *(rule.start for rule in rules), *(rule.end for rule in rules)}):
         applied: list[Rule] = []
         for rule in rules:
@@ -125,8 +132,11 @@ def _parse_rule(raw_rule: Any, *, overrides_groups: bool) -> Rule:
 
 
 def _isolation_labels(level: str | None, labels: Sequence[str]) -> tuple[str, ...]:
-    """Return the location labels (such as zone, rack, host) up to and including the isolation level, in lower case. As
-    in PD, an unknown level selects only the first label."""
+    """Return the store labels that keep replicas apart, in lower case.
+
+    For the labels zone, rack, host and PD's isolation level "rack", the result is ("zone", "rack"). As in PD, an
+    unknown level selects only the first label.
+    """
     if not level:
         return ()
     return tuple(label.lower() for label in labels[: labels.index(level) + 1 if level in labels else 1] if label)

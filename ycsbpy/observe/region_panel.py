@@ -1,6 +1,6 @@
-"""The Region panel as HTML: charts, a table of the stores and a list of events. Used by the dashboard and by walks.
+"""Renders an HTML overview of a cluster's Regions for the dashboard and ``ycsbpy walk``: charts, stores and events.
 
-All current values come from the timeline's last sample, so the table and the charts always agree.
+All current values come from the timeline's last sample, so the table of stores and the charts always agree.
 """
 
 from __future__ import annotations

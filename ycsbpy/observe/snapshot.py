@@ -42,7 +42,11 @@ MAX_PAGE_REREADS = 20
 
 @dataclass(frozen=True, slots=True)
 class StoreFacts:
-    """One store. ``state`` is PD's ``state_name``; ``score`` is what PD balances Regions by."""
+    """The state of one TiKV store, as PD reports it.
+
+    ``state`` is a name such as Up or Down. ``regions`` and ``leaders`` are counts. ``score`` is the measure of the
+    store's load that PD tries to equalise by moving Regions.
+    """
 
     id: int
     address: str
@@ -143,8 +147,8 @@ class Snapshot:
     """The number of voters that each Region should have; 0 if it differs between Regions."""
     rules: tuple[Rule, ...] = ()
     rules_state: str = ""
-    """Whether all Regions fit the rules according to PD: REPLICATED, INPROGRESS or PENDING. It is empty if the rules
-    only ask for a number of voters."""
+    """PD's verdict on whether all Regions satisfy the placement rules: REPLICATED, INPROGRESS or PENDING. Empty if the
+    rules only set a replica count, in which case PD is not queried."""
     replication: Mapping[str, Any] = field(default_factory=dict)
     """PD's replication settings."""
 
@@ -192,7 +196,7 @@ def take_snapshot(pd: PdHttp, *, notify: Callable[[str], None] = lambda _line: N
 
 @_wrap_parse_errors()
 def snapshot_of_range(pd: PdHttp, start: bytes, end: bytes) -> Snapshot:
-    """Fetch a partial snapshot: the stores, the operators, and the Regions of one key range."""
+    """Fetch from PD the Regions of one key range, together with all stores and running scheduling operators."""
     return with_current_stores(pd, Snapshot({}, _scan_regions(pd, start, end, lambda _line: None)))
 
 

@@ -167,8 +167,8 @@ class Timeline:
         self._detect_balance_end(before, after)
 
     def _record_split(self, before: int, after: Sample) -> None:
-        """Record a split. Splits in quick succession extend the first event, which shows the latest number of
-        Regions."""
+        """Add a Region split to the timeline. Splits in quick succession are combined into one event, which shows the
+        final number of Regions."""
         last = next((event for event in reversed(self._events) if event.kind == "split"), None)
         if last is not None and after.at_s - self._last_split_s <= SPLIT_GROUPING_S:
             text = _format_split_event(self._regions_before_splits, after.regions)
@@ -179,8 +179,11 @@ class Timeline:
         self._last_split_s = after.at_s
 
     def _detect_balance_end(self, before: Sample, after: Sample) -> None:
-        """Record when PD has finished balancing. Moves are also detected by changed replica counts, because an operator
-        may start and finish between two samples."""
+        """Add a timeline event once PD has stopped moving Regions.
+
+        PD counts as busy while it has scheduling operators, or while the stores' replica counts change. The counts
+        reveal moves that start and finish between two samples.
+        """
         held = [{store.id: store.regions for store in sample.stores} for sample in (before, after)]
         joining = bool(self._joining_store_ids)  # balancing is not done while a new store is joining
         self._joining_store_ids -= {store.id for store in after.stores if store.up} | (held[0].keys() - held[1].keys())

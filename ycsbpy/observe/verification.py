@@ -37,7 +37,8 @@ __all__ = ["BALANCED_WITHIN_S", "REST_S", "STABLE_S", "verify_balance", "verify_
 BALANCED_WITHIN_S = 300.0
 STABLE_S = 10.0
 REST_S = 60.0
-"""The idle time after which PD counts as done with balancing. PD starts necessary moves within seconds."""
+"""The seconds without any Region move after which PD counts as done with balancing. If moves are needed, PD starts them
+within seconds."""
 
 
 def verify_replication(

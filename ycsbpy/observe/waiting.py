@@ -24,10 +24,11 @@ __all__ = ["VerificationResult", "wait_for"]
 
 SNAPSHOT_INTERVAL_S = 2.0
 BUSY_SNAPSHOT_INTERVAL_S = 15.0
-"""The interval between full snapshots while PD is moving Regions. The check cannot pass yet, so these snapshots only
-show progress."""
+"""The interval between fetches of all Regions while PD is still moving some. It is long, because a balance check cannot
+pass during moves, and the data only serve to show progress."""
 SNAPSHOT_PAUSE_FACTOR = 10
-"""The minimum pause between two full snapshots, as a multiple of the time that one takes."""
+"""The minimum pause between two fetches of all Regions, as a multiple of the last fetch's duration. This limits the
+load on PD."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,13 +74,15 @@ def wait_for(
     sleep: Callable[[float], object] = time.sleep,
     glance: Callable[[Snapshot], Snapshot] | None = None,
 ) -> VerificationResult:
-    """Repeat a check until it has passed and no Region has moved for ``stable_s``, or until ``timeout_s``.
+    """Poll a cluster until a check has passed, with no Region moving, for ``stable_s``. Give up after ``timeout_s``.
 
-    ``look`` fetches a full snapshot, and ``judge`` checks it, at least once. A failing check ends early if nothing has
-    moved for ``rest_s`` and PD has no operator. Raises ``ClusterError`` if PD does not respond at the timeout.
+    - ``look`` fetches a full snapshot of the cluster. The result always comes from a full snapshot.
+    - ``judge`` checks a snapshot. It runs at least once.
+    - ``rest_s``: give up early if the check fails and PD has been idle for this long.
+    - ``glance`` optionally refreshes only a snapshot's stores and operators, which is cheap. It replaces most calls of
+      ``look``, and all of them while the check passes and nothing moves.
 
-    ``glance`` cheaply refreshes the stores and operators of a snapshot. If it is given, ``look`` is called rarely, and
-    not at all while the check passes and nothing moves. The result always comes from a full snapshot.
+    Raises ``ClusterError`` if PD does not respond at the timeout.
     """
     begun = moved_at = now()
     good_since: float | None = None
@@ -133,7 +136,8 @@ class _SnapshotPoller:
     store_region_counts: list[tuple[int, int]] | None = None
 
     def poll(self, last: VerificationResult | None) -> tuple[Snapshot, bool]:
-        """Return the next snapshot, and whether it is a full one. Passing ``None`` forces a full snapshot."""
+        """Fetch the cluster's state from PD. Return a snapshot, and whether its Regions were fetched too, rather than
+        reused from ``last``. If ``last`` is ``None``, they are always fetched."""
         began = self.now()
         if self.refresh_stores is not None and last is not None:
             pause = max(
