@@ -57,7 +57,8 @@ _WRITES_LOST_MESSAGE = "the database has lost writes that it had acknowledged, a
 
 @dataclass(frozen=True, slots=True)
 class TableWriter:
-    """A command that writes to a table, as stored in its heartbeat. The field names are JSON keys."""
+    """The contents of a heartbeat: a description of a ycsbpy process that writes to a table. The field names are stored
+    as JSON keys."""
 
     command: str
     records: dict[str, str] = field(default_factory=dict)
@@ -71,7 +72,7 @@ class TableWriter:
     host: str = field(default_factory=socket.gethostname)
     pid: int = field(default_factory=os.getpid)
     is_admitted: bool = False
-    """Whether the command may write. False while it waits to see whether a conflicting command is alive."""
+    """Whether this process has passed the check for conflicting writers, and so may write to the table."""
     written_s: float = 0.0
 
     def __str__(self) -> str:
@@ -97,7 +98,7 @@ class TableWriter:
 
 
 def table_writers(table: Table) -> dict[str, TableWriter]:
-    """Return the commands that have a heartbeat on the table, by entry name. Some may be dead."""
+    """Return the processes that have a heartbeat in the table's metadata, by metadata key. Some may have died since."""
     writers, usual = {}, TableWriter("")
     for name in table.metadata:
         stored = table.parse_metadata_entry(name, FORMAT) if name.startswith(_HEARTBEAT_PREFIX) else None
@@ -124,9 +125,10 @@ def _writers_to_watch(
 async def _find_live_writer(
     table: Table, is_relevant: Callable[[TableWriter], bool], own_name: str = ""
 ) -> TableWriter | None:
-    """Poll the heartbeats of the commands selected by ``is_relevant``, and return the first command seen alive.
+    """Return a live writer of the table that matches ``is_relevant``, or ``None``.
 
-    Nothing is written. If two starting commands wait for each other, the one whose heartbeat name sorts first proceeds.
+    This polls the heartbeats for a few seconds, and writes nothing. A writer is alive if its heartbeat changes. If two
+    commands start together and see each other, the one whose heartbeat name sorts first may proceed.
     """
     first_seen: dict[str, TableWriter] = {}
     deadline = time.monotonic() + HEARTBEAT_TIMEOUT_S
@@ -166,9 +168,9 @@ def _table_in_use_error(table: Table, other: TableWriter, activity: str) -> Usag
 
 
 class Heartbeat:
-    """Maintains this command's heartbeat in the table's metadata.
+    """Regularly rewrites an entry in the table's metadata, to show other commands that this process is writing.
 
-    The heartbeat is read before it is renewed: if it has disappeared, records may have been lost too.
+    The entry is also read back. If it has disappeared, the database may have lost records too.
     """
 
     def __init__(self, table: Table, writer: TableWriter, report: ReportProblem, stop: StopSignal) -> None:
@@ -209,8 +211,11 @@ class Heartbeat:
         self._warn_of_shared_records()
 
     async def beat(self) -> None:
-        """Renew the heartbeat, after reading the metadata to check that the table is intact. With many shards, only
-        some beats read, to limit the server's load."""
+        """Check that the table's metadata is intact, and renew the heartbeat.
+
+        If the table has many metadata entries, as with many shards, only every few calls check, to limit the server's
+        load.
+        """
         async with self._lock:
             self._beats += 1
             is_turn = self._beats % (1 + len(self._table.metadata) // _ENTRIES_READ_PER_BEAT) == 0
@@ -229,7 +234,7 @@ class Heartbeat:
             raise RunError(f"another command has taken {self._table} while this one was stalled, so this one stops")
 
     async def poll_between_beats(self) -> None:
-        """Poll the metadata now, holding the lock so that no heartbeat is written during the read."""
+        """Check now that the table's metadata is intact. Heartbeat writes are paused during the check."""
         async with self._lock:
             await self.poll(_READ_TIMEOUT_S)
 
@@ -237,7 +242,8 @@ class Heartbeat:
         return time.monotonic() > self._renewed_s + HEARTBEAT_TIMEOUT_S / 2
 
     async def poll(self, timeout_s: float) -> bool:
-        """Read the metadata, and stop the command if its table is lost. Return whether the read succeeded."""
+        """Read the table's metadata, and stop the command if the table was dropped or replaced. Return whether the read
+        succeeded."""
         expected = set(self._table.last_known_metadata)
         try:
             async with asyncio.timeout(timeout_s):
@@ -254,9 +260,10 @@ class Heartbeat:
         return True
 
     async def _recover_after_failover(self) -> bool:
-        """Restore metadata that a failover has lost during a load, and return whether that was done.
+        """Rewrite the metadata that a failover has lost during a load, because ``--resume`` needs it. Return whether
+        anything was restored.
 
-        This applies only to loads that can check their records afterwards. ``--resume`` needs the restored entries.
+        Only a load that checks for lost records at its end may recover in this way.
         """
         table, load = self._table, self._table.failover_watch
         if (
@@ -287,7 +294,8 @@ class Heartbeat:
                 await table.write(name, table.written_metadata.get(name) or table.last_known_metadata.get(name, ""))
 
     def _check_heartbeat(self) -> None:
-        """Stop the command or warn if the heartbeat or manifest is gone, or the heartbeat was rolled back."""
+        """React to lost metadata. Stop the command if its heartbeat or the manifest is gone. If the heartbeat has
+        reverted to an older value, stop a load, but only warn in other commands."""
         table, has_manifest = self._table, self._has_matching_manifest()
         is_gone = self.name not in table.metadata and (DROP_MARKER in table.metadata or not table.is_evictable)
         if is_gone or (self._had_manifest and not has_manifest):

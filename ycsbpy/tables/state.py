@@ -44,17 +44,20 @@ class TableState(NamedTuple):
     reason: str = ""
     """An explanation for the user. Empty if the table is complete or not loaded."""
     unwritten: range = range(0)
-    """The records that an incomplete load may not have written. Set only if the preceding records are usable."""
+    """The record numbers that an incomplete load has not reached. Empty if a run cannot use the partly loaded data at
+    all, as after a multi-step load."""
     ownership: Ownership | None = None
-    """Which of the existing tables the scenario owns. Set only if it declares ``tables=``."""
+    """Which of a scenario's tables it has created itself, and which are someone else's. ``None`` unless the scenario
+    declares ``tables=``."""
 
 
 async def read_table_state(
     table: Table, config: Config, records: range | None = None, *, inspect_tables: bool = True
 ) -> TableState:
-    """Determine the table's load state for a command that needs ``records``, by default all.
+    """Determine whether the table is completely loaded, or at least the given range of ``records``.
 
-    The metadata must have been read, and is the only source unless ``inspect_tables`` is set. Raises ``ClusterError``.
+    The result is based on ``table.metadata``, which the caller must have read. With ``inspect_tables``, a scenario's
+    tables are also queried, which can raise ``ClusterError``.
     """
     state = _state_from_checkpoints(table, config, records)
     catalog = table.catalog
@@ -107,7 +110,8 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
 async def _detect_lost_tables(
     table: Table, config: LoadConfig, ownership: Ownership, state: TableState
 ) -> TableState | None:
-    """Compare a scenario's tables with its metadata. Return the resulting state if anything is missing."""
+    """Check that the tables and rows of a scenario's load still exist. Return a state that describes what is missing,
+    or ``None`` if nothing is."""
     assert isinstance(table.catalog, ScenarioCatalog)
     if not ownership.created.is_schema_ready:
         return (
@@ -127,9 +131,9 @@ async def _detect_lost_tables(
 
 
 async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Ownership) -> TableState | None:
-    """Return the table's state if the rows of a completed load are gone, or else ``None``.
+    """Return a state that describes the loss if rows of a completed load are gone, or else ``None``.
 
-    A scenario that resets its data in ``before_run`` may start with empty tables.
+    Empty tables are no loss if the scenario has a ``before_run`` hook that writes, because the hook may refill them.
     """
     scenario, created, log = config.scenario, ownership.created, await table.read_batch_log()
     was_filled = not (created.was_left_empty or created.lacks_object_list)  # earlier releases did not record this
@@ -147,7 +151,8 @@ async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Owne
 
 
 def _written_records(table: Table, config: LoadConfig) -> range:
-    """Return the record numbers of a completed load, excluding the extra number reserved for ``after_load``."""
+    """Return the range of record numbers that a completed load has written. Checkpoints count the ``after_load`` hook
+    as one extra record, which is excluded here."""
     parts = [part for part in read_checkpoints(table, config).values() if part is not None]
     first = min((part.first for part in parts), default=0)
     return range(first, min(first_unwritten_record(parts, first), config.numbered_steps()[-1].record_numbers.stop))

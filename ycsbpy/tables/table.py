@@ -27,9 +27,11 @@ _WRITE_TIMEOUT_S, _DELETE_TIMEOUT_S = 5.0, 2.0
 
 
 class Table:
-    """Reads and writes the metadata entries of one table.
+    """A handle for a benchmark table, mainly for reading and writing its metadata: manifest, checkpoints and
+    heartbeats.
 
-    ``metadata`` holds the entries as of the last ``refresh``. With ``--ignore-manifest``, none is read or written.
+    ``metadata`` caches the entries from the last ``refresh``. With ``--ignore-manifest``, no metadata is read or
+    written.
     """
 
     def __init__(
@@ -79,12 +81,15 @@ class Table:
 
     @property
     def manifest(self) -> Manifest | None:
-        """The manifest of the last load, or ``None``. Raises ``NotSupportedError`` for a newer version."""
+        """The settings that the last load stored for this table, or ``None``. Raises ``NotSupportedError`` if they have
+        a newer format version."""
         return Manifest.parse(self.metadata.get(MANIFEST_ENTRY, ""), self.name)
 
     def parse_metadata_entry(self, name: str, kind: Format) -> dict[str, Any] | None:
-        """Parse a metadata entry as a JSON object, or return ``None``. Raises ``NotSupportedError`` if it is too
-        new."""
+        """Parse a metadata entry as a JSON object. Return ``None`` if the entry is missing or invalid.
+
+        Raises ``NotSupportedError`` if it has a newer format version.
+        """
         try:
             stored = json.loads(self.metadata.get(name, ""))
         except (ValueError, RecursionError):

@@ -1,4 +1,4 @@
-"""Updates the database's table statistics once all parts of a load are complete."""
+"""Updates the query planner's table statistics once all processes of a load have finished."""
 
 from __future__ import annotations
 

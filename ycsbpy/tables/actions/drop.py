@@ -56,7 +56,8 @@ class Dropped:
     remarks: Sequence[str] = ()
     _is_emptied: bool = field(default=False, repr=False)
     _is_of_scenario: bool = field(default=False, repr=False)
-    """Whether the drop was for a scenario's tables. If so, ``remarks`` holds the whole message for the user."""
+    """Whether a scenario's tables were dropped, rather than a YCSB table. If so, ``str()`` shows only the lines in
+    ``remarks``."""
 
     def __str__(self) -> str:
         if self._is_of_scenario:
@@ -78,9 +79,10 @@ class Dropped:
 
 
 class _FirstBatchCounted(Exception):  # noqa: N818  not an error
-    """Raised to end the scan that checks whether a failed drop has deleted anything.
+    """Aborts the key scan that checks whether a failed drop has left the table intact.
 
-    ``count`` is the number of keys that still exist from the first batch that the drop tried to delete.
+    The check rereads the first batch of keys that the drop tried to delete. ``count`` is how many of these keys still
+    exist.
     """
 
     def __init__(self, count: int) -> None:
@@ -147,10 +149,10 @@ class TableDropper:
         return self.result
 
     async def _skips_drop_marker(self) -> bool:
-        """Return whether to drop a table that has no metadata without first storing the "drop in progress" marker.
+        """Return whether a table without metadata should be dropped without first storing a "drop in progress" marker.
 
-        Storing the marker could do harm: it could be the first raw key in a transactional TiKV cluster, or change the
-        database of an application.
+        That is so if the table is empty or can be dropped in one step. A needless marker could do harm, by writing a
+        raw key to a transactional TiKV cluster, or by modifying an application's database.
         """
         return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
 
@@ -199,9 +201,11 @@ class TableDropper:
         return False
 
     def dropped_whole(self) -> None:
+        """Called when the driver has dropped the table in one step, without deleting individual keys."""
         self.result.is_whole = True
 
     def emptied_whole(self) -> None:
+        """Called when the driver has deleted all rows in one step, but kept the table."""
         self.result.is_whole = self.result._is_emptied = True  # noqa: SLF001  of this module
 
     def check_fields(self, names: Iterable[str]) -> None:
@@ -222,6 +226,7 @@ class TableDropper:
         self._checked_records += len(keys)
 
     def refuse(self, reason: str) -> None:
+        """Raise ``UsageError`` because the table is not a benchmark table, unless ``--all-keys`` is set."""
         if not self.all_keys:
             raise UsageError(
                 f"{self._table} is not a benchmark table, so it stays: {reason}; drop --all-keys drops it anyway"
@@ -235,6 +240,8 @@ class TableDropper:
     async def choose(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
+        """Return the ``keys`` that belong to the table and must be deleted. ``rows`` fetches values for doubtful
+        keys."""
         if self._is_counting_only:
             first = self._first_batch
             found = [
@@ -283,10 +290,10 @@ class TableDropper:
         return self._deletes_any_key and b":" not in key[len(self.start) :]
 
     def _owns_record(self, key: bytes, row: Row | None) -> bool:
-        """Return whether a key and its value belong to the table being dropped.
+        """Return whether a key-value pair belongs to the table being dropped.
 
-        A YCSB row belongs to the table, unless a further colon in its key suggests another table, such as ``a:b``.
-        Other values can belong only to a scenario's table.
+        A value in YCSB's row format does, unless the key seems to be from a table with a longer name (``a:b`` when
+        dropping ``a``). Any other value is deleted only from a table that holds nothing but a scenario's keys.
         """
         if not self._recognizer.is_benchmark_record(key, row):
             return self._deletes_any_key

@@ -46,7 +46,8 @@ that remain unchecked."""
 
 
 async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
-    """Return the number after the last record, at least ``known_count``. This is cheap if the table has not grown."""
+    """Return the table's highest record number plus one, searching upward from ``known_count``. This takes only a few
+    reads if no records were added."""
     if known_count + _TABLE_GROWTH_PROBE_COUNT > MAX_COUNT or not any(
         await records_exist(driver, workload, range(known_count, known_count + _TABLE_GROWTH_PROBE_COUNT))
     ):
@@ -81,7 +82,11 @@ def _format_gaps(gaps: RecordGaps) -> str:
 
 
 async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges) -> range:
-    """Shift the workload's record range to start at the first undeleted record, even if that record was lost."""
+    """Return the record range for a workload after earlier runs have deleted the oldest records.
+
+    The range starts at the first record that is not recorded as deleted. If that record is missing anyway, it stays in
+    the range, so that the loss is noticed.
+    """
     wanted = initial_records(workload)
     start = deleted.first_remaining(wanted.start)
     last = possibly_missing_records(workload).only_exact().advance_skipping_gaps(start, len(wanted) - 1)
@@ -91,10 +96,10 @@ async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWork
 async def _records_to_delete(
     driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges, config: Config
 ) -> range:
-    """Return the record range for a run that deletes, starting at the oldest existing record.
+    """Return the record range for a run that deletes. It normally starts at the oldest existing record.
 
-    If all missing records before the oldest one are unacknowledged inserts, the range includes them, so that the
-    metadata later lists them as deleted.
+    The range starts earlier if the preceding records are missing only because their inserts were not acknowledged. The
+    run then records them as deleted too.
     """
     wanted, has_range = initial_records(workload), _has_explicit_range(config)
     start = deleted.first_remaining(wanted.start)
@@ -169,7 +174,7 @@ class ExpectedRecords:
 async def find_expected_records(
     driver: Driver | SyncDriver, table: Table, config: Config, notify: Callable[[str], None]
 ) -> ExpectedRecords:
-    """Return the records that must exist. Records that runs have deleted, or inserted without acknowledgement, are
+    """Return the records that a verification must find in the table. Deleted records and unacknowledged inserts are
     excluded.
 
     Raises ``RunError`` if no record is left.

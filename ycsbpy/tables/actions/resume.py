@@ -152,9 +152,10 @@ async def _are_all_records_missing(driver: Driver | SyncDriver, table: Table, co
 
 
 async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, config: Config, start: int) -> int:
-    """Return the record at which to resume, moving back from ``start`` if lost records require it.
+    """Return the record at which a load resumes, given a checkpoint at ``start``.
 
-    The result is usually ``start``, because the job finds and rewrites lost records itself.
+    This is usually ``start``, because the resumed job repairs earlier lost records separately. Where no separate repair
+    would happen, an earlier record is returned.
     """
     this_part, workload = LoadPart.from_config(config), make_workload(config, 0)
     margin = search_margin(RunSettings.from_config(config, "load"))
@@ -181,7 +182,8 @@ async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, co
 
 
 def _align_to_batch_round(part: LoadPart, record: int) -> int:
-    """Round a record number down to the start of its round. In one round, each shard writes one batch."""
+    """Round a record number down to where the first shard's batch begins. Shards take batches round-robin, so a load
+    that resumes there assigns each record to the same shard as before."""
     return max(part.first, record - (record - part.first) % (part.batch * part.shards))
 
 

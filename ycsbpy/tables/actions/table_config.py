@@ -34,10 +34,11 @@ _SAMPLE_SIZE = 16
 
 
 async def with_table_properties(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
-    """Return the configuration with the properties that the table was loaded with.
+    """Return the configuration with the properties that the table was loaded with, according to its manifest.
 
-    Raises ``PropertyError`` if a user's value contradicts the manifest. If go-ycsb drops and reloads a table, a stale
-    manifest remains. It is ignored if sample reads find the user's keys, but not the manifest's keys.
+    Raises ``PropertyError`` if a user's value contradicts the manifest. However, the manifest is stale if another tool,
+    such as go-ycsb, has reloaded the table. It is therefore ignored if sample reads show that the keys match the user's
+    settings instead.
     """
     if table.manifest is None:
         config = await lifecycle_for(config).detect_properties(table, config)
@@ -67,7 +68,8 @@ def with_planned_properties(table: Table, config: Config) -> Config:
 
 
 async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
-    """Apply the manifest to the configuration. An explicit ``recordcount`` may include records added after the load."""
+    """Fill in the configuration from the table's manifest. The user may set a ``recordcount`` above the manifest's, if
+    runs have since inserted enough records."""
     text, manifest = table.metadata.get(MANIFEST_ENTRY, ""), table.manifest
     if manifest is None or not manifest.applies_to(config) or config.text("workload") not in CORE_NAMES:
         return apply_manifest(config, text)

@@ -48,7 +48,11 @@ proxy may send reads to a lagging replica."""
 
 
 class LoadCheck:
-    """Checks a finished load for lost records. If it is cancelled, ``problem`` reports the findings so far."""
+    """Checks after a load that the database still has the records that it acknowledged.
+
+    Call ``run``, and then ``problem`` for the result. If ``run`` was cancelled, the result covers the losses found so
+    far.
+    """
 
     def __init__(
         self, job: JobView, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, summary: Summary

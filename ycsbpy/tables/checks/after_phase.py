@@ -33,7 +33,8 @@ _DROPPED_TABLE_ERRORS = ("no_such_table", "wrong_data")
 async def detect_data_loss(
     job: JobView, driver: Driver | SyncDriver, table: Table | None, workload: Workload, summary: Summary
 ) -> Problem | None:
-    """Return a problem if records are missing that no run has deleted, or if deletes ran out of records."""
+    """Check for missing data after a load or run. Return a problem if records have vanished without being deleted by
+    the workload, or if the run tried to delete more records than existed."""
     with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
         async with asyncio.timeout(_CHECK_TIMEOUT_S):
             if table is not None and await _was_emptied(job, table, workload, summary):
@@ -80,9 +81,10 @@ def _records_in_operations(summary: Summary, kind: OpKind) -> int:
 
 
 def _misses_from_failed_inserts(workload: CoreWorkload) -> int:
-    """Count the not-found results that are expected because the record's insert failed in this run.
+    """Count the not-found results that are harmless, because this run failed to insert the record in question.
 
-    Deletes do not skip such records, and other operations choose them if hardly any other record is left.
+    Deletes go through all record numbers, including failed inserts. Other operations pick a failed insert only if
+    hardly any other record is left.
     """
     results = insert_tracker(workload)
     results.fetch_insert_results()
@@ -93,10 +95,10 @@ def _misses_from_failed_inserts(workload: CoreWorkload) -> int:
 async def _unexplained_misses(
     job: JobView, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
 ) -> Problem | None:
-    """Return a problem if the run's deletes do not explain its not-found results.
+    """Return a problem if a run has more not-found results than its own deletes can explain.
 
-    A delete can overtake another client's operation on the same record. That explains the misses only if there were
-    enough deletes, and all remaining records exist.
+    Some are normal: one client may delete a record just before another reads it. They are accepted if the run made
+    enough deletes, and a sample of the undeleted records is complete.
     """
     ended = non_insert_counts(summary.by_kind)
     misses = ended.not_found - _misses_from_failed_inserts(workload)

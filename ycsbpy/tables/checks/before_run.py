@@ -66,9 +66,10 @@ async def check_records(
 
 
 async def lacks_all_records(job: JobView, driver: Driver | SyncDriver, records: range) -> bool:
-    """Return whether a run that inserts starts with none of its expected records.
+    """Return whether a sample finds none of the records that should have been loaded.
 
-    The run's miss rate cannot reveal this, because the run finds the records that it inserts itself.
+    Only runs that insert are checked. Their reads find the newly inserted records, which would hide that the table was
+    never loaded.
     """
     if job.expects_all_records and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
@@ -82,8 +83,8 @@ async def _check_load_state(
 ) -> None:
     """Report a problem, or raise ``RunError``, if the table is not completely loaded.
 
-    Only the first shard inspects a scenario's tables, because it may be resetting them while the other shards start.
-    The other shards check only the metadata.
+    Only the first shard queries a scenario's tables. The other shards check just the metadata, because they could see
+    the tables while the first shard's ``before_run`` hook is resetting them.
     """
     inspect_tables = table.uses_metadata and job.settings.shard.index == 0
     if inspect_tables and (changes := lifecycle_for(job.workload).schema_change_warning(table)):
@@ -137,8 +138,10 @@ async def _check_incomplete_load(
 async def _check_lost_records(
     job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table, records: range
 ) -> None:
-    """Warn if records are missing at the positions where the load recorded a possible failover. ``verify data`` skips
-    this check, because it reads every record."""
+    """Spot-check the records that the load was writing during a possible failover, and warn if any are missing.
+
+    ``ycsbpy verify data`` skips this check, because it reads every record anyway.
+    """
     if job.needs_existing_data or is_cache(job.config) or has_deletes(job.workload):
         return
     names = [name for name, part in read_checkpoints(table, job.config).items() if part is not None]
@@ -177,9 +180,9 @@ async def _check_never_loaded(job: JobView, report: ReportProblem, table: Table)
 
 
 async def _check_key_profile(job: JobView, report: ReportProblem, driver: Driver | SyncDriver, records: range) -> None:
-    """Reject or warn about a table that was loaded with the other key profile (YCSB or go-ycsb).
+    """Reject or warn about a table that has go-ycsb's keys when the run generates Java YCSB's keys, or vice versa.
 
-    go-ycsb hashes record numbers differently, and stores no manifest.
+    The two tools hash record numbers differently, and store no manifest that would show which one was used.
     """
     first = records[:3]
     if job.has_workload_object or await sample_missing_fraction(driver, job.workload, first[1:] or first) != 1:
@@ -205,8 +208,11 @@ def _report_or_raise(job: JobView, report: ReportProblem, problem: Problem, *, i
 async def _check_record_sample(
     job: JobView, report: ReportProblem, driver: Driver | SyncDriver, records: range
 ) -> None:
-    """Read a sample of the records, for a run whose operations would not notice that they are missing. A scan succeeds
-    with any later record, and many databases call the delete of a missing record a success."""
+    """Read a sample of the records before a run, and report a problem if too many are missing.
+
+    Scans and deletes need this check, because they do not notice missing records: a scan returns later records instead,
+    and many databases report success for deleting a missing record.
+    """
     fraction = await sample_missing_fraction(driver, job.workload, records)
     if (
         fraction is not None

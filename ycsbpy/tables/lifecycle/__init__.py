@@ -1,1 +1,1 @@
-"""The hooks that hide from jobs whether their data belong to a YCSB workload or a scenario."""
+"""One interface for creating, loading and dropping the data of both YCSB workloads and scenarios."""

@@ -30,25 +30,29 @@ __all__ = ["DataLifecycle"]
 
 
 class DataLifecycle:
-    """The data management hooks that differ between YCSB workloads and scenarios.
+    """The hooks that a job calls to create, load, check and drop a workload's data.
 
-    A ``table`` argument is ``None`` if the data do not outlive the job.
+    This base class handles YCSB workloads, and a subclass handles scenarios. A ``table`` argument is ``None`` if the
+    data do not outlive the job, as with the in-memory database.
     """
 
     tables: Sequence[str] = ()
-    """The tables that the workload declares itself, independently of the ``table`` property."""
+    """The names of the tables that a scenario declares with ``tables=``. Empty for YCSB workloads."""
     has_schema = False
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
     lacks_record_lookup = False
-    """Whether loaded records cannot be read back by number. A load then counts as complete only if all its batches are
-    logged as committed, or if no failover occurred."""
+    """Whether it is impossible to verify a load by reading its records back, as for a scenario, whose keys are unknown.
+
+    Such a load counts as complete only if all its batches are logged as committed, or if no failover occurred.
+    """
     ordered_load: ScenarioLoad | None = None
     """The scenario's load, if it has steps that all workers must complete in order."""
 
     # -- plan
 
     def add_workload_details(self, intent: JobIntent) -> JobIntent:
-        """Add workload-specific details to the job summary that the database's checks receive."""
+        """Return ``intent``, the job description that a driver validates, with details such as a scenario's tables
+        added."""
         return intent
 
     def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
@@ -59,7 +63,8 @@ class DataLifecycle:
         return ()
 
     def inapplicable_properties(self, database: str, driver: DriverBase | None) -> Iterable[str]:
-        """Return the properties that the workload sets only for another database. Reports omit them."""
+        """Return the names of the properties that the workload sets but this database ignores, such as TiKV settings on
+        MySQL. Reports omit them."""
         return ()
 
     def key_ranges(self) -> Mapping[str, Sequence[int]]:
@@ -69,7 +74,8 @@ class DataLifecycle:
     # -- prepare
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
-        """Return the table ``name``, by default the configured one, or ``None`` if the driver has no catalog."""
+        """Return a handle for the table ``name``, by default the configured table. Return ``None`` if the driver cannot
+        manage tables."""
         if (catalog := catalog_of(driver, config, lambda: _predictable_metadata_keys(config))) is None:
             return None
         uses_metadata = not config.boolean("ignoremanifest")
@@ -114,9 +120,9 @@ class DataLifecycle:
         """Raise ``UsageError`` if the checkpoint belongs to a load with different steps or tables."""
 
     async def safe_resume_point(self, table: Table, part: LoadPart, start: int) -> ResumePoint | None:
-        """Return where a load can safely resume, given a checkpoint at record ``start``.
+        """Return where an interrupted load can safely resume, given a checkpoint at record ``start``.
 
-        Return ``None`` if the records can be read by number, so that the caller can check for itself which exist.
+        YCSB workloads return ``None``: the caller then finds the position by reading records back.
         """
         return None
 
@@ -128,7 +134,10 @@ class DataLifecycle:
         notify: Callable[[str], None],
         broadcast: Broadcast | None,
     ) -> None:
-        """Run the one-time setup before a run. Every worker calls this; ``broadcast`` is ``None`` without workers."""
+        """Called on every worker before a run, for setup such as a scenario's ``before_run`` hooks.
+
+        ``broadcast`` sends the first worker's results to the others. It is ``None`` in a single-process run.
+        """
 
     async def finalize_metadata(self, table: Table) -> None:
         """Called when a writing job ends, even after a failure, to store the metadata that a later drop needs."""
@@ -140,7 +149,8 @@ class DataLifecycle:
         return f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
 
     async def loaded_tables_text(self, table: Table) -> str:
-        """Format the names of the tables that a load has created. Raises ``UsageError`` if one is someone else's."""
+        """List the tables that the workload's load has created, for a message. Raises ``UsageError`` if a declared
+        table exists but was not created by that load."""
         return ""
 
     def schema_change_warning(self, table: Table) -> str:
@@ -148,18 +158,19 @@ class DataLifecycle:
         return ""
 
     async def has_undeclared_tables(self, table: Table) -> bool:
-        """Return whether a load has created tables that neither the ``table`` property nor the scenario's ``tables=``
-        names."""
+        """Return whether a scenario's load has created tables without declaring them in ``tables=``."""
         return False
 
     # -- drop
 
     def key_pattern(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
-        """Return a predicate that matches the workload's keys, or ``None`` if it writes ordinary numbered records."""
+        """Return a predicate that recognises a scenario's keys, so that a drop spares other data. Return ``None`` for
+        YCSB workloads, whose keys are recognised by their prefix and number."""
         return None
 
     def drops_recorded_objects(self, table: Table) -> bool:
-        """Return whether a drop deletes the recorded list of created objects, instead of scanning the keys."""
+        """Return whether a drop deletes the database objects that the metadata lists as created by the load. Otherwise
+        it deletes the keys of a single table."""
         return False
 
     async def drop_prompt(self, table: Table) -> str:

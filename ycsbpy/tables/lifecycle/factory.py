@@ -30,5 +30,6 @@ def lifecycle_for(source: Workload | Config) -> DataLifecycle:
 
 
 def open_table(driver: DriverBase, config: Config, name: str = "") -> Table | None:
-    """Return the table ``name``, by default the configured one, or ``None`` if the driver has no catalog."""
+    """Return a handle for the table ``name``, by default the configured table. Return ``None`` if the driver cannot
+    manage tables."""
     return lifecycle_for(config).open_table(driver, config, name)

@@ -58,7 +58,8 @@ if TYPE_CHECKING:
 __all__ = ["ScenarioLifecycle"]
 
 _FINAL_METADATA_TIMEOUT_S = 60.0
-"""The timeout for the final metadata update, for which Redis may have to scan all keys."""
+"""The timeout for updating the table's metadata at the end of a job. It is long, because Redis may have to scan all
+keys."""
 
 
 class ScenarioLifecycle(DataLifecycle):
@@ -94,7 +95,8 @@ class ScenarioLifecycle(DataLifecycle):
         return key_ranges(self._config) if self._workload.needs_load else {}
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
-        """Open the table. If the database supports scenario tables, wrap its catalog to present them as one table."""
+        """Return a handle for the scenario's data. If the database lets a scenario create its own tables, this one
+        handle stands for all of them."""
         table, capabilities = super().open_table(driver, config, name), capabilities_of(driver)
         if table is None or capabilities.scenario_tables is None:
             return table
@@ -273,8 +275,8 @@ class ScenarioLifecycle(DataLifecycle):
         notify: Callable[[str], None],
         broadcast: Broadcast | None,
     ) -> None:
-        """Call the ``before_run`` hooks that modify data on the first load generator, and send their results to the
-        other workers."""
+        """Call the scenario's ``before_run`` hooks that modify data. Only the first shard calls them, and it sends
+        their return values to the other workers."""
         shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._writing_before_run_steps  # noqa: SLF001
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
         results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
@@ -298,7 +300,8 @@ class ScenarioLifecycle(DataLifecycle):
         self._workload._before_run_results.update(results)  # noqa: SLF001  ours
 
     async def _check_before_run_may_write(self, table: Table, name: str) -> None:
-        """Raise ``UsageError`` if a writing ``before_run`` function could modify someone else's tables."""
+        """Raise ``UsageError`` instead of letting the ``before_run`` hook ``name`` write to tables that the scenario
+        has not created."""
         catalog, ownership = _scenario_catalog(table), (await read_table_state(table, self._config)).ownership
         if catalog is not None and ownership is not None and ownership.unowned_tables:
             reason = await catalog.inventory.explain_unowned(ownership)
@@ -388,10 +391,10 @@ class ScenarioLifecycle(DataLifecycle):
         return lines
 
     async def _has_written_table(self, table: Table) -> bool:
-        """Return whether this scenario is known to have written the table.
+        """Return whether the table's data come from this scenario, so that its ``before_drop`` hooks may run.
 
-        Normally the manifest shows this. A scenario without a load step stores no manifest, so a table with data counts
-        as written if the scenario has a ``before_drop`` hook.
+        Normally the manifest shows this. A scenario without a load stores no manifest; if it has a ``before_drop``
+        hook, any data in the table count as its own.
         """
         if table.manifest is not None:
             return table.manifest.applies_to(self._config)
@@ -399,9 +402,10 @@ class ScenarioLifecycle(DataLifecycle):
 
 
 async def _record_table_loss(table: Table) -> None:
-    """Mark a table as damaged if it still has records after losing its metadata.
+    """Mark a table as damaged if it has lost its metadata but still has records.
 
-    The mark is a manifest without a load checkpoint, which ``read_table_state`` classifies as a lost table.
+    To do so, restore only the manifest. Later commands treat a manifest without a load checkpoint as a sign of data
+    loss.
     """
     await table.refresh()
     if not table.metadata.keys() & {MANIFEST_ENTRY, DROP_MARKER} and not await table.is_empty():
@@ -409,7 +413,8 @@ async def _record_table_loss(table: Table) -> None:
 
 
 def _scenario_catalog(table: Table | None) -> ScenarioCatalog | None:
-    """Return the catalog of the scenario's tables, or ``None`` on a pure key-value store such as TiKV."""
+    """Return the object that manages a scenario's own tables, or ``None`` if the database has no such tables, like
+    TiKV."""
     return table.catalog if table is not None and isinstance(table.catalog, ScenarioCatalog) else None
 
 

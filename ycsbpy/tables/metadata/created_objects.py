@@ -37,14 +37,16 @@ class CreatedObjects:
     """Maps the name of each created table to its identity, such as PostgreSQL's OID. The identity distinguishes it from
     a later table of the same name."""
     objects: Sequence[DatabaseObject] = ()
-    """The other objects, such as indexes and views, that the schema and ``after_load`` have created."""
+    """The objects besides the declared tables, such as indexes and views, that the scenario's ``schema`` and
+    ``after_load`` hooks have created."""
     stage: SchemaStage = SchemaStage.NONE
     lacks_object_list: bool = False
     """Whether ``objects`` is unknown, because releases before 0.6.0 recorded only ``tables``."""
     was_left_empty: bool = False
     """Whether the last load wrote no rows, so that empty tables do not indicate data loss."""
     sent_ddl_checksums: frozenset[str] | None = frozenset()
-    """Checksums of the DDL statements that ``after_load`` has already sent; ``None`` if they were not recorded."""
+    """Checksums of the DDL statements that the ``after_load`` hook has already sent, so that a resumed load can
+    recognise them. ``None`` if an earlier release did not record them."""
     colliding_tables: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
     hook_checksums: Mapping[str, str] | None = field(default_factory=dict)
@@ -56,7 +58,8 @@ class CreatedObjects:
     planned_tables: Sequence[str] = ()
     """The names of the tables that the schema is about to create."""
     planned_properties: Mapping[str, str] = field(default_factory=dict)
-    """The user's sizes and parameters, kept for ``--resume`` in case the load stops before it stores its manifest."""
+    """The properties that the user set for the load, such as ``recordcount``. ``--resume`` reads them here if the load
+    stopped before it stored its manifest."""
 
     @property
     def is_schema_ready(self) -> bool:

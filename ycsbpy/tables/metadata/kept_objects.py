@@ -1,8 +1,8 @@
-"""Records the database objects that a scenario may have created but does not own. A drop leaves them in place, and
-lists them for the user.
+"""Records the database objects that dropping a scenario leaves in place, because its load is not proven to have created
+them. The drop lists them for the user.
 
-The list is stored under the scenario's name, not the table's. It must outlive the table's metadata, and be found by a
-sweep that varies the ``table`` property.
+The list is stored under the scenario's name, apart from the table's metadata. It therefore survives a drop, and is
+found even if the ``table`` property changes, as in a sweep.
 """
 
 from __future__ import annotations
@@ -27,7 +27,8 @@ _METADATA_KEY = "kept"
 
 
 class KeepReason(Enum):
-    """The reason why a drop keeps an object. The member names are stored, and the values appear in messages."""
+    """The reason why dropping a scenario leaves a database object in place. The member names are stored in the
+    metadata, and the values appear in messages."""
 
     BEFORE_RUN = "which before_run has created"
     UNLISTED = "which a load before version 0.6.0 may have created"
@@ -36,8 +37,8 @@ class KeepReason(Enum):
     INTERRUPTED = "which an interrupted load may have created"
 
     def allows_replacement(self, hook: SchemaHook) -> bool:
-        """Return whether the given scenario hook may drop, truncate or replace an object that is preserved for this
-        reason."""
+        """Return whether the scenario's own ``hook`` may drop, truncate or replace an object, although ycsbpy itself
+        does not drop the object for this reason."""
         if self is KeepReason.DOUBTFUL:
             return hook is SchemaHook.BEFORE_RUN
         return self in (KeepReason.BEFORE_RUN, KeepReason.UNLISTED)

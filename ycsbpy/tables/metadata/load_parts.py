@@ -22,10 +22,11 @@ CHECKPOINT_PREFIX = "load-"
 
 
 class LoadPart(NamedTuple):
-    """The records that one shard has to load, and its progress.
+    """The range of records that one process (shard) of a load has to write, and its progress.
 
-    The shards take the records from ``first`` to ``end`` round-robin, ``batch`` records at a time. This shard has
-    written its records before ``next``. The field names are the JSON keys of a checkpoint.
+    The records from ``first`` up to ``end`` are dealt out round-robin to ``shards`` processes, ``batch`` records at a
+    time. This process has the index ``shard``, and has written all its records below ``next``. The field names are the
+    JSON keys of a checkpoint.
     """
 
     first: int
@@ -53,12 +54,13 @@ class LoadPart(NamedTuple):
         )
 
     def record_at(self, offset: int) -> int:
-        """Convert an offset within this shard to a record number. Shards take batches round-robin."""
+        """Return the record number of this shard's n-th record, where n is ``offset``. Shards take batches
+        round-robin."""
         turn, index = divmod(offset, self.batch)
         return self.first + (turn * self.shards + self.shard) * self.batch + index
 
     def offset_of(self, record: int) -> int:
-        """Convert a record number to an offset within this shard, rounding up for another shard's record."""
+        """Return how many of this shard's records come before the record number ``record``."""
         turn, index = divmod(record - self.record_at(0), self.shards * self.batch)
         return turn * self.batch + min(index, self.batch)
 

@@ -41,13 +41,15 @@ __all__ = [
 ]
 
 MANIFEST_ENTRY, DROP_MARKER, DELETES_ENTRY = "", "drop", "deletes"
-"""The names of the metadata entries for the manifest, the drop marker, and the deleted ranges."""
+"""The keys of three entries in a table's metadata: the manifest, the "drop in progress" marker, and the ranges of
+deleted records."""
 CREATED_OBJECTS_ENTRY = "created"
 """The name of the metadata entry that lists the tables created by a scenario's load."""
 EMPTIED_MARKER = "emptied"
 """The name of the metadata entry which records that a scenario's run may have emptied its tables."""
 INSERTS_ENTRY = "inserts"
-"""The name of the metadata entry for unacknowledged inserts. Shards other than the first append their number."""
+"""The key of the metadata entry that lists unacknowledged inserts. Shard 0 uses it as is, shard 1 uses ``inserts-1``,
+and so on."""
 
 FORMAT = Format("table description", key="format")
 
@@ -94,7 +96,10 @@ def _defaults_for_omitted_properties(config: Config) -> dict[str, str]:
 
 
 def with_legacy_masking(manifest: Mapping[str, str]) -> dict[str, str]:
-    """Return manifest properties as earlier releases stored them. They masked more secrets, such as ``tokens=500``."""
+    """Return manifest properties as earlier releases stored them, so that their metadata can still be matched.
+
+    Those releases mistook more values for secrets, such as ``tokens=500``, and masked or omitted them.
+    """
     shown = {name: legacy_masked(name, text) for name, text in manifest.items()}
     return {name: text for name, text in shown.items() if name in _RECORD_PROPERTIES or MASK not in text}
 
@@ -107,7 +112,8 @@ def _load_parameters(config: Config) -> list[str]:
 
 
 def _schema_parameters(config: Config) -> list[str]:
-    """Return the names of the scenario parameters that only the schema function uses."""
+    """Return the names of the scenario parameters that affect how tables are created, but not which records are
+    loaded."""
     names = config.schema_properties() if isinstance(config, ConfigWithWorkload) else ()
     return [name for name in _load_parameters(config) if name in names]
 
@@ -147,7 +153,8 @@ class Manifest:
     secrets: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
     """Fingerprints of the load's secret property values, by name."""
     schema_parameters: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
-    """The names of the properties that only a scenario's schema uses. ``None`` in manifests of version 0.4.0."""
+    """The names of the scenario parameters that affect how tables are created, but not their records. ``None`` if
+    version 0.4.0 wrote the manifest."""
 
     @classmethod
     def from_config(cls, config: Config, seed: int | None = None) -> Manifest:
@@ -216,16 +223,18 @@ class Manifest:
 
     @property
     def record_properties(self) -> dict[str, str]:
-        """The manifest's properties, without the scenario parameters that affect only the schema. They are hashed into
-        the names of load checkpoints."""
+        """The properties that determine the loaded records, without those that affect only the table definitions. A
+        checkpoint belongs to a load only if these properties match."""
         return {name: text for name, text in self.properties.items() if name not in (self.schema_parameters or ())}
 
     def unknown_parameters(self, config: Config) -> list[str]:
-        """Return the schema parameters whose values are unknown, because an earlier release wrote the manifest."""
+        """Return the names of the scenario parameters that affect the table definitions, if this manifest is too old to
+        store their values. Otherwise return an empty list."""
         return _schema_parameters(config) if self.schema_parameters is None else []
 
     def check_same_schema(self, config: Config, except_for: Collection[str] = ()) -> None:
-        """Raise ``PropertyError`` if a load that adds records uses different schema parameters from the manifest."""
+        """Raise ``PropertyError`` if a parameter that affects the table definitions has changed since the tables were
+        created. Call this before loading more records into them."""
         usual = {
             name: text
             for name, text in _defaults_for_omitted_properties(config).items()
@@ -244,7 +253,8 @@ class Manifest:
         return workload == self.workload or (workload in _BUILT_IN_WORKLOADS and self.workload in _BUILT_IN_WORKLOADS)
 
     def changed_parameters(self, config: Config) -> str:
-        """Describe the load parameters that the scenario has gained or lost since the load; empty if there are none."""
+        """Describe the parameters that were added to or removed from the scenario's load since this manifest was
+        written. Return an empty string if there are none."""
         then, now = self.properties.keys() - {*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS}, set(_load_parameters(config))
         implied = {*self.unknown_parameters(config), *_defaults_for_omitted_properties(config)}
         gained = (now - then - implied) & with_legacy_masking(manifest_properties(config)).keys()
@@ -255,7 +265,8 @@ class Manifest:
         return printable(" and ".join(changes), 400) if self.is_scenario else ""
 
     def changed_defaults(self, config: Config) -> list[str]:
-        """Return the unset properties whose default in the scenario differs from the value used for the load."""
+        """Return the names of the properties that the user has not set, and whose current default differs from the
+        value that the table was loaded with."""
         names = _load_parameters(config)
         if self.is_scenario and self.explicit_properties is not None:
             names = [name for name in ("recordcount", *names) if name not in self.explicit_properties]
@@ -267,7 +278,8 @@ class Manifest:
         ]
 
     def subset_parameters(self, config: Config) -> dict[str, str]:
-        """Return the parameters that the user has lowered to use only part of the data, such as ``warehouses``."""
+        """Return the size parameters that the user has set below their loaded values, such as ``warehouses=2`` after a
+        load of 10. The run then uses only part of the data."""
         names = config.subset_properties() if isinstance(config, ConfigWithWorkload) else ()
         loaded = {name: int(text) for name, text in self.properties.items() if name in names and text.isdecimal()}
         lower = (name for name in loaded if is_explicit(config, name) and config.integer(name) < loaded[name])
@@ -325,7 +337,8 @@ def is_explicit(config: Config, name: str) -> bool:
 def manifest_may_fix_error(config: Config, error: UsageError, *extra_names: str) -> bool:
     """Return whether reading the table's manifest might fix a configuration error.
 
-    That is so if the error concerns an unset property that manifests supply, or that is in ``extra_names``.
+    It might if the error is about a property that the user has not set, and that a manifest can supply. ``extra_names``
+    adds to the list of such properties.
     """
     names = (
         *_RECORD_PROPERTIES,
@@ -372,7 +385,8 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
 
 
 def _override_advice(manifest: Manifest, config: Config) -> str:
-    """Return advice on how to override the manifest while keeping the load's other properties."""
+    """Return the hint for a user whose setting contradicts the manifest: pass ``--ignore-manifest``, plus ``-p`` flags
+    for the values that the manifest would have supplied."""
     loaded, wanted = {**_defaults_for_omitted_properties(config), **manifest.properties}, config.everything()
     names = (
         name
@@ -402,9 +416,10 @@ def _parameter_warnings(manifest: Manifest, config: Config, table: str) -> Itera
 
 
 def _with_absent_record_reads(config: Config, records: int, advice: str) -> Config:
-    """Convert a ``recordcount`` above the loaded count into reads of absent records, as go-ycsb scripts intend.
+    """Handle a ``recordcount`` that exceeds the table's number of ``records``.
 
-    Raises ``PropertyError`` unless this is a plain read-only run in go-ycsb mode.
+    go-ycsb scripts do this on purpose, to read keys that do not exist. So for a plain read-only run in go-ycsb mode,
+    return a configuration with the equivalent ``absentreadfraction``. Otherwise raise ``PropertyError``.
     """
     wanted = config.integer("recordcount")
     values = {"recordcount": str(records), "absentreadfraction": f"{1 - records / wanted:.6g}"}

@@ -14,8 +14,8 @@ if TYPE_CHECKING:
 __all__ = ["SuspectRanges", "merge_ranges"]
 
 _MAX_STORED_RANGES = 32
-"""The maximum number of ranges of each kind to store in a checkpoint, which must fit in a few kB. Beyond that, the
-closest ranges are merged."""
+"""The maximum length of each list of possibly lost record ranges in a checkpoint, which must fit in a few kB. In a
+longer list, the closest ranges are merged."""
 
 
 def merge_ranges(ranges: Iterable[range], gap: int = 0) -> list[range]:
@@ -34,11 +34,11 @@ class SuspectRanges:
     """The ranges of record numbers in which a load may have lost records."""
 
     interruptions: Sequence[range] = ()
-    """The record ranges that were being written when a connection broke, a server changed its role or a load ended, and
-    those with known losses."""
+    """The record ranges most at risk of loss: those being written when a connection broke, a server failed over or a
+    load ended. Ranges with confirmed losses are listed here too."""
     stalls: Sequence[range] = ()
-    """The record ranges that were being written when operations stalled. Behind a proxy, a stall may be the only sign
-    of a server restart, though it rarely means one."""
+    """The record ranges that were being written when operations stalled. Most stalls are harmless, but behind a proxy a
+    stall can be the only sign of a server restart."""
 
     def __bool__(self) -> bool:
         return bool(self.interruptions or self.stalls)

@@ -37,8 +37,8 @@ if TYPE_CHECKING:
 __all__ = ["Checkpointer", "read_checkpoints", "read_suspect_ranges", "suspect_ranges_for_resume"]
 
 FORMAT = Format("load progress", 2, key="format")
-"""The format of a load checkpoint. Version 2 is a JSON object. Version 1 was the list ``[first, next]``, whose other
-fields were only hashed into its metadata key."""
+"""The storage format of a load checkpoint. Version 2 is a JSON object. Version 1 was a list of two record numbers,
+``[first, next]``."""
 
 
 _WRITE_TIMEOUT_S = 3.0
@@ -49,8 +49,8 @@ def read_checkpoints(
 ) -> dict[str, LoadPart | None]:
     """Return the table's load checkpoints by their metadata keys.
 
-    A value is ``None`` if the checkpoint does not match ``config``: it has another record format or, in format version
-    1, other load properties. Raises ``NotSupportedError`` for a newer format version.
+    A checkpoint maps to ``None`` if its load used another record format than ``config``. A version 1 checkpoint must
+    also match in record range, shard and batch size. Raises ``NotSupportedError`` for a newer format version.
     """
     entries = {name: text for name, text in table.metadata.items() if name.startswith(CHECKPOINT_PREFIX)}
     return {name: _parse_checkpoint(config, name, text, loaded_with) for name, text in entries.items()}
@@ -86,10 +86,10 @@ def read_suspect_ranges(table: Table, names: Iterable[str]) -> SuspectRanges:
 
 
 def suspect_ranges_for_resume(table: Table, config: Config, start: int) -> SuspectRanges:
-    """Return the ranges to check for lost records before a load resumes at ``start``.
+    """Return the record ranges to check for data loss before a load resumes at ``start``.
 
-    These include the last record of each checkpoint. The load generator may have died together with the server, and the
-    checkpoint may have survived while the last records did not.
+    Besides the ranges that checkpoints mark as possibly lost, this includes the last record before each checkpoint. If
+    ycsbpy crashed together with the server, it had no chance to mark those records.
     """
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
     ends = SuspectRanges.at_records(start - 1, *(part.next - 1 for part in parts.values() if part.next > part.first))
@@ -126,7 +126,7 @@ class Checkpointer(NullObserver):
 
     @property
     def may_have_lost_records(self) -> bool:
-        """Whether a possible failover may have lost acknowledged records that cannot be verified."""
+        """Whether the load has seen signs of a failover, and has no way to verify that its records survived."""
         failover_watch = self.failover_watch
         if not self.is_unverifiable or not (failover_watch.server_loss_count or failover_watch.has_lost_metadata):
             return False
@@ -184,8 +184,8 @@ class Checkpointer(NullObserver):
             )
 
     def _checkpoint_start(self, parts: dict[str, LoadPart | None]) -> int:
-        """Return the first record that the checkpoint covers, including the adjoining records that earlier commands
-        have loaded."""
+        """Return the record number at which the checkpoint's range of loaded records begins. If this load continues an
+        earlier one, that is where the earlier load began."""
         part = self.part
         earlier = [each for each in parts.values() if each is not None and each.end == part.end]
         firsts = [each.first for each in earlier if first_unwritten_record(earlier, each.first) >= part.first]
@@ -287,7 +287,8 @@ class Checkpointer(NullObserver):
         return json.dumps(checkpoint)
 
     async def _delete_checkpoints_beyond(self, record: int) -> None:
-        """Delete this load's checkpoints from other shards or earlier commands that are ahead of ``record``."""
+        """Delete the checkpoints of other shards or earlier attempts that claim progress beyond ``record``, so that
+        ``--resume`` does not skip lost records."""
         others = {
             name: part for name, part in read_checkpoints(self._table, self._config).items() if name != self._name
         }
@@ -297,8 +298,10 @@ class Checkpointer(NullObserver):
 
 
 def _first_written_record(parts: list[LoadPart], end: int) -> int:
-    """Return the first record of the contiguous range up to ``end`` that the checkpoints show as written. For a shard,
-    its own records suffice."""
+    """Return the lowest record number from which the checkpoints show everything up to ``end`` as loaded.
+
+    One shard's checkpoint is enough evidence, even if other shards lag behind.
+    """
     return min(
         [end, *(part.first for part in parts if part.next >= end or first_unwritten_record(parts, part.first) >= end)]
     )

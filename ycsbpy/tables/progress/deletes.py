@@ -1,8 +1,7 @@
-"""Tracks in the table's metadata which records runs have deleted, so that later commands can tell deletes from data
-loss.
+"""Tracks deleted records in the table's metadata, so that later commands can distinguish deletes from data loss.
 
-Keys are hashed, so a later command could not work this out from them. A run updates the metadata once a second. If the
-run is killed, missing records beyond the recorded range are *in doubt*: either deleted or lost.
+The remaining keys do not reveal which record numbers were deleted, because keys are hashed. A run updates the metadata
+once a second. If the run is killed, missing records beyond the recorded range are *in doubt*: either deleted or lost.
 """
 
 from __future__ import annotations
@@ -43,8 +42,8 @@ __all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "track_deletes
 FORMAT = Format("note of deletes", key="format")
 
 _MAX_UNRECORDED_INTERVALS = 10
-"""The number of one-second intervals for which a killed run may have deleted records without recording them. More
-missing records suggest data loss."""
+"""How many seconds' worth of deletes a killed run may have failed to record. If more records are missing, data loss is
+suspected."""
 _MAX_IN_FLIGHT_DELETES = 4096
 _FINAL_READ_TIMEOUT_S = 2.0
 
@@ -90,10 +89,10 @@ class DeletedRanges:
 
 
 class _UnfinishedRun(NamedTuple):
-    """The delete progress of a run that was killed or is still running.
+    """The last recorded delete progress of a run that was killed or is still running.
 
-    The records before ``next`` are deleted, and probably at most ``max_likely_deletes`` more. Up to ``in_flight``
-    deletes were pending, and may have completed in any order.
+    All records below ``next`` are deleted. ``max_likely_deletes`` estimates how many more the run can have deleted
+    since. Up to ``in_flight`` deletes ran concurrently, and may have completed in any order.
     """
 
     next: int
@@ -167,7 +166,8 @@ def _parse_number(value: object) -> int:
 
 
 async def _find_end_of_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedRun) -> int:
-    """Return the number after the last record that an unfinished run appears to have deleted."""
+    """Find out how far a killed or still running run got with its deletes, by reading records. Return the last deleted
+    record number plus one."""
     records = initial_records(workload)
     first = await first_existing_record(driver, workload, run.next, max(1, len(records)), search_beyond=True)
     if first is None:
@@ -207,8 +207,8 @@ class _DeleteTracker:
         await self._write(done, _UnfinishedRun(done, self._in_flight, likely))
 
     async def end(self, driver: Driver | SyncDriver) -> None:
-        """Store the final deleted range. The last records are read first, as their deletes may have failed or not
-        run."""
+        """Store the range of deleted records when the run ends. The run's last deletes may have failed or never been
+        sent, so reads first confirm where the range ends."""
         self._update_next_to_delete()
         first, done = initial_records(self._workload).start, self._next_to_delete
         with suppress(ClusterError, TimeoutError):

@@ -46,10 +46,11 @@ _PROGRESS_INTERVAL_S = 5.0
 
 
 class _PendingInserts(NamedTuple):
-    """The position from which the results of a shard's inserts are unknown.
+    """The point from which a shard's inserts have unknown results. The field names are stored as JSON keys.
 
-    ``insert`` is the sequence number of the first such insert, and ``record`` is its record number. ``may_be_sent`` is
-    false if the shard ended before sending any of these inserts.
+    ``insert`` is the sequence number of the first unfinished insert, and ``record`` is its record number.
+    ``may_be_sent`` is false if the shard ended before sending that insert. ``numbering`` holds the settings that map
+    inserts to record numbers.
     """
 
     insert: int
@@ -74,8 +75,8 @@ def _metadata_key(shard: int) -> str:
 def _serialize(entry: _ShardInsertState) -> str:
     """Serialise a shard's unacknowledged inserts as compact JSON.
 
-    Each record range is a list of its distance from the previous range and its length. If the range may also contain
-    acknowledged records, a third number limits how many may be missing.
+    Each record range becomes ``[distance from the previous range, length]``. A range that also covers acknowledged
+    records gets a third element: the maximum number of missing records.
     """
     gaps, previous_stop = [], 0
     for gap in entry.gaps.merge_down_to(MAX_GAPS):
@@ -124,7 +125,8 @@ def _read_shard_states(table: Table) -> list[_ShardInsertState]:
 
 
 def _collect_gaps(entries: Iterable[_ShardInsertState], workload: CoreWorkload, end: int) -> RecordGaps:
-    """Return the records below ``end`` whose inserts the metadata entries do not show as acknowledged."""
+    """Combine the shards' stored states into the record ranges below ``end`` whose inserts failed or were still
+    pending."""
     gaps: list[RecordGap] = []
     for entry in entries:
         gaps += entry.gaps
@@ -150,10 +152,10 @@ def _pending_records(pending: _PendingInserts, workload: CoreWorkload, end: int)
 
 
 async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:
-    """Return the number after the last acknowledged insert according to the metadata, or 0.
+    """Return the highest record number that the metadata shows as inserted by runs, plus one.
 
-    ``loaded`` is the first record that runs inserted. If none of their records exists, another tool has reloaded the
-    table, and the result is 0.
+    ``loaded`` is the number of records that the load wrote. Return 0 if runs have added none. Also return 0 if the
+    added records no longer exist, as after another tool has reloaded the table.
     """
     end = max((entry.end for entry in _read_shard_states(table)), default=0)
     if end > loaded and await sample_missing_fraction(driver, workload, range(loaded, end)) != 1:
@@ -183,10 +185,11 @@ async def narrow_insert_gaps(
     max_reads: int = MAX_COUNT,
     notify: Callable[[str], None] = lambda _: None,
 ) -> RecordGaps:
-    """Return the ranges within ``records`` to skip because their inserts were not acknowledged.
+    """Return the ranges within ``records`` that must be skipped, because their inserts were not acknowledged.
 
-    A range that may also contain acknowledged records is read, and reduced to its missing records. If more are missing
-    than the range has unacknowledged inserts, the excess is not skipped, so that a later read reports the loss.
+    Some stored ranges are approximate, and also cover acknowledged records. Their records are read, and only the
+    missing ones are skipped. No more records are skipped than a range has unacknowledged inserts, so that real data
+    loss is still reported.
     """
     known = insert_tracker(workload).all_gaps().within(records)
     all_reads = min(max_reads, known.size - known.only_exact().size)

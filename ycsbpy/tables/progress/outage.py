@@ -31,8 +31,11 @@ _POLL_S, _PROGRESS_DELAY_S = 0.5, 5.0
 async def retry_after_outage(
     call: Callable[[], Awaitable[T]], table: Table, config: Config, notify: Callable[[str], None]
 ) -> T:
-    """Await an idempotent call. After a ``ClusterError``, wait until the table's metadata can be read, and call again.
-    A transient error is retried with a backoff, until the pauses add up to the longest allowed outage."""
+    """Await an idempotent ``call``, and retry it after a database outage.
+
+    After a transient ``ClusterError``, pause with exponential backoff, and wait until the database responds. Give up
+    once the pauses add up to the maximum outage configured for loads.
+    """
     max_outage_s = max_load_outage(config) or None
     pause_s, paused_s, unclassified = _FIRST_PAUSE_S, 0.0, 0
     while True:

@@ -86,8 +86,10 @@ async def plan_repair(
 
 
 def _repair_load_config(config: Config, part: LoadPart, records: range, min_record: int) -> Config:
-    """Return the configuration of a load that writes this shard's part of ``records``, and nothing below
-    ``min_record``."""
+    """Return the configuration for a small load that rewrites this shard's records within the lost range ``records``.
+
+    The load may start earlier, at a batch boundary, but never below ``min_record``.
+    """
     batches, index = divmod(records.start - part.first, part.batch)
     start, shard = records.start - index, Shard((part.shard - batches) % part.shards, part.shards)
     if part.shards == 1 or start < min_record:

@@ -20,14 +20,15 @@ __all__ = ["FailoverWatch"]
 
 _STALL_THRESHOLD_NS = 500_000_000
 _ROLLBACK_DETECTION_WINDOWS = 4
-"""The number of recent time windows whose records count as possibly lost after a metadata rollback. A command may need
-this long to notice the rollback."""
+"""The number of measurement intervals that may pass before a lost metadata write is noticed. The records written in
+that time then count as possibly lost too."""
 
 
 class FailoverWatch:
-    """Tracks the record ranges in which a restart or failover may have lost one load generator's writes.
+    """Tracks which records a load was writing when the database may have restarted or failed over.
 
-    ``part`` is the range to load. If this process stalls for ``heartbeat_timeout_s``, other commands consider it dead.
+    ``part`` is the record range that this process loads. ``heartbeat_timeout_s`` is how long this process can be paused
+    before other commands consider it dead.
     """
 
     def __init__(self, part: LoadPart, workload: Workload, heartbeat_timeout_s: float) -> None:
@@ -67,9 +68,10 @@ class FailoverWatch:
         )
 
     def explains_missing_metadata(self) -> bool:
-        """Return whether a failover is the only explanation for the table's missing metadata.
+        """Return whether the table's metadata can only have disappeared through a failover.
 
-        If this process has stalled, another command may instead have taken it for dead and dropped the table.
+        That requires a lost server, and that this process was never paused for long. During a pause, another command
+        could have considered this process dead and dropped the table.
         """
         return self.server_loss_count > 0 and not self._has_stalled()
 
@@ -95,6 +97,6 @@ class FailoverWatch:
 
 
 def _tracks_each_insert(workload: Workload) -> TypeGuard[CoreWorkload]:
-    """Return whether the workload records the outcome of each insert of a load. Other workloads only count the inserts
-    up to the first that has not succeeded."""
+    """Return whether the workload records the outcome of each insert of a load. Other workloads report only how many
+    inserts succeeded before the first failed or pending one."""
     return isinstance(workload, CoreWorkload) and type(workload).loaded_operations is CoreWorkload.loaded_operations

@@ -51,8 +51,8 @@ _DISTANT_PROBE_OFFSETS = [
 ]
 
 LOOKAHEAD_OFFSETS = [*range(MIN_UNUSED_RECORDS), *_DISTANT_PROBE_OFFSETS]
-"""The distances beyond a table's apparent last record at which reads confirm that no later record exists. The largest
-are about 60 million records."""
+"""The offsets at which to probe past a table's apparent last record, to confirm that it really is the last. They reach
+about 60 million records ahead."""
 
 
 async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
@@ -76,7 +76,8 @@ async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, s
 
 
 async def _end_of_records(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
-    """Return the first free number from ``start`` on, assuming that the records have no gaps."""
+    """Binary-search for the first unused record number from ``start`` on, assuming that records are numbered without
+    gaps."""
     step = 1
     while start + step < MAX_COUNT and await _exists(driver, workload, start + step - 1):
         step *= 2
@@ -93,10 +94,10 @@ async def _end_of_records(driver: Driver | SyncDriver, workload: Workload, start
 async def first_existing_record(
     driver: Driver | SyncDriver, workload: Workload, start: int, size: int, *, search_beyond: bool
 ) -> int | None:
-    """Return the number of the first existing record from ``start`` on, or ``None``.
+    """Return the number of the first existing record from ``start`` on, or ``None`` if probing finds none.
 
-    The next ``size`` numbers are probed densely. With ``search_beyond``, the search continues beyond them, because a
-    killed run may have deleted more.
+    The search covers ``size`` record numbers. With ``search_beyond``, it continues past them in larger steps, because a
+    killed run may have deleted more records than it recorded.
     """
     gaps = possibly_missing_records(workload).only_exact()
 

@@ -34,13 +34,18 @@ __all__ = ["AcknowledgedRecords", "LostRecordSearch", "LostRecords", "has_number
 _MIN_SEARCH_MARGIN = 4096
 _READ_BATCH_SIZE = 256
 _MAX_EXHAUSTIVE_READS = 1_000_000
-"""The size up to which a range of lost records is read in full. Beyond it, the search skips ahead to find the end."""
+"""The maximum number of records to read one by one in a lost range. In a longer range, the search skips ahead to find
+where the loss ends."""
 _PROBES_BEFORE_FAILURE, _PROBES_PER_STALL, _MAX_PROBED_GAPS = 64, 192, 64
-"""Limits for spot checks: the records to read just before a stall or failed insert, the records to read within a stall,
-and the ranges of failed inserts to check."""
+"""Limits for the spot checks that look for lost records, in order:
+
+- the number of records to read just before a stall or a failed insert;
+- the number of records to read among those written during a stall;
+- the number of ranges of failed inserts to check.
+"""
 _LOOKBACK_DISTANCES = [round(2 ** (step / 4)) for step in range(4, 64)]
-"""The distances before a suspected failover at which single records are spot-checked for loss, in multiples of
-``search_margin``."""
+"""How far before a suspected failover to spot-check for lost records. Each factor is multiplied by ``search_margin`` to
+give a distance in records."""
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
@@ -65,7 +70,8 @@ def has_numbered_records(workload: Workload) -> bool:
 class AcknowledgedRecords:
     """The records of one shard whose inserts were acknowledged, and which must therefore exist.
 
-    A record's *rank* is its index in this set. Searching by rank skips other shards' records and failed inserts.
+    The records are indexed consecutively from 0, so that a search by index skips other shards' records and failed
+    inserts.
     """
 
     def __init__(self, part: LoadPart, ranges: Iterable[range]) -> None:
@@ -162,8 +168,8 @@ class LostRecordSearch:
         return False
 
     def _choose_spot_checks(self, suspects: SuspectRanges) -> list[int]:
-        """Choose records to spot-check where a loss is possible but unlikely. Return their indexes among the
-        acknowledged records."""
+        """Choose records to spot-check for data loss: an even sample of the load, plus records near failovers, stalls
+        and failed inserts. Return their indexes among the acknowledged records."""
         records = self._records
         ranks = _evenly_spaced(range(len(records)), SAMPLE_SIZE)
         for span in map(records.ranks, suspects.interruptions):
@@ -177,9 +183,11 @@ class LostRecordSearch:
         return sorted(ranks)
 
     async def _scan_from(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
-        """Scan for missing records upward (1) or downward (-1) from ``start``, and return where the scan stopped.
+        """Read records from the index ``start`` on, and add the missing ones to ``lost``. Return the index where the
+        scan stopped.
 
-        Read ``at_least`` records, and continue until enough consecutive records exist.
+        ``direction`` is 1 for upward or -1 for downward. After ``at_least`` records, the scan stops at a long enough
+        series of existing records. It never passes ``limit``.
         """
         max_distance = (limit - start) * direction
         distance, wanted = 0, at_least + self._margin
@@ -206,8 +214,8 @@ class LostRecordSearch:
         self.lost.missing += missing
 
     async def _missing_ranks(self, ranks: Sequence[int]) -> list[int]:
-        """Read records by rank (index among the acknowledged records), and return the ranks of the missing ones.
-        Invalid ranks are ignored."""
+        """Read the acknowledged records at the given indexes, and return the indexes of those that are missing. Indexes
+        out of range are ignored."""
         ranks, missing = [rank for rank in ranks if 0 <= rank < len(self._records)], []
         for at in range(0, len(ranks), _READ_BATCH_SIZE):
             some = ranks[at : at + _READ_BATCH_SIZE]

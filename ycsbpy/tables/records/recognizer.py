@@ -49,7 +49,8 @@ class RecordRecognizer:
     def is_benchmark_record(self, key: bytes, row: Row | None) -> bool:
         """Return whether a key and its row look like a benchmark record.
 
-        Applications may have a ``field1`` too, so a row whose key is not numbered must have ``field0``.
+        All fields must have benchmark names, such as ``field1``. Applications use such names too, so the record must
+        also have a key like ``user123``, or a ``field0``.
         """
         if not row or not all(map(self.is_benchmark_field, row)):
             return False

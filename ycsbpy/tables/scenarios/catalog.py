@@ -18,7 +18,10 @@ __all__ = ["KeyValueScenarioCatalog", "ScenarioCatalog"]
 
 
 class ScenarioCatalog(Catalog):
-    """A catalog that presents a scenario's tables as one table. Metadata is stored under the ``table`` property."""
+    """Manages all of a scenario's tables as a unit, through the interface for a single YCSB table.
+
+    Their shared metadata is stored under the name in the ``table`` property.
+    """
 
     _ycsbpy_drops_whole = True
 
@@ -46,7 +49,8 @@ class ScenarioCatalog(Catalog):
         await self.dropper.record_remaining_objects()
 
     async def is_empty(self, table: str) -> bool:
-        """Return whether all of the scenario's tables are empty. False if it declares none, as its data are unknown."""
+        """Return whether all of the scenario's declared tables are empty. Return False if it declares no tables,
+        because its data could then be anywhere."""
         return bool(self.table_names) and await self.table_manager.are_empty(self.table_names)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
@@ -54,11 +58,15 @@ class ScenarioCatalog(Catalog):
 
 
 class KeyValueScenarioCatalog(ScenarioCatalog):
-    """The catalog for a scenario without ``tables=``, whose key-value table is created on first use."""
+    """Manages the data of a scenario that declares no tables. Its ``get`` and ``put`` calls use one key-value table,
+    which is created on first use."""
 
     async def is_empty(self, table: str) -> bool:
-        """Return whether the scenario has no data. If there is no key-value table, a manifest counts as evidence of
-        data in other tables."""
+        """Return whether the scenario's key-value table is empty.
+
+        If that table does not exist, the scenario may have written to other tables. It then counts as empty only if no
+        load has stored a manifest.
+        """
         if await self.table_manager.has_key_table(table):
             return await self._catalog.is_empty(table)
         return self.inventory.uses_metadata and MANIFEST_ENTRY not in await self.notes(table)

@@ -72,7 +72,8 @@ class ScenarioDropper:
         return "\n".join([*lines, "Delete?"])
 
     async def drop(self, selection: Selection) -> Sequence[str]:
-        """Drop the scenario's objects, and return the lines to print. Even ``--all-keys`` drops no other object."""
+        """Drop the database objects that the scenario owns, and return messages for the user. The user's own objects
+        are never dropped, even with ``--all-keys``."""
         recorded = await self._require_ownership()
         ownership, kept = await self._plan_drop(recorded)
         not_found = await self._describe_missing(recorded, [*ownership.created.objects, *kept])
@@ -101,7 +102,8 @@ class ScenarioDropper:
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
 
     async def record_remaining_objects(self) -> None:
-        """Record the owned objects that survived the drop. Call this after the old metadata has been deleted."""
+        """Store the list of the scenario's objects that the drop did not delete, so that the scenario still owns them.
+        Call this after the old metadata has been deleted."""
         if self._remaining_objects != CreatedObjects():
             await self._inventory.write(self._remaining_objects)
 
@@ -147,7 +149,8 @@ class ScenarioDropper:
         return ownership
 
     async def _plan_drop(self, ownership: Ownership) -> tuple[Ownership, KeptObjects]:
-        """Divide the objects into those to delete (as an ``Ownership``) and those to keep."""
+        """Decide what a drop deletes. Return ``ownership`` updated to list the objects to delete, and the objects to
+        leave in place with their reasons."""
         created, kept = await self._inventory.verify_objects(ownership)
         if created.lacks_object_list and (created.is_schema_ready or ownership.owned_tables):
             kept = await find_unrecorded_objects(self._table_manager, self._inventory.scenario) | kept
@@ -197,8 +200,8 @@ class ScenarioDropper:
         await manager.drop(tables, objects, notify, all_or_nothing=self._can_validate_drop_hook(ownership))
 
     def _can_validate_drop_hook(self, ownership: Ownership) -> bool:
-        """Return whether the ``before_drop`` hook can be restricted to the scenario's own objects. That requires a
-        complete list of them."""
+        """Return whether ycsbpy can check that the ``before_drop`` hook removes only the scenario's own objects. That
+        requires a complete list of the objects that the load has created."""
         return (
             self._table_manager.has_non_table_objects
             and self._inventory.workload.needs_load
@@ -208,8 +211,8 @@ class ScenarioDropper:
     def _should_call_before_drop(self, ownership: Ownership) -> bool:
         """Return whether to call the scenario's ``before_drop`` hook.
 
-        If the schema was not fully created, the names in the hook may refer to the user's objects. The hook then runs
-        only if it can be restricted to the scenario's own objects.
+        If creating the schema failed, a table that the hook drops may be a user's table of the same name. The hook then
+        runs only if its statements can be checked against the list of the scenario's objects.
         """
         if not self._has_before_drop:
             return False
@@ -234,8 +237,8 @@ class ScenarioDropper:
     # -- messages
 
     async def _describe_retained_objects(self, ownership: Ownership, kept: KeptObjects) -> list[str]:
-        """Describe the objects that the drop leaves in place, with reasons. Indexes and triggers of known tables are
-        not listed separately."""
+        """Describe the objects that the drop leaves in place, with reasons. An index or trigger is omitted if its table
+        is itself dropped or listed."""
         unnamed = await self._undeclared_tables(ownership)
         proven = await self._table_manager.verified_tables(ownership.created.tables, unnamed)
         texts = [f"{text}, which tables= does not name any more" for text in self._format_by_kind(proven, [])]
@@ -247,8 +250,11 @@ class ScenarioDropper:
         return texts
 
     async def _describe_missing(self, ownership: Ownership, existing: Iterable[DatabaseObject]) -> list[str]:
-        """Describe the objects that the load created but that no longer exist. Redis key prefixes are skipped, as they
-        may just have no keys."""
+        """Describe the objects that the load created but that no longer exist.
+
+        On Redis, a "table" is a key prefix. It is never reported, because an empty prefix cannot be distinguished from
+        a missing one.
+        """
         present = {
             *ownership.existing_tables,
             *await self._undeclared_tables(ownership),

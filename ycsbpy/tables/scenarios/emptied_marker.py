@@ -1,4 +1,5 @@
-"""Records why a scenario's tables may be empty, so that the next run can distinguish a drained queue from data loss."""
+"""Records in the metadata that a scenario's run may have emptied its tables, as a queue consumer does. The next run
+then does not mistake the empty tables for data loss."""
 
 from __future__ import annotations
 
@@ -26,7 +27,10 @@ async def record_run_start(table: Table) -> None:
 
 
 async def record_run_end(table: Table) -> None:
-    """Remove the "emptied" marker unless the tables are empty. Raises ``ClusterError`` or ``TimeoutError``."""
+    """After a run, delete the metadata entry that allows the tables to be empty, if they still have rows.
+
+    Raises ``ClusterError`` or ``TimeoutError``.
+    """
     if EMPTIED_MARKER not in table.written_metadata or table.is_lost:
         return
     async with asyncio.timeout(_CHECK_TIMEOUT_S):

@@ -64,7 +64,8 @@ def _sample_keys(config: ScenarioConfig, *, load_only: bool) -> set[bytes]:
 
 
 def _key_group(key: bytes) -> bytes:
-    """Return the prefix by which keys are grouped: the first word and its separator, or else the first byte."""
+    """Return the prefix by which similar keys are grouped, such as ``order/`` for ``order/17``. If the key does not
+    start with a word and a separator, return its first byte."""
     word = _WORD_AND_SEPARATOR_PATTERN.match(key)
     return word[0] if word else key[:1]
 
@@ -87,9 +88,10 @@ def _prefix_pattern(keys: Collection[bytes]) -> bytes | None:
 
 
 def _binary_layout_pattern(keys: Collection[bytes]) -> bytes:
-    """Return a regular expression for the length and the tags of binary keys.
+    """Return a regular expression for binary keys with the same layout as the sample ``keys``.
 
-    A tag is a letter or symbol at a fixed offset, such as the ``I`` or ``D`` after an inode number.
+    It matches their length, and any type letters or symbols at fixed offsets, such as an ``I`` or ``D`` after an inode
+    number.
     """
     expression = b""
     for column in zip(*keys, strict=False):  # as far as the shortest key goes

@@ -1,7 +1,7 @@
-"""Decides which objects a scenario owns if an earlier release, with less exact metadata, has loaded it.
+"""Decides which database objects a scenario owns if an earlier release, with less exact metadata, has loaded it.
 
-The statements in the scenario's source code serve as evidence. They can only protect an object from a drop, and never
-make the scenario its owner.
+The decision uses the SQL statements in the scenario's source code. To be safe, a statement can only exclude an object
+from a drop, and never add one.
 """
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
@@ -28,9 +28,9 @@ _VERSIONS_WITHOUT_OBJECT_LIST = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
 
 def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
-    """Infer the list of created objects for a load that stored only a manifest.
+    """Return a substitute for the list of created database objects, for a load that did not store one.
 
-    Before 0.6.0, that was true of every load without ``tables=``.
+    Before version 0.6.0, only scenarios with ``tables=`` stored the list.
     """
     stored = json.loads(manifest)
     is_old = str(stored.get("version")).startswith(_VERSIONS_WITHOUT_OBJECT_LIST)
@@ -42,10 +42,12 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
 async def split_legacy_objects(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
 ) -> tuple[CreatedObjects, KeptObjects]:
-    """Split a pre-0.7.0 list of created objects into those that the scenario owns and those that a drop must leave.
+    """Correct a list of created objects from before version 0.7.0, which may include objects that the load did not
+    create.
 
-    Objects that a ``before_run`` hook may have created or renamed are not owned. The hook may since have been removed
-    from the scenario, so a table stays owned only if the load's statements create it.
+    Return the objects that the scenario owns, and those that a drop must leave in place. Whatever a ``before_run`` hook
+    may have created or renamed is left in place. So is any table that the load's statements do not create, because it
+    may come from a hook that has since been removed.
     """
     created_objects = replace(created_objects, hook_checksums={})
     if not (created_objects.objects or scenario._writing_before_run_steps):

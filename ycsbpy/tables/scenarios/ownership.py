@@ -34,7 +34,7 @@ __all__ = ["ObjectInventory", "Ownership", "format_object_names", "use_schema_gu
 
 @dataclass(frozen=True, slots=True)
 class Ownership:
-    """A comparison of the tables that a scenario is recorded to have created with those that exist now."""
+    """Which of a scenario's tables it has created itself, which belong to someone else, and which are missing."""
 
     created: CreatedObjects
     """The objects that the metadata lists as created by the scenario, minus any that an earlier release listed
@@ -49,8 +49,8 @@ class Ownership:
     owned_tables: Sequence[str]
     """The existing tables that the scenario is proven to have created."""
     missing_tables: Sequence[str]
-    """The declared tables that do not exist. A Redis key prefix that the load has recorded never counts as missing, as
-    it may just have no keys."""
+    """The tables that the scenario declares but that do not exist. On Redis, where a table is a key prefix, a loaded
+    prefix without keys counts as empty, not as missing."""
 
     @property
     def unowned_tables(self) -> list[str]:
@@ -68,7 +68,8 @@ class Ownership:
 
 
 class ObjectInventory:
-    """Reads and writes the metadata about a scenario's objects, and compares it with the database."""
+    """Tracks which tables and other database objects a scenario has created. It stores their list in the metadata, and
+    compares the list with the database."""
 
     def __init__(
         self,
@@ -112,9 +113,10 @@ class ObjectInventory:
             self._in_memory_created_objects = created
 
     async def restore_created_objects(self) -> None:
-        """Rewrite the list of created objects if the database has lost it, as Redis does on a restart.
+        """Store the list of the scenario's objects again if the database has lost it, as Redis does on a restart.
 
-        Data written since the loss can then be dropped, and the next load replaces it.
+        Without the list, the data written after the restart would count as the user's, and could be neither dropped nor
+        reloaded.
         """
         if not self._last_created_objects_json or CREATED_OBJECTS_ENTRY in await self.read_metadata():
             return
@@ -152,8 +154,8 @@ class ObjectInventory:
         return Ownership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
 
     async def verify_objects(self, state: Ownership) -> tuple[CreatedObjects, KeptObjects]:
-        """Verify the recorded objects against the database. Return those still owned, and those that a drop must
-        keep."""
+        """Check which of the objects listed in the metadata still exist. Return the objects that the scenario still
+        owns, and those that a drop must leave in place, such as an index that someone has replaced."""
         manager = self.table_manager
         if not manager.has_non_table_objects:
             return state.created, {}
@@ -196,8 +198,10 @@ class ObjectInventory:
         return await self.table_manager.table_ids() - {"", *map(self.table_manager.table_id_of, identities)}
 
     async def without_renamed_user_tables(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
-        """Return ``names`` without those that now refer to a renamed table of the user, which the scenario must not
-        own."""
+        """Return ``names`` without the user's tables, which are recognised by their internal ids.
+
+        This keeps a scenario from taking over a user's table that was renamed to one of the scenario's table names.
+        """
         present = await self.table_manager.identities(names) if unowned_table_ids else {}
         return [
             name for name in names if self.table_manager.table_id_of(present.get(name, "")) not in unowned_table_ids
@@ -213,7 +217,8 @@ class ObjectInventory:
                 self.absent_tables = absent
 
     async def claim_new_tables(self) -> None:
-        """Record the tables created since ``remember_absent_tables`` as owned, so that they can be dropped."""
+        """Record the declared tables that have appeared during this run as the scenario's, so that a later drop may
+        delete them."""
         names = list(await self.table_manager.identities(sorted(self.absent_tables)))
         if appeared := await self.table_manager.take_ownership(
             await self.without_renamed_user_tables(names, self._table_ids_before_run)
@@ -252,7 +257,8 @@ class ObjectInventory:
         return UsageError(f"{await self.explain_unowned(state)}, {consequence}; if nobody needs the data, {way}")
 
     async def _other_owner(self, state: Ownership) -> str:
-        """Return the ``--table`` value of another load that owns the conflicting tables, or an empty string."""
+        """Find out whether a load with another ``--table`` value has created all of ``state.unowned_tables``. Return
+        that value, or an empty string."""
         foreign = {name: state.existing_tables[name] for name in state.unowned_tables}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
             for other, text in (

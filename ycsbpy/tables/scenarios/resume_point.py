@@ -1,11 +1,11 @@
 """Decides whether a scenario's load is complete, and where ``--resume`` continues it.
 
-A scenario's records cannot be looked up. Only two things prove that they exist: a load without any sign of a failover,
-or a batch log that is committed together with the records. After a possible failover, a load without a batch log resets
-its checkpoint to the start.
+ycsbpy cannot read a scenario's records back, because it does not know their keys. It relies on the *batch log* instead:
+a table in which each batch commits a row together with its records. Without that log, a load is trusted only if there
+was no sign of a failover. Otherwise its checkpoint is reset to the start.
 
-Without the log, ``--resume`` must rewrite records that may already exist. It then rejects every call that is not
-idempotent (``scenario/idempotent_db.py``).
+Without the log, ``--resume`` must also rewrite records that may already exist. It then rejects every database call that
+is not idempotent (``scenario/idempotent_db.py``).
 """
 
 from __future__ import annotations
@@ -50,7 +50,10 @@ class ResumePoint(NamedTuple):
 
 
 def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
-    """Return advice on restarting a load from scratch. ycsbpy can delete only declared tables and key-value data."""
+    """Return advice on restarting a scenario's load from scratch.
+
+    ycsbpy can delete declared tables and key-value data itself. For other data, the advice is to remove them by hand.
+    """
     if has_only_keys:
         return "to start over, delete its keys with ycsbpy drop, and load without --resume"
     if table is not None and isinstance(table.catalog, ScenarioCatalog) and table.catalog.table_names:
@@ -135,7 +138,8 @@ def _has_skipped_records(log: LoadLog, steps: Sequence[NumberedStep]) -> bool:
 
 
 def _has_ended_cleanly(table: Table, parts: dict[str, LoadPart], this_part: LoadPart, start: int) -> bool:
-    """Return whether earlier loads are known to have written no record from ``start`` on, as after Ctrl-C."""
+    """Return whether earlier loads stopped exactly at the record ``start``, as after Ctrl-C. If so, resuming there
+    writes no record twice."""
     if this_part.shards > 1:
         parts = {
             name: part

@@ -40,16 +40,17 @@ __all__ = [
 ]
 
 _SCHEMA_TIMEOUT_S, _TIMEOUT_PER_TABLE_S, _POLL_INTERVAL_S = 120.0, 2.0, 0.1
-"""The base timeout, extra timeout per table, and poll interval while waiting for the first shard's schema."""
+"""The timing for shards that wait while the first shard creates the tables: the base timeout, the extra timeout per
+table, and the poll interval."""
 _SERVER_RESTART_TIMEOUT_S = 5.0
 _DROPDATA_ADVICE = "; if an earlier version of ycsbpy has created the object, load -p dropdata=true replaces it"
 _OVERRIDE_ADVICE = "; --ignore-manifest sends it all the same"
 
 
 async def _reuses_tables(tables: ScenarioCatalog, state: Ownership, *, is_only_loader: bool) -> bool:
-    """Return whether the load reuses the existing tables.
+    """Return whether a load can use the scenario's existing tables instead of creating them.
 
-    A sole load generator recreates empty tables, because the schema may have changed.
+    If the tables are empty and no other process is loading, they are recreated, in case their definition has changed.
     """
     if not state.created.is_schema_ready or not state.owned_tables or state.missing_tables:
         return False
@@ -57,8 +58,11 @@ async def _reuses_tables(tables: ScenarioCatalog, state: Ownership, *, is_only_l
 
 
 def _drops_before_schema(inventory: ObjectInventory, state: Ownership) -> bool:
-    """Return whether to drop an earlier load's objects before creating the schema. If the scenario declares no tables,
-    only an unfinished schema is dropped."""
+    """Return whether an earlier load's objects must be dropped before the schema is created.
+
+    That is always so for a scenario with ``tables=``. For other scenarios, it is so only if the earlier load did not
+    finish creating its schema.
+    """
     return bool(inventory.table_names) or (state.has_metadata and not state.created.is_schema_ready)
 
 
@@ -140,8 +144,11 @@ async def guard_schema_changes(
 async def _colliding_tables_in_source(
     inventory: ObjectInventory, state: Ownership, created_objects: CreatedObjects, kept: KeptObjects
 ) -> set[str]:
-    """Return the user's existing tables whose names appear in the ``CREATE`` statements of the schema hook. The source
-    is inspected because the hook was edited after the load."""
+    """Return the user's tables whose names collide with ``CREATE`` statements in the scenario's ``schema`` hook.
+
+    A load records such collisions, but its list is outdated once the hook is edited. So this function reads the hook's
+    source code.
+    """
     created = (
         await inventory.table_manager.find_defined_objects(collect_literals(inventory.scenario.schema_steps.values()))
     ).created
@@ -165,7 +172,8 @@ async def check_no_user_rows_deleted(inventory: ObjectInventory, notify: Notify)
 
 
 def hooks_changed_since_load(created_objects: CreatedObjects, config: LoadConfig) -> list[str]:
-    """Return which of ``schema`` and ``after_load`` are known to have been edited since the load."""
+    """Return the names of the scenario hooks (``schema``, ``after_load``) whose checksums have changed since the
+    load."""
     now = _hook_checksums(config) if created_objects.hook_checksums else {}
     return [name for name, then in (created_objects.hook_checksums or {}).items() if now.get(name, then) != then]
 
@@ -233,11 +241,11 @@ class _SchemaHookCall:
         await asyncio.shield(self._record_result(has_failed=False))
 
     async def check_load_steps(self) -> None:
-        """Raise ``UsageError`` if a load step would write to a user's table that has the same name as a table in the
-        schema.
+        """Raise ``UsageError`` if the load would write to a user's table whose name collides with one of the scenario's
+        tables.
 
-        The check is skipped if the metadata does not list the created objects, because the table may then come from an
-        earlier load.
+        The check needs the stored list of the scenario's objects, and is skipped without it. A user's table could then
+        not be distinguished from the table of an earlier load.
         """
         if (
             self._permissions.colliding_tables
@@ -249,9 +257,10 @@ class _SchemaHookCall:
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _store_stable_identities(self) -> None:
-        """Before a hook runs, store the owned objects' identities in a form that survives a table rebuild.
+        """Before a hook runs, store ids for the scenario's objects that stay valid if the hook rebuilds a table.
 
-        The scenario then still owns a rebuilt table if the command is killed before it records the new identity.
+        A rebuild changes a table's exact id. If the command were killed before storing the new id, the scenario would
+        otherwise no longer own the table.
         """
         before, lasting = self._ownership_before, self._table_manager.stable_identity
         await self._inventory.kept_object_store.write(self._kept_objects)
@@ -275,8 +284,11 @@ class _SchemaHookCall:
         await self._inventory.kept_object_store.write(self._planned_objects | self._kept_objects)
 
     async def _record_failure(self, error: BaseException) -> None:
-        """Record the objects that a hook created before it failed. After the ``schema`` hook, retry briefly, because
-        the server may be restarting."""
+        """Record the objects that a hook created before it failed, so that they can be dropped.
+
+        If the ``schema`` hook failed with a ``ClusterError``, the server may be restarting, so the recording is retried
+        for a few seconds.
+        """
         deadline_s = time.monotonic()
         if isinstance(error, ClusterError) and self._permissions.hook is SchemaHook.SCHEMA:
             deadline_s += _SERVER_RESTART_TIMEOUT_S

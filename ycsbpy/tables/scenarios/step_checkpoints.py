@@ -1,7 +1,7 @@
-"""Checkpoints for a scenario's load that has several steps, or ``after_load``.
+"""Checkpoints for a scenario that has several load functions (steps), or an ``after_load`` hook.
 
 Records are numbered consecutively across the steps (``scenario/load_steps.py``). Changing the steps changes what the
-numbers mean, so each checkpoint lists the steps and their counts.
+numbers mean, so each checkpoint lists the steps and their record counts.
 """
 
 from __future__ import annotations
@@ -38,8 +38,8 @@ class StepCheckpointer(Checkpointer):
         self._end_of_records = load.config.numbered_steps()[-1].record_numbers.stop
 
     async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
-        """Start checkpointing, and delete checkpoints with other record counts, which could be confused with this
-        load."""
+        """Store the manifest and the first checkpoint. Delete the checkpoints of earlier loads of another size, which
+        could be mistaken for this load's progress."""
         others = read_checkpoints(self._table, self._config)
         await super().begin(seed, notify, warn)
         await self._table.delete(*(name for name, part in others.items() if part and part.end != self.part.end))
@@ -76,9 +76,10 @@ def _step_counts(config: LoadConfig) -> list[list[str | int]]:
 
 
 def check_same_steps(table: Table, config: LoadConfig) -> None:
-    """Raise ``UsageError`` if the scenario's load steps differ from those in the checkpoint.
+    """Raise ``UsageError`` if the scenario's load steps have changed since the checkpoint, so that the load cannot
+    resume.
 
-    A single-step load can be resumed as the first of several steps, if the record counts match.
+    One change is allowed: steps may be appended to a single-step load, if the first step keeps its record count.
     """
     counts = _step_counts(config)
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
@@ -97,9 +98,9 @@ def check_same_steps(table: Table, config: LoadConfig) -> None:
 
 
 def added_steps_text(table: Table, config: LoadConfig, parts: list[LoadPart]) -> str:
-    """Describe load work that was added to the scenario after the table was loaded; empty if there is none.
+    """Return a message if the scenario now loads more than it did when the table was loaded, or an empty string.
 
-    Renamed and removed steps are tolerated.
+    A new load step, more records or a new ``after_load`` hook count. Renamed and removed steps do not.
     """
     assert table.manifest is not None
     as_loaded = config.with_value("recordcount", table.manifest.properties["recordcount"], "")
@@ -127,7 +128,8 @@ def added_steps_text(table: Table, config: LoadConfig, parts: list[LoadPart]) ->
 
 
 def _stored_steps(table: Table) -> list[Any] | None:
-    """Return the step names and counts from the checkpoint, or ``None`` if it lists no steps."""
+    """Return the name and record count of each load step, as stored in the table's checkpoint, or ``None`` if it lists
+    no steps."""
     checkpoints = (
         table.parse_metadata_entry(name, FORMAT) or {} for name in table.metadata if name.startswith(CHECKPOINT_PREFIX)
     )
