@@ -123,12 +123,13 @@ class KeyValueCalls(Protocol):
 
     @abstractmethod
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Awaitable[None]:
-        """Write a value. ``ttl`` is the time to live in seconds, for raw data only: 0 never expires, and ``None`` uses
-        ``tikv.ttl``."""
+        """Write a key's value. ``ttl`` is the time to live in seconds, which TiKV supports only with ``tikv.type=raw``.
+        0 never expires, and ``None`` uses ``tikv.ttl``."""
 
     @abstractmethod
     def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Awaitable[None]:
-        """Write several pairs. With raw data, the outcome ``UNKNOWN`` can mean that only some were written."""
+        """Write several key-value pairs. With ``tikv.type=raw`` this is not atomic, so the outcome ``UNKNOWN`` can mean
+        that only some were written."""
 
     @abstractmethod
     def delete(self, key: bytes) -> Awaitable[None]: ...
@@ -168,7 +169,8 @@ class Access(KeyValueCalls, Protocol):
     ) -> Awaitable[tuple[bool, bytes | None]]:
         """Write ``value`` if the key currently has the ``expected`` value, where ``None`` means absent.
 
-        Return whether the value was written, and the previous value. This requires raw data and the atomic mode.
+        Return whether the value was written, and the previous value. This requires ``Scenario(…, atomic=True)``, and on
+        TiKV also ``tikv.type=raw``.
         """
 
     @abstractmethod

@@ -67,8 +67,8 @@ class DriverBase(ABC):
     a cluster."""
 
     has_server: ClassVar[bool] = False
-    """Whether the database runs in other processes, as TiKV does. If so, the report attributes a saturated client
-    thread to Python rather than to the database."""
+    """Whether the database runs in other processes, as TiKV does. If so, a fully busy client thread cannot be doing the
+    database's work, so the report names Python as the bottleneck."""
 
     keeps_data: ClassVar[bool] = True
     """Whether records remain after the process ends. If not, a run first loads them, which is not measured."""

@@ -13,8 +13,8 @@ if TYPE_CHECKING:
 __all__ = ["MAX_CALL_SITE_SAMPLES", "record_call_site"]
 
 MAX_CALL_SITE_SAMPLES = 50
-"""The number of calls of each kind whose source line is recorded. The limit exists because walking the stack is
-slow."""
+"""The number of times that a database call's source line is looked up for the report. Later executions skip the lookup,
+because walking the stack is slow."""
 
 
 def record_call_site(call_sites: set[str]) -> None:

@@ -50,7 +50,7 @@ ignored. ``object`` accepts any value, for compatibility with early plugins."""
 
 _TIKV_CATALOG = "ycsbpy.databases.tikv.catalog:TikvCatalog"
 _TIKV_DATABASE = "ycsbpy.databases.tikv.database:TikvDatabase"
-"""The lazily imported catalog and database classes for every driver with ``needs_tikv``."""
+"""The import path of the ``Database`` subclass for TiKV drivers, which is imported on first use."""
 _TIDB_DATABASE = "ycsbpy.databases.tidb.database:TidbDatabase"
 
 
@@ -62,8 +62,8 @@ class JobIntent:
     config: Config
     table: str
     operations: frozenset[str]
-    """The job's operation names, such as ``READ`` and ``READ_MODIFY_WRITE``, whether batched or not. All names if the
-    workload declares none."""
+    """The operation types that the job uses, such as ``READ``; batched operations have the same names. If the workload
+    does not declare its operations, all types are included."""
     loads_records: bool
     writes: bool
     drops_table: bool
@@ -86,7 +86,8 @@ class JobIntent:
     database: str = ""
     """The database name as the user wrote it, such as ``cockroach``."""
     is_dry_run: bool = False
-    """Whether this is a dry run. The server is then not contacted, so checks warn about its default limits."""
+    """Whether this is a dry run. The server is then not contacted, so the job is compared with a default server's
+    limits, and only warned about."""
 
 
 class Watcher(Protocol):
@@ -96,7 +97,8 @@ class Watcher(Protocol):
     """
 
     async def begin(self, *, reads: bool) -> None:
-        """Take the initial reading. If ``reads`` is false, diagnosis is disabled and no server is queried."""
+        """Read the servers' settings and counters before the phase. If ``reads`` is false, diagnosis is disabled and no
+        server is queried."""
 
     @property
     def servers(self) -> int:
@@ -158,15 +160,18 @@ class Capabilities:
     check_command: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
     """Validates the arguments of ``db.command`` or ``db.sql`` in a dry run. For a script, it returns the statements."""
     scenario_tables: Callable[[Any], ScenarioTableManager] | None = None
-    """Returns the manager of a scenario's ``tables=``, if the database supports them."""
+    """Returns the object that finds and drops the tables that a scenario declares. ``None`` if the database does not
+    support ``tables=``."""
     wait_for_cancellations: Callable[[Any], Awaitable[Problem | None]] | None = None
-    """Waits until the server has cancelled the abandoned calls. Returns a warning if some may still be running."""
+    """Waits until the server has cancelled the statements that clients gave up on, as after a timeout. Returns a
+    warning if some may still be running."""
     watcher: Callable[[Any], Watcher] | None = None
     native: Callable[[Any], EngineAdapter] | None = None
     may_be_tidb: bool = False
 
     def __set_name__(self, driver: type, _name: str) -> None:
-        """Copy non-default flags to the driver class, where programs and subclasses expect them as attributes."""
+        """Copy flags such as ``has_server`` to the driver class that declares these capabilities, because user code
+        reads them there. Flags with default values are skipped."""
         for name in _DRIVER_FLAG_TYPES:
             if getattr(self, name) != getattr(_DEFAULT_CAPABILITIES, name):
                 setattr(driver, name, getattr(self, name))
@@ -178,7 +183,8 @@ class Capabilities:
 
     @property
     def database_class(self) -> str:
-        """The subclass of ``jobs.database.Database`` that finds and observes the database; empty if it needs none."""
+        """The import path of the ``Database`` subclass that finds and monitors a TiKV or TiDB cluster during a job. It
+        is empty for other databases."""
         if self.needs_tikv:
             return _TIKV_DATABASE
         return _TIDB_DATABASE if self.may_be_tidb else ""
@@ -203,8 +209,10 @@ def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
 
 
 def catalog_of(driver: DriverBase, config: Config, known: Callable[[], Sequence[str]] = tuple) -> Catalog | None:
-    """Return an open driver's catalog, or ``None``. ``known`` supplies the metadata names to look up if the catalog
-    cannot list them."""
+    """Return the ``Catalog`` that manages an open driver's tables and metadata, or ``None``.
+
+    If the catalog cannot list a table's metadata entries, it calls ``known`` for the names to look up.
+    """
     if overrides_method(driver, Driver, "catalog") and hasattr(own := driver.catalog(), "write_note"):
         return own
     if not driver.needs_tikv:

@@ -91,7 +91,8 @@ class Catalog(ABC):
         """Delete a metadata entry, if it exists."""
 
     async def forget(self, table: str) -> None:
-        """Delete all metadata of a dropped table. The entry with the empty name is deleted last."""
+        """Delete all metadata entries of a dropped table. The table's manifest, whose entry has the empty name, is
+        deleted last."""
         for name in sorted(await self.notes(table), reverse=True):
             await self.delete_note(table, name)
 

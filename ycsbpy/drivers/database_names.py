@@ -36,8 +36,8 @@ def split_database(text: str) -> tuple[str, dict[str, str]]:
 
 
 def database_hint(name: str) -> str:
-    """Return a hint ``'; write …'`` if ``name`` is an alternative name of a supported database, otherwise an empty
-    string."""
+    """Return a suffix for the "unknown database" error that suggests the right name, such as ``pg`` for ``psql``.
+    Return an empty string if there is no suggestion."""
     meant = [server for server in SERVERS if name.lower() in (*server.aliases, *server.names_in_other_tools)]
     if not meant:
         return ""

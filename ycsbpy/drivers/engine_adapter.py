@@ -30,8 +30,8 @@ __all__ = [
 
 
 class NeedsPythonError(NotSupportedError):
-    """Raised if the native engine cannot connect, but the Python driver can. ``remedy`` is advice for using the
-    engine."""
+    """Raised if the native engine cannot connect, but the Python driver can. ``remedy`` tells the user what to change
+    so that the native engine works."""
 
     def __init__(self, text: str, remedy: str = "") -> None:
         super().__init__(text)
@@ -40,7 +40,8 @@ class NeedsPythonError(NotSupportedError):
 
 @dataclass(frozen=True, slots=True)
 class EngineRequirements:
-    """The features that a phase needs from the engine. ``operations`` are names such as ``READ``, also for batches."""
+    """The features that a phase needs from the native engine. ``operations`` has operation types such as ``READ``;
+    batched operations have the same names."""
 
     operations: frozenset[str]
     batch_size: int = 1
@@ -49,14 +50,17 @@ class EngineRequirements:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecordConstraints:
-    """The constraints on Python-generated operations that the engine can send, beyond the driver's ``DataLimits``."""
+    """The rules that operations generated in Python must meet for the native engine to send them, such as UTF-8 values.
+    They apply in addition to the driver's ``DataLimits``."""
 
     fields: Sequence[str]
     """The workload's configured field names."""
     is_supported_field_name: Callable[[str], object] = lambda _: True
-    """Returns whether the engine supports a printable field name that is not among ``fields``."""
+    """Returns whether the native engine can send a field with this name. It is called only for printable names that the
+    workload has not configured."""
     stores_field_names: bool = False
-    """Whether extra fields are stored with their names inside the value, as in TiKV's rows."""
+    """Whether a field that the workload has not configured is stored together with its name inside the record's value,
+    as on TiKV."""
     needs_utf8_values: bool = False
     """Whether values must be UTF-8 without NUL."""
     unsupported_batch_reason: Callable[[Sequence[Operation]], str] = lambda _: ""
@@ -78,7 +82,8 @@ class SingleStatementOperation:
     source_location: str
     """The source location of the statement, such as ``oltp.py:12``."""
     events_if_no_rows: Mapping[str, int]
-    """The increments of the scenario's custom counters (``db.count``) for each execution that finds no row."""
+    """The amount to add to each of the scenario's custom counters (``db.count``) whenever the statement finds no
+    row."""
     failure_if_no_rows: Result | None
     max_retries: int
     """The maximum number of retries after conflicts."""
@@ -98,7 +103,8 @@ class NativeEngine(ABC):
 
     @abstractmethod
     def start(self) -> None:
-        """Start the background tasks that handle the engine's queries. Called after the engine has started."""
+        """Start the Python background tasks that serve the native engine, for example by looking up the cluster's
+        topology. Called after the engine has started."""
 
     @abstractmethod
     def cancel(self) -> None:
@@ -118,15 +124,18 @@ class EngineAdapter(ABC):
 
     @abstractmethod
     def record_constraints(self) -> RecordConstraints:
-        """Return the constraints on operations from a ``Workload`` class or a trace."""
+        """Return the rules that operations from a ``Workload`` class or a trace must meet for the native engine to send
+        them."""
 
     @abstractmethod
     def create_phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
-        """Create an engine for one phase. The driver must be open. If ``threads`` is 0, the adapter chooses the number.
+        """Create the native engine that runs one phase. The driver must be open. If ``threads`` is 0, the adapter
+        chooses the number.
 
-        ``plan`` has the arguments of ``PhaseEngine``, plus ``strict`` and ``retries_inserts`` of ``Engine``.
+        ``plan`` has the keyword arguments of ``PhaseEngine``, such as the number of clients. It also has ``strict`` and
+        ``retries_inserts``, which only TiKV's ``Engine`` takes.
         """
 
     def for_statements(self, work: SingleStatementOperation) -> EngineAdapter:
@@ -142,13 +151,15 @@ class EngineAdapter(ABC):
         return False
 
     def create_call_engine(self, table: str, clients: int) -> NativeEngine | None:
-        """Create an engine for clients that run in Python, if the driver sends their calls through one."""
+        """Create a native engine that only transports the requests of clients that run in Python. Return ``None`` if
+        the driver does not use the engine for this."""
         return None
 
     async def route_calls_through(self, engine: NativeEngine) -> None:
-        """Route the driver's calls through a connected engine from ``create_call_engine``."""
+        """Make the driver send its requests through ``engine``, which must come from ``create_call_engine`` and be
+        connected."""
         raise NotImplementedError
 
     def response_wait_ns(self) -> int:
-        """Return the total time that the engine's responses have waited for the Python thread."""
+        """Return the total time between the native engine receiving responses and the Python thread picking them up."""
         return 0

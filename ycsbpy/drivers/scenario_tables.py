@@ -35,7 +35,8 @@ __all__ = [
 ]
 
 RUNTIME_PLACEHOLDER = "__computed__"
-"""The placeholder for run-time expressions in a string extracted from a scenario's source code."""
+"""The text that replaces a computed part, such as an f-string field, when SQL strings are extracted from a scenario's
+source code."""
 
 
 class ScriptRefusedError(NotSupportedError):
@@ -67,7 +68,8 @@ class DefinedObjects(NamedTuple):
 
     created: Sequence[DatabaseObject] = ()
     renamed: Sequence[DatabaseObject] = ()
-    """The targets of renames. These objects existed under another name, so they may belong to the user."""
+    """The objects whose names a script assigns with ``RENAME``. The script may not have created them, so they may
+    belong to the user."""
 
 
 class OwnedObjects(NamedTuple):
@@ -106,7 +108,8 @@ class HookPermissions:
     owned_tables: Sequence[str]
     """The declared tables that are verified to belong to the scenario."""
     owned_objects: Sequence[DatabaseObject]
-    """The other objects that the scenario has created, according to its metadata."""
+    """The objects besides its declared tables, such as views and functions, that the scenario is recorded to have
+    created."""
     replaceable: Sequence[DatabaseObject]
     """The objects that the scenario has created but does not own, such as those from ``before_run``. The scenario's
     statements may remove them, but ``ycsbpy drop`` leaves them alone."""
@@ -123,23 +126,27 @@ class HookPermissions:
     is_schema_done: bool = False
     """Whether the ``schema`` hook has completed without an error."""
     earlier_ddl_checksums: frozenset[str] | None = frozenset()
-    """Checksums of the DDL statements that an earlier ``after_load`` call sent and the server did not reject.
+    """Checksums of the DDL statements that the ``after_load`` hook sent before the load was interrupted, except
+    rejected ones. A resumed load ignores "already exists" errors from these statements.
 
-    Their objects may already exist. ``None`` if that call was made by a release that did not record checksums.
+    ``None`` if the interrupted load used a release that did not record checksums.
     """
     ddl_checksums: set[str] = field(default_factory=set)
     """Checksums of the DDL statements that the current ``after_load`` call has sent."""
     save_ddl_checksums: Callable[[], Awaitable[None]] | None = None
-    """A callback that saves ``ddl_checksums`` in the metadata. Set only for ``after_load``."""
+    """A callback that saves the checksums of the DDL sent so far in the database, so that a resumed load can recognise
+    those statements. Set only for the ``after_load`` hook."""
     save_planned_objects: Callable[[Sequence[DatabaseObject]], Awaitable[None]] | None = None
-    """A callback that saves the names of objects about to be created, in case the process is killed. Set only in a
-    load."""
+    """A callback that saves the names of objects before they are created, so that they can be found even if ycsbpy is
+    killed. Set only during a load."""
 
 
 class SchemaGuard:
-    """Checks the statements of one schema hook, and tracks the objects that they create.
+    """Keeps a scenario hook, such as ``schema``, from destroying the user's data, and tracks the objects that the hook
+    creates.
 
-    This base class serves databases without SQL scripts, where a scenario creates only its ``tables=``.
+    This base class checks nothing. It serves databases without SQL scripts, where a scenario creates only its declared
+    tables.
     """
 
     may_still_be_running = True
@@ -168,9 +175,9 @@ CURRENT_SCHEMA_GUARD: ContextVar[SchemaGuard | None] = ContextVar("guard", defau
 
 @dataclass(frozen=True, slots=True)
 class LoadLog:
-    """The log of the load batches that an SQL server has committed.
+    """The log of the load batches that an SQL server has committed, from which an interrupted load resumes.
 
-    Each batch adds its log entry in its own transaction, so the log is accurate even after a crash.
+    A batch's log entry is written in the same transaction as its rows, so the log is accurate even after a crash.
     """
 
     loaded_ranges: Sequence[range]
@@ -216,13 +223,16 @@ class ScenarioTableManager(ABC):
         """
 
     async def verified_tables(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
-        """Return the tables that have not been dropped and recreated since the scenario recorded them. Both mappings
-        hold each table's identity, such as its OID."""
+        """Return the tables that have not been dropped and recreated. ``recorded`` has each table's earlier identity,
+        such as its OID, and ``present`` the current one."""
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
     def stable_identity(self, identity: str) -> str:
-        """Return the part of a table's identity string that stays the same when ``ALTER`` or ``TRUNCATE`` rebuilds the
-        table. ``verified_tables`` accepts it in place of the whole identity."""
+        """Return the part of a table's identity that survives ``ALTER`` and ``TRUNCATE``.
+
+        The identity is a string that distinguishes the table from others that had the same name. ``verified_tables``
+        accepts the returned part in its place.
+        """
         return identity
 
     async def table_ids(self) -> set[str]:
@@ -239,9 +249,10 @@ class ScenarioTableManager(ABC):
         return ""
 
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
-        """Take ownership of tables that did not exist before the ``schema`` hook ran, and return their identities.
+        """Mark the tables that the ``schema`` hook has created as the scenario's. Return a string for each, such as its
+        OID, by which it can be recognised later.
 
-        A schemaless database creates the tables here, or returns the identities that they will have.
+        A schemaless database creates the tables here, or returns the strings that they will have.
         """
         return await self.identities(names)
 
@@ -296,7 +307,8 @@ class ScenarioTableManager(ABC):
 
     @abstractmethod
     async def drop_statement(self, names: Sequence[str]) -> str:
-        """Return a statement for the user to drop these tables manually, for cases where ycsbpy must not."""
+        """Return a statement with which the user can drop these tables manually. It is shown when ycsbpy refuses to
+        drop them itself."""
 
     async def analyze(self, names: Sequence[str], clients: int, notify: Callable[[str], None]) -> None:  # noqa: B027  optional
         """Update the database's statistics after a load, for up to ``clients`` tables at a time."""
@@ -318,8 +330,8 @@ class ScenarioTableManager(ABC):
         return ""
 
     async def is_sharded(self) -> bool:
-        """Return whether the records are sharded over several servers, so that a crash can lose records but keep the
-        metadata."""
+        """Return whether the records are sharded over several servers. If so, one server's crash can lose records that
+        the metadata on another server lists as loaded."""
         return False
 
     @abstractmethod

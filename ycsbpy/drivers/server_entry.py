@@ -50,7 +50,8 @@ class ServerEntry:
     unsupported_scheme_hints: Mapping[str, str] = field(default_factory=dict)
     """Unsupported URL schemes, each with a hint on what to use instead."""
     unsupported_property_hints: Mapping[str, str] = field(default_factory=dict)
-    """Properties that only other tools have, in lower case and without the prefix, each with what to write instead."""
+    """Maps each unsupported property of other benchmark tools to advice on what to use instead. The keys are in lower
+    case, without the database's prefix."""
     login_files: Callable[[], Iterable[tuple[str, Path | str]]] = tuple
     """Returns a label and path for each credentials file that the database's clients read by convention. A job's output
     must not overwrite these files."""

@@ -57,7 +57,8 @@ class StatementError(AccessError):
     """
 
     is_autocommit_conflict = False
-    """Whether a statement outside of a transaction has had a conflict, so that it can be retried alone."""
+    """Whether the error is a conflict, such as a deadlock, in an autocommitted statement. Only that statement then
+    needs to be retried."""
 
     def __init__(self, outcome: int, error: str, detail: str = "", *, is_script_error: bool = False) -> None:
         super().__init__(outcome, error, detail)
@@ -166,8 +167,8 @@ class SessionFactory(ABC):
     """The timeout of one call, and of a transaction including its retries."""
     statements: StatementTally
     has_scenario_tables = False
-    """Whether the scenario declares ``tables=``. Its metadata then describes those tables, so it cannot also have a
-    key-value table."""
+    """Whether the scenario declares its own tables with ``tables=``. Such a scenario cannot use the key-value API on an
+    SQL server, because its metadata cannot describe a key-value table as well."""
     only_counts_rows = False
     """Whether the operations ignore the values in SQL results, so that rows may be returned as empty tuples."""
     continues_after_errors = False
@@ -185,11 +186,13 @@ class SessionFactory(ABC):
 
     @abstractmethod
     def for_operation_kind(self, kind: int) -> Self:
-        """Return a copy that shares the connections, but has separate statement statistics."""
+        """Return a copy of this factory for one type of scenario operation. The copy shares the connections, but counts
+        its statements separately."""
 
     @abstractmethod
     def unmeasured(self, *, only_reads: bool) -> Self:
-        """Return a copy for schema hooks and checks, with a timeout of days.
+        """Return a copy of this factory for a scenario's schema hooks and checks. They may process whole tables, so the
+        copy has a timeout of days.
 
         With ``only_reads``, a call that is known to write raises ``UsageError``, and reads see every acknowledged
         write.
@@ -198,7 +201,7 @@ class SessionFactory(ABC):
     def set_on_connect(self, function: Callable[[Session], Awaitable[None]] | None) -> None:  # noqa: B027  only for SQL
         """Set the function that initialises each new client connection.
 
-        No connection may be in use. Connections that were not initialised by an equal function are closed.
+        If the function changes, all existing connections are closed. So call this only while no connection is in use.
         """
 
     async def prepare(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:  # noqa: B027  only for SQL

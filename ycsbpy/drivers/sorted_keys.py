@@ -11,8 +11,8 @@ if TYPE_CHECKING:
 __all__ = ["SortedKeys"]
 
 _KEYS_PER_BLOCK = 512
-"""The number of keys in a block after a split. An insert moves at most twice as many pointers, in about a
-microsecond."""
+"""The size of the sorted sublists in which ``SortedKeys`` stores its keys. A sublist is split at twice this size, which
+keeps an insert at about a microsecond."""
 
 
 class SortedKeys:

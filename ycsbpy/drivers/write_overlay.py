@@ -137,8 +137,8 @@ class WriteOverlay:
         return found
 
     def tighten_scan_end(self, start: bytes, end: bytes, count: int) -> bytes:
-        """Return a tighter end key that still yields ``count`` pairs in a forward scan. This helps libraries that visit
-        every buffered write in the range."""
+        """Return an earlier end key for a forward scan, if the transaction's own writes already supply ``count`` pairs
+        before it. This speeds up client libraries that visit every buffered write in the range."""
         keys = _ScanRange(start, end or None, reverse=False).keys_of(self._present_and_deleted_keys().present)
         return next(islice(keys, min(count, len(self.values)), None), end)
 

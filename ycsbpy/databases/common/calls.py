@@ -183,8 +183,8 @@ class CallRunner:
     async def _acquire_connection(self, connections: ConnectionSource[C], task: asyncio.Task[Any]) -> C:
         """Acquire a connection, retrying until the task is cancelled.
 
-        Libraries connect with ``wait_for``, which can swallow a cancellation in Python 3.11, so it is raised again
-        here.
+        Client libraries connect with ``asyncio.wait_for``, which can swallow a cancellation in Python 3.11. This method
+        detects that case, and raises ``CancelledError`` itself.
         """
         pause, cancellations = _INITIAL_BACKOFF_S, task.cancelling()
         while task.cancelling() == cancellations:

@@ -26,9 +26,11 @@ __all__ = ["AbandonedCall", "CallCanceller", "CannotCancelError", "duplicate_soc
 _MAX_CONCURRENT_CANCELS = 8
 """The maximum number of concurrent cancel attempts per server."""
 _MAX_CANCEL_ATTEMPTS = 20
-"""The number of cancel attempts after which a call is given up. Several are needed, because a load balancer sends some
-to the wrong server. Only attempts that reach a server count, and the count restarts whenever another abandoned call
-ends."""
+"""The maximum number of attempts to cancel a statement on the server.
+
+Several are needed, because a load balancer sends some to the wrong server. Only attempts that reach a server count. The
+count restarts whenever another statement ends, because a pooler may then have started this one.
+"""
 _ATTEMPT_TIMEOUT_S = 5.0
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
 _SHORTENED_BACKOFF_S = 0.005
@@ -41,7 +43,7 @@ class CannotCancelError(Exception):
 
 
 class AbandonedCall(ABC):
-    """An abandoned statement or transaction that may still be running on the server."""
+    """A statement or transaction that the client has stopped waiting for, but that may still run on the server."""
 
     advice: ClassVar[str]
     """Instructions for the user to find and kill the call manually."""
@@ -67,7 +69,8 @@ class AbandonedCall(ABC):
 
 
 class CallCanceller:
-    """Cancels one driver's abandoned calls in the background, retrying while a server does not respond."""
+    """Cancels, in the background, the statements that a driver has stopped waiting for. It retries while a server does
+    not respond."""
 
     def __init__(self) -> None:
         self._pending: dict[AbandonedCall, asyncio.Task[None]] = {}
@@ -173,9 +176,10 @@ class CallCanceller:
         return True
 
     async def _cancel_when_reachable(self, call: AbandonedCall) -> bool:
-        """Retry until one cancel attempt reaches the server, and return whether the call has ended.
+        """Retry until one cancel request reaches the server, and return whether the statement has ended.
 
-        A failed attempt holds its semaphore slot during the backoff, which limits the load on a full or frozen server.
+        A failed attempt counts against the limit of concurrent attempts until its backoff ends. This protects a full or
+        frozen server.
         """
         call.cancel_failure_reason = "it does not respond"
         while call in self._pending:  # a library can swallow the cancellation of this task

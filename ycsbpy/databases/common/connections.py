@@ -48,8 +48,8 @@ class Connector(ABC, Generic[C]):
         """Close a connection at once, without waiting for the server. It may be closed already."""
 
     def cancel_call(self, connection: C) -> None:
-        """Cancel the connection's abandoned call on the server (``cancellations.py``). The caller then calls
-        ``abort``."""
+        """Ask the server to cancel the statement that still runs on this connection. The caller then closes the
+        connection with ``abort``."""
 
     def retire(self, connection: C) -> None:
         """Close a shared connection as soon as the calls on it have ended."""
@@ -65,8 +65,8 @@ class Connector(ABC, Generic[C]):
         return self.server_label
 
     def lost_server_label(self, connection: C) -> str:
-        """Return the server to report if this connection is lost. Override this if the library selects servers
-        itself."""
+        """Return the server name to show in the warning about a lost connection. Override this if the client library
+        selects servers itself."""
         return self.server_label_of(connection)
 
     def explain_connect_error(self, error: Exception) -> str:
@@ -223,7 +223,8 @@ class Pool(ConnectionSource[C]):
             raise
 
     async def _connect(self) -> C:
-        """Open a connection, using a slot that the caller has reserved in ``_connecting``."""
+        """Open a connection for the pool. The caller must already have counted it in ``_connecting``, so that the pool
+        cannot exceed its size."""
         rounds_before = self.connector.reconnects.rounds
         try:
             async with self._login_semaphore:
@@ -254,8 +255,11 @@ class Pool(ConnectionSource[C]):
             self._offer_free_slot()
 
     def _log_loss(self, connection: C) -> None:
-        """Log a lost connection, and report its server if no connection to it remains. At a low rate, no later call
-        might try that server."""
+        """Log a lost connection for the report.
+
+        If it was the last connection to one of several servers, also log that this server gets no load. At a low
+        request rate, the outage might otherwise go unnoticed.
+        """
         log, lost_server = connection_log(), self.connector.lost_server_label(connection)
         log.record_loss(lost_server)
         self._unreplaced_losses.append(lost_server)

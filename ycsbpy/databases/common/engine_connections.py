@@ -56,11 +56,12 @@ class _ConnectionSlot:
     server: str = ""
     """The server of the slot's latest connection."""
     round_at_connect: int = 0
-    """The number of failover reconnect rounds that had started when the latest connection was opened."""
+    """The number of suspected failovers when the connection was opened. After a later failover of its server, the
+    connection must be reopened."""
     is_being_replaced: bool = False
     """Whether the connection is being replaced on purpose, and so must not be reported as lost."""
     cancel_call: Callable[[socket.socket | None], None] | None = None
-    """The callback that cancels the latest connection's running call on the server."""
+    """The callback that asks the server to cancel the statement that runs on this connection."""
     reconnect_task: asyncio.Task[None] | None = field(default=None, repr=False)
 
 
@@ -123,11 +124,15 @@ class EngineConnections(NativeEngine):
     # -- on the event loop
 
     def broadcast(self, update: CodecArgs) -> None:
-        """Send an update, such as a new slot map, to the codec of each engine thread."""
+        """Send an update, such as a new Redis Cluster slot map, to each thread of the native engine."""
         self.engine.broadcast(update)
 
     def resize(self, sizes: Mapping[int, int]) -> None:
-        """Connect new pools, and stop reconnecting the pools that are missing from ``sizes``."""
+        """Adapt the connection pools to a changed set of servers.
+
+        ``sizes`` maps pool ids to connection counts. New pools are connected. Pools that are not listed no longer
+        replace their lost connections.
+        """
         self._add_pools(sizes)
         for slot in self._slots:
             self._schedule_reconnect(slot)
@@ -205,9 +210,10 @@ class EngineConnections(NativeEngine):
             slot.reconnect_task = self._loop.create_task(self._reconnect_with_backoff(slot))
 
     async def _reconnect_with_backoff(self, slot: _ConnectionSlot) -> None:
-        """Reconnect a slot with backoff, until it succeeds or its pool is removed.
+        """Reopen a lost connection, retrying with backoff until it succeeds or its pool is removed.
 
-        The login semaphore is held during the backoff, so that thousands of clients do not all retry twice a second.
+        The semaphore that limits concurrent logins is held during the backoff, so that thousands of clients do not all
+        retry twice a second.
         """
         pause, server_before = _MIN_BACKOFF_S, slot.server
         while not slot.is_open and slot.pool in self._pools:

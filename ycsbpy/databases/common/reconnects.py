@@ -31,11 +31,11 @@ class _ReconnectRound(NamedTuple):
 
 
 class ReconnectTracker:
-    """Tracks the rounds in which all connections to a server are reopened after a suspected failover.
+    """Decides which connections must be reopened after a suspected failover.
 
-    All of a driver's connections share one instance, so connections for metadata and checks reconnect with the clients.
-    A ``server`` is a label such as ``redis at 127.0.0.1:6379``. ``failover_errors`` are the error names or whole
-    messages that indicate a failover.
+    All of a driver's connections share one instance, so internal connections are reopened together with the clients'. A
+    ``server`` is a label such as ``redis at 127.0.0.1:6379``. ``failover_errors`` are the error names or whole messages
+    that indicate a failover.
     """
 
     def __init__(self, failover_errors: Iterable[str] = (), clock: Callable[[], float] = monotonic) -> None:
@@ -70,6 +70,9 @@ class ReconnectTracker:
 
     def is_outdated(self, server: str, round_at_connect: int) -> bool:
         """Return whether a connection must be reopened, because it predates the last suspected failover of its server.
-        ``round_at_connect`` is the value of ``rounds`` when the connection was opened."""
+
+        ``round_at_connect`` is the number of suspected failovers (``rounds``) at the time when the connection was
+        opened.
+        """
         last = self._last_rounds.get(server)
         return last is not None and last.number > round_at_connect

@@ -42,8 +42,8 @@ _MAX_STATEMENT_CHARS = 300
 _MAX_TIME_BUCKETS = 240
 _LITERAL_PATTERN = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
 _MIN_PREFIX_MATCH_FRACTION = 0.6
-"""The fraction of a scenario's statement that must match the start of a sampled SQL text for the two to count as the
-same. The ends may differ, because a driver may rewrite them."""
+"""The threshold for recognising a scenario's statement in an SQL text that the server shows. Their common prefix must
+cover this fraction of the statement. The rest may differ, because a driver may rewrite it."""
 
 
 def session_application_name(config: Config) -> str:
@@ -53,7 +53,7 @@ def session_application_name(config: Config) -> str:
 
 
 class SessionGroup(NamedTuple):
-    """The number of sessions in a sample that share one activity and one statement."""
+    """The server sessions that were running the same statement in the same state, such as a lock wait, when sampled."""
 
     activity: Activity
     text: str
@@ -87,10 +87,10 @@ class _SamplePeriod:
 
 
 class ActivitySampler:
-    """Polls a server's session activity about every ``pause_s`` seconds.
+    """Polls what a server's sessions are doing or waiting for, about every ``pause_s`` seconds.
 
-    An exception while polling only loses that sample. ``close`` is called at the end. ``min_pause_s`` is the minimum
-    interval, which lets a server-side cache expire.
+    A failed poll is skipped. The callback ``close`` runs when sampling ends. Polls are at least ``min_pause_s`` apart,
+    so that the server does not return a cached result.
     """
 
     def __init__(
@@ -232,8 +232,8 @@ class ActivitySampler:
 
 
 def mask_literals(text: str) -> str:
-    """Replace a statement's literals and placeholders with ``?``. Some servers show literals, and others
-    placeholders."""
+    """Replace a statement's literals and placeholders with ``?``. Statements can then be compared whether or not the
+    server shows their values."""
     return _LITERAL_PATTERN.sub("?", text)
 
 

@@ -30,7 +30,8 @@ if TYPE_CHECKING:
 __all__ = ["ServerAdapter"]
 
 _MIN_CLIENTS_PER_THREAD = 16
-"""The minimum number of clients per shared thread. With fewer, most operations cost a sleep and a wake-up."""
+"""The minimum number of clients that share one native engine thread. With fewer, the thread would sleep and wake up for
+most operations, which wastes CPU time."""
 _MAX_DEDICATED_THREADS = 64
 """The maximum number of clients that get a thread each. Every thread has its own histograms and file descriptors."""
 _KEEP_CONNECTION, _CLOSE_CONNECTION, _RECONNECT = range(3)
@@ -58,12 +59,13 @@ class ServerAdapter(EngineAdapter):
     """The timeout of a call."""
     connect_timeout_s = 10.0
     ready_timeout_s = 0.0
-    """The minimum time to wait for connections to become ready, for sessions that prepare many statements first."""
+    """A lower bound on the timeout for connections to become ready. Subclasses raise it if each connection first
+    prepares many statements."""
     reconnects = ReconnectTracker()
     """The failover state, shared with the Python driver's connections."""
     dedicated_threads_per_core = 0
-    """The maximum number of clients per CPU core for which each client gets its own engine thread. Beyond that, shared
-    threads are faster."""
+    """The limit, per CPU core, for giving each client its own engine thread. With more clients, sharing threads is
+    faster."""
 
     # -- set before the engine's first query
     table: str
@@ -79,10 +81,11 @@ class ServerAdapter(EngineAdapter):
         return max(1, min(max_engine_threads(), clients // _MIN_CLIENTS_PER_THREAD))
 
     def default_threads(self, clients: int, *, is_closed_loop_run: bool) -> int:
-        """Choose the number of engine threads for a phase without ``native.threads``.
+        """Choose the number of engine threads if the user has not set ``native.threads``.
 
-        A few clients that share their cores with an SQL server get a thread each, so that the kernel can run each
-        client on the core of its server thread. On separate cores or at a target rate, that only costs CPU time.
+        Clients normally share threads. But a few clients on the same cores as an SQL server get a thread each, so that
+        the kernel can run each client on the core of its server thread. This is not done on separate cores or at a
+        target rate, where it would only cost CPU time.
         """
         max_dedicated = min(self.dedicated_threads_per_core * max_engine_threads(), _MAX_DEDICATED_THREADS)
         if is_closed_loop_run and clients <= max_dedicated and can_use_all_cores():
@@ -99,9 +102,11 @@ class ServerAdapter(EngineAdapter):
 
     @abstractmethod
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
-        """Connect and log in, also after a lost connection. Return the arguments for the codec's session.
+        """Connect and log in, at the start or after a lost connection. Return the values that the C++ protocol code
+        needs to take over the connection.
 
-        Raises ``NeedsPythonError`` if the engine does not support this login, and any other exception for a failure.
+        Raises ``NeedsPythonError`` if the native engine does not support this login, and any other exception for a
+        failure.
         """
 
     @abstractmethod

@@ -86,10 +86,10 @@ _DEFAULT_REQUESTS_PER_RECORD = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, 
 
 
 class CounterSample(NamedTuple):
-    """The counters of one server.
+    """One server's counter values at one moment.
 
-    ``identity`` distinguishes servers behind the same address. ``background_pids`` has the ids of the background
-    processes, which reveal a PostgreSQL crash: they are replaced, but the uptime is not reset.
+    ``identity`` distinguishes servers behind the same address. ``background_pids`` is used to detect a PostgreSQL
+    crash: recovery replaces the background processes, but does not reset the uptime.
     """
 
     counters: Mapping[str, float]
@@ -130,8 +130,8 @@ class ServerReading:
     collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
     is_tidb: bool = False
     unresponsive_server: str = ""
-    """The address of an unresponsive server that ``missing_data_reason`` mentions, so that the server is not reported
-    twice."""
+    """The address of a server that did not respond, if ``missing_data_reason`` already names it. This prevents a second
+    warning about the same server."""
 
 
 def translate_counters(table: CounterMapping, values: Mapping[str, object]) -> dict[str, float]:
@@ -268,10 +268,11 @@ class ServerWatcher:
 
 
 def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
-    """Drop the counters of negligible tables and commands, and merge those of other applications' tables.
+    """Reduce a phase's counter deltas to those that matter for the diagnosis.
 
-    A table counts as another application's if the benchmark's statements do not name it, and it was scanned too rarely
-    for the benchmark's foreign keys or triggers to be the cause.
+    Counters of small tables, and of commands that took no time, are dropped. Scans of other applications' tables are
+    summed without their names. A table counts as another application's if no benchmark statement names it and it was
+    rarely scanned. Frequent scans could come from the benchmark's foreign keys or triggers.
     """
     min_scans = max(_MIN_FULL_SCANS, min((ended.done for ended in summary.by_kind.values()), default=0) / 2)
     texts = " ".join(text for counts in summary.calls.values() for text in counts.statements).lower()
@@ -332,7 +333,8 @@ def _has_restarted(before: CounterSample, after: CounterSample, min_elapsed_s: f
 
 
 def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[ServerCounters, str]:
-    """Return the counter deltas between two readings, and a message about any server that was excluded."""
+    """Return how much the server counters grew between two readings. Also return a message if a server was skipped
+    because it was replaced, reset or unreachable."""
     min_elapsed_s, max_elapsed_s = last.requested_s - first.received_s, last.received_s - first.requested_s
     growth: dict[str, float] = {}
     restarted, replaced, servers, gap = [], [], 0, ""

@@ -23,8 +23,8 @@ _MAX_MESSAGE_BYTES = 1 << 20
 
 
 class Wire:
-    """The byte stream over which Python logs in for the native engine. Its methods raise ``OSError``, and have no
-    timeout."""
+    """A socket on which Python performs the database login, before the native engine takes the socket over. Its methods
+    raise ``OSError``, and have no timeout."""
 
     native: engine.Wire
 

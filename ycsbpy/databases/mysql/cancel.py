@@ -68,8 +68,10 @@ def parse_session_identity(response: str, greeting_id: int) -> SessionIdentity |
 
 
 class MysqlAbandonedCall(AbandonedCall):
-    """An abandoned MySQL statement. ``connect`` opens a new connection to the same address, and returns it with its
-    session identity."""
+    """A MySQL statement that the client has stopped waiting for, and that must be ended with ``KILL``.
+
+    ``connect`` opens the connection that sends the ``KILL``, and returns it with its session identity.
+    """
 
     advice = "find them with SHOW PROCESSLIST, and end them with KILL"
 
@@ -120,8 +122,8 @@ class MysqlAbandonedCall(AbandonedCall):
 
 
 def _is_permanent_error(number: object) -> bool:
-    """Return whether an error code from ``KILL`` is permanent. Unknown codes are, because proxies and hosted services
-    define their own."""
+    """Return whether retrying ``KILL`` after this error code is pointless. Unknown codes count as permanent, because
+    proxies and hosted services define their own."""
     return (
         isinstance(number, int)
         and number > 0

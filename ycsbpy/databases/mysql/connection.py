@@ -25,7 +25,7 @@ def _transport_of(library: Connection) -> Any:
 
 class LibraryConnection(Connection):
     def close(self) -> None:
-        """Abort the connection, because the event loop may end before a TLS shutdown completes. The library calls this
+        """Close the socket at once, without a TLS shutdown, which might outlast the event loop. asyncmy calls this
         after a failed login."""
         if (transport := _transport_of(self)) is not None:
             transport.abort()

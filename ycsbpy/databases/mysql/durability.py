@@ -28,7 +28,8 @@ _UNSYNCED_ENGINES = ("MEMORY", "MyISAM")
 _LOCAL_ENGINES = (*_UNSYNCED_ENGINES, "InnoDB", "Aria", "ROCKSDB")
 """The storage engines that store rows locally. Others, such as NDB and Spider, may store them on other servers."""
 _CLOUD_VERSION_SUFFIXES = ("-google", "-azure")
-"""The version suffixes of Cloud SQL and Azure, which, like RDS, can mirror the disk to another zone."""
+"""The server version suffixes that identify Cloud SQL and Azure. Like RDS, these services may mirror the disk to
+another zone, so the number of copies of a write is unknown."""
 
 COUNTERS: CounterMapping = {
     **dict.fromkeys(("Binlog_cache_use", "Binlog_stmt_cache_use", "Binlog_bytes_written"), ("binlog_use", 1)),
@@ -50,7 +51,8 @@ VARIABLES = (
 
 
 class _LogSyncPolicy(NamedTuple):
-    """Whether a write waits for a sync of one log, and the settings that decide this."""
+    """Whether a commit waits until a log (the redo log or the binary log) is synced to disk, and the server settings
+    that decide this."""
 
     waits_for_sync: bool | None
     settings: Mapping[str, str]
@@ -75,7 +77,8 @@ class DurabilitySettings:
     status: Mapping[str, str]
 
     def configured_durability(self) -> Setup:
-        """Return the durability that the settings imply, before the counters confirm it."""
+        """Return what the server's settings promise for an acknowledged write: whether it is synced to disk, and how
+        many servers have it."""
         if "aurora_version" in self.variables:  # it has its own storage
             return Setup()
         engine, binlog, copies = self._engine_sync_policy(), self._binlog_sync_policy(), self._replication_policy()
@@ -87,7 +90,8 @@ class DurabilitySettings:
         )
 
     def confirm_durability(self, setup: Setup, growth: Mapping[str, float]) -> Setup:
-        """Downgrade the durability guarantees in ``setup`` that the phase's counter deltas do not confirm."""
+        """Return ``setup`` without the durability guarantees that the server's counters did not confirm during the
+        phase. For example, semi-synchronous replication may be enabled although no commit waited for a replica."""
         if setup.syncs and not self._engine_sync_policy().waits_for_sync and not growth.get("binlog_use"):
             setup = replace(setup, syncs=None)
         role = self._semi_sync_role()

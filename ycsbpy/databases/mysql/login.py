@@ -81,8 +81,8 @@ class _PacketStream:
 
 
 async def log_in(wire: Wire, dialect: Dialect, host: str, *, identity_query: str) -> SessionIdentity | None:
-    """Log in and set up the session. Given a session identity query, return the identity needed to cancel
-    statements."""
+    """Log in to MySQL and set up the session. If ``identity_query`` is given, run it and return the session's identity,
+    which a later ``KILL`` needs."""
     login, packets = dialect.login, _PacketStream(wire)
     number, offered, salt, plugin = _read_greeting(await packets.receive())
     if offered & _REQUIRED_CAPABILITIES != _REQUIRED_CAPABILITIES:

@@ -22,8 +22,8 @@ class MysqlTables(SqlTables):
     _objects_class = MysqlObjects
 
     async def drop_statement(self, names: Sequence[str]) -> str:
-        """Return SQL for dropping the tables manually. It disables foreign key checks, or MariaDB would keep a table
-        that a later one in the list references."""
+        """Return SQL with which the user can drop the tables manually. The SQL disables foreign key checks, because
+        MariaDB would otherwise refuse to drop a parent table that is listed before its child."""
         statement = await super().drop_statement(names)
         if len(names) == 1:
             return statement

@@ -33,8 +33,8 @@ TAG_SESSION_SQL = "DO GET_LOCK(CONCAT('ycsbpy ', CONNECTION_ID()), 0)"
 """The statement that tags a session as the benchmark's, by taking a named lock that is never contended. The activity
 sampler in ``waits.py`` looks for this lock."""
 SESSION_STATE_QUERY = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode LIMIT 1"
-"""The query for the session settings that ``session_fix_statements`` takes. The LIMIT overrides
-``sql_select_limit``."""
+"""The query for the session settings that could falsify results. It has an explicit LIMIT, so that it returns a row
+even with ``sql_select_limit=0``."""
 
 _NO_LIMIT = 2**64 - 1
 MODES_THAT_CHANGE_VALUES = ("PAD_CHAR_TO_FULL_LENGTH", "EMPTY_STRING_IS_NULL")
@@ -57,8 +57,8 @@ def session_fix_statements(select_limit: object, completion_type: object, sql_mo
 async def set_up_session(command: Callable[[str], Awaitable[int]], statements: Iterable[str]) -> None:
     """Run the session setup statements after login, and commit any transaction left open.
 
-    ``command`` returns the response's status flags, or 0 if the server rejects the statement. The session is used even
-    then, because each later response shows whether it was committed.
+    ``command`` runs one statement and returns the server's status flags, or 0 if the statement is rejected. A rejection
+    is tolerated: if autocommit stays off, later responses reveal the open transaction.
     """
     status = 0
     for sql in statements:

@@ -49,11 +49,14 @@ _RUN_ONLY_VARIABLE_PATTERN = re.compile(
     "tidb_(read_staleness|read_consistency|low_resolution_tso|enable_external_ts_read|isolation_read_engines)"
     "|max_(execution|statement)_time|max_join_size|sql_big_selects|sql_safe_updates"
 )
-"""Matches the session variables that are set only for a run's clients, because they cause stale reads or reject valid
-statements. Read-only mode is not included, because a user may rely on it to prevent a load or a drop."""
+"""Matches the session variables that apply only to the clients of ``ycsbpy run``. They would break loads and metadata
+queries, by causing stale reads or rejecting valid statements.
+
+Read-only mode applies to all commands, because a user may rely on it to prevent a load or a drop.
+"""
 _MAX_STALENESS_WAIT_S = 30
-"""The maximum wait for stale reads to see loaded data. TiDB reads the newest data that all replicas are known to have,
-and TiKV advances that timestamp every 20 s."""
+"""The maximum time that a run with ``tidb_read_staleness`` waits for freshly loaded rows to become visible. This is
+enough because TiDB reads the newest data that all replicas are known to have, which TiKV determines every 20 s."""
 
 
 class SessionVariable(NamedTuple):
@@ -72,7 +75,8 @@ class SessionVariable(NamedTuple):
 
     @property
     def is_only_for_runs(self) -> bool:
-        """Whether only the clients of a run get this variable, because it would break loads and metadata."""
+        """Whether the variable is set only for the clients of ``ycsbpy run``, because it would break loads and metadata
+        queries."""
         return _RUN_ONLY_VARIABLE_PATTERN.fullmatch(self.name) is not None
 
     @property

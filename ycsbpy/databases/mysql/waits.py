@@ -35,8 +35,8 @@ _MIN_SAMPLE_INTERVAL_S = 0.105
 """The minimum sampling interval. InnoDB caches its transaction and lock tables, and refreshes them only after 0.1 s
 without a read."""
 _MAX_LOCK_WAITERS = 64
-"""The maximum number of active sessions at which row locks are sampled. InnoDB blocks locking while it lists all
-waiter-blocker pairs, which would slow down more sessions noticeably."""
+"""The number of active sessions above which row lock waits are not sampled. InnoDB grants no locks while it lists the
+waits, so with more sessions the query would slow down the benchmark."""
 SESSION_TAG_COLUMN = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
 SESSIONS_QUERY = f"""SELECT id, command, state, LEFT(info, 300){SESSION_TAG_COLUMN}
 FROM information_schema.processlist

@@ -28,10 +28,10 @@ _CANCEL_REQUEST_CODE = 80877102
 
 
 class PostgresAbandonedCall(AbandonedCall):
-    """An abandoned PostgreSQL statement.
+    """A PostgreSQL statement that the client has stopped waiting for, and that must be cancelled on the server.
 
-    ``attempt`` describes how its connection was made, and ``key`` is the session's cancel key. This object owns and
-    closes the statement's socket, which is ``None`` if the connection was lost.
+    ``attempt`` has the address and TLS settings of the statement's connection, and ``key`` is the session's cancel key.
+    This object owns and closes the statement's socket, which is ``None`` if the connection was lost.
     """
 
     advice = "find them in pg_stat_activity, and end them with pg_terminate_backend(pid)"

@@ -1,7 +1,7 @@
 """Reads PostgreSQL's settings and counters, which requires no privileges.
 
-A session flushes its statistics at most once a second, and those of its last second only ten seconds later. So a
-phase's counters can include earlier work. The count of write transactions has no delay.
+The counters lag: a busy session publishes its statistics at most once a second, and one that becomes idle only after
+ten seconds. So a phase's counters can include earlier work. Only the count of write transactions has no delay.
 """
 
 from __future__ import annotations
@@ -71,8 +71,8 @@ UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.
 _PERSISTENCE_QUERY = f"""{_PARTITIONS_CTE} SELECT array_agg(DISTINCT concat(relkind, relpersistence)) AS storage
 FROM pg_catalog.pg_class JOIN tree USING (oid) WHERE relkind <> 'p'"""  # noqa: S608  constants
 _LOGGED, _UNLOGGED = "rp", "ru"
-"""The ``relkind`` and ``relpersistence`` codes of logged and unlogged ordinary tables. Views and foreign tables store
-their writes elsewhere."""
+"""The ``relkind`` and ``relpersistence`` codes of logged and unlogged ordinary tables. Other relations, such as views
+and foreign tables, store their rows elsewhere, so their durability is unknown."""
 _FULL_SCANS_QUERY = """\
 SELECT relname::text, sum(pg_stat_get_numscans(oid))::float8, sum(pg_stat_get_tuples_returned(oid))::float8
 FROM pg_catalog.pg_class WHERE relkind IN ('r', 'm') AND oid >= 16384

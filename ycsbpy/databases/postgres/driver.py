@@ -146,8 +146,8 @@ class _Connection(SqlConnection):
         return self._library.get_server_pid()  # type: ignore[no-any-return]
 
     def abandoned_call(self, settings: PostgresSettings) -> PostgresAbandonedCall | None:
-        """Return a handle for cancelling the abandoned statement, or ``None`` if its response arrived at the last
-        moment."""
+        """Return a handle for cancelling the running statement after the client has stopped waiting for it. Return
+        ``None`` if the response has arrived after all."""
         if not self.is_open():
             return PostgresAbandonedCall(settings, self._attempt, self._cancel_key, None)
         if hasattr(self._protocol, "_is_cancelling") and not self._protocol._is_cancelling():  # noqa: SLF001  no public way
@@ -203,7 +203,8 @@ class PostgresDialect(Dialect):
         return connection
 
     def session_settings(self) -> PostgresSettings:
-        """Return the settings for a new connection. Timeouts in ``pg.options`` apply only to a run's clients."""
+        """Return the settings for a new connection. Timeouts in ``pg.options`` are disabled, except for the clients of
+        ``ycsbpy run``."""
         startup = self.settings.startup_parameters
         if "options" not in startup or (self.is_run_command and not must_read_leader()):
             return self.settings
@@ -266,8 +267,11 @@ class PostgresDialect(Dialect):
         return self.fold_case(name)
 
     def strip_padding_sql(self, column: str) -> str:
-        """Return an expression that strips a column's padding. A cast would keep the column's name, and ORDER BY would
-        then not use the index."""
+        """Return an SQL expression that strips a column's trailing spaces.
+
+        A cast is avoided, because its result keeps the column's name. ``ORDER BY`` would then sort by that result,
+        without the index.
+        """
         return f"rtrim({column})"
 
     def quoted(self, name: str) -> str:
@@ -336,10 +340,10 @@ async def _is_login_forwarded(connection: SqlConnection, name: str) -> bool:
 
 
 async def _is_pgpool(connection: SqlConnection) -> bool:
-    """Return whether the server is Pgpool-II.
+    """Return whether the connection goes through Pgpool-II.
 
-    Pgpool-II reports the pid of any of its backends at login. It is not treated as a pooler, because each client keeps
-    its sessions.
+    Pgpool-II looks like a connection pooler, because the pid that it reports at login may be another backend's. But
+    each client keeps its server sessions, so no pooler workarounds are needed.
     """
     try:
         await connection.command("SHOW pool_version")
@@ -381,10 +385,10 @@ class PostgresAdapter(SqlAdapter):
         self._must_read_leader = must_read_leader()  # the engine's threads and logins run in other contexts
 
     def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
-        """Handle a request from the native engine.
+        """Return the settings or SQL text that the native engine requests.
 
-        Verification reads are routed to the primary as in ``_route_to_primary``, but in a subquery, because the engine
-        requires them to begin with SELECT.
+        Reads that verify data get a CTE that makes Pgpool-II send them to the primary. The CTE is put in a subquery,
+        because the engine requires reads to begin with SELECT.
         """
         response = super().handle_query(topic, args)
         if self._must_read_leader and topic in ("read", "read_many"):

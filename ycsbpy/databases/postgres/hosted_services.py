@@ -26,8 +26,8 @@ UNION ALL SELECT proname::text FROM pg_catalog.pg_proc WHERE proname = 'aurora_v
 
 
 def adjust_for_hosted_service(setup: Setup, markers: Collection[str]) -> Setup:
-    """Reset the durability values in ``setup`` that are unreliable on a hosted service, given the names that
-    ``HOSTED_SERVICE_QUERY`` found."""
+    """Return ``setup`` with its durability marked as unknown where a hosted service, such as Aurora, may replicate the
+    storage itself. ``markers`` are the setting and function names that identify the service."""
     if any(marker.startswith(_REMOTE_STORAGE_PREFIXES) for marker in markers):
         return Setup(settings=setup.settings)
     if setup.copies == 1 and any(marker.startswith(_MIRRORING_SERVICE_PREFIXES) for marker in markers):

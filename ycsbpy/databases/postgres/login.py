@@ -44,7 +44,8 @@ _AUTH_METHOD_NAMES = {
     _SASL: "scram-sha-256",
 }
 _UNAVAILABLE_SQLSTATES = (b"57P03", b"53300")
-"""The SQLSTATEs of a server that is starting or full. They are no reason to retry with TLS toggled."""
+"""The SQLSTATEs of a server that is starting or has too many connections. These errors are unrelated to TLS, so the
+login is not retried in the other TLS mode."""
 _SERVER_ROLE_QUERY = (
     f"{ROUTE_TO_PRIMARY_HINT}SELECT pg_catalog.pg_is_in_recovery(), current_setting('transaction_read_only')::bool"
 )

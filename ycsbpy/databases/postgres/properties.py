@@ -25,7 +25,8 @@ class _PostgresHost(ServerHostProperty):
 
 
 def _login_property(shared: Property) -> Property:
-    """Extend a login property that is shared with MySQL by its PostgreSQL-specific behaviour."""
+    """Return the PostgreSQL version of a login property that MySQL has too. For example, ``pg.sslmode`` also accepts
+    ``allow``."""
     if shared.name == "pg.host":
         return _PostgresHost(**{field.name: getattr(shared, field.name) for field in fields(shared)})
     if shared.name == "pg.sslmode":

@@ -12,8 +12,8 @@ _TIMEOUT_OPTION_PATTERN = re.compile(
 
 
 def disable_timeouts(options: str) -> str:
-    """Return the libpq ``options`` string with each timeout set to 0, for loads and metadata queries. Omitting a
-    timeout would restore the role's default instead."""
+    """Return the libpq ``options`` string with each timeout set to 0, for loads and metadata queries. The timeouts are
+    not simply removed, because the role's default timeouts would then apply."""
     return _TIMEOUT_OPTION_PATTERN.sub(r"-c \g<timeout>=0", options)
 
 

@@ -136,7 +136,8 @@ class SqlCatalog(Catalog):
         return []
 
     async def _drop_for_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
-        """Truncate or drop the table before a load. Return messages about the customisations that are kept or lost."""
+        """Truncate the table before a load, or drop it if ``why_replaced`` gives a reason. Return messages about the
+        indexes, partitions and other options that are kept or lost."""
         layout, lost_with_rows = self._statements.layout(table), self._dialect.lost_on_truncate
         parts = printable(", ".join((*layout.custom_features, *layout.features.admin_attributes)), 400)
         remarks = []
@@ -162,9 +163,9 @@ class SqlCatalog(Catalog):
     def plan_reload(self, table: str, max_key_bytes: int) -> bool:
         """Decide whether a load with ``dropdata`` truncates the table (true) or recreates it (false).
 
-        The table is truncated if a new one would have the same columns, because it may have settings that the user
-        cannot see. A table with different columns is truncated only if it has customisations, such as indexes, and can
-        hold the records. The decision uses the cached layout.
+        Truncating is preferred, because it preserves table settings, even those that the user cannot see. The table is
+        recreated if it cannot hold the records or has a ``recreate_reason``. It is also recreated if it has unexpected
+        columns and nothing worth preserving, such as indexes. The decision uses the cached layout.
         """
         layout = self._statements.layout(table)
         reason = self._table_incompatibility(layout, writes=True) or self.insert_incompatibility(layout, max_key_bytes)
@@ -195,7 +196,8 @@ class SqlCatalog(Catalog):
         return self._statements.layout(table)
 
     def check_columns(self, table: str, *, writes: bool) -> None:
-        """Raise ``UsageError`` if the table's cached layout cannot hold the records."""
+        """Raise ``UsageError`` if the table cannot hold the workload's records, for example because a column is missing
+        or too short."""
         layout = self._statements.layout(table)
         if problem := self._table_incompatibility(layout, writes=writes):
             advice = "choose another with --table"
@@ -296,7 +298,7 @@ class SqlCatalog(Catalog):
         return TableLayout(name, exists=True, columns=columns, key=key, can_upsert=key.is_unique, features=design)
 
     async def _table_exists(self, name: TableName, failure: Result) -> bool:
-        """Return whether a table exists, given the ``failure`` of the query for its columns."""
+        """Return whether a table exists, after the query for its columns has failed with ``failure``."""
         if failure.error == NO_TABLE:
             return False
         sql = f"SELECT 1 FROM {self._dialect.qualified(name)} LIMIT 1"

@@ -42,14 +42,15 @@ _CONFLICT_NAME_BY_CODE = {
     "1213": "deadlock",
     **dict.fromkeys(("1020", "8002", "8022", "9007"), WRITE_CONFLICT),
 }
-"""The conflict error name for each PostgreSQL SQLSTATE, and for each MySQL, MariaDB or TiDB error number."""
+"""Maps the codes of transaction conflicts to ycsbpy's error names. The keys are PostgreSQL SQLSTATEs, and MySQL,
+MariaDB or TiDB error numbers."""
 _SCRIPT_ERROR_SQLSTATES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45", "P0")
 """The SQLSTATE classes for invalid statements and constraint violations. Such a statement has changed nothing."""
 _MYSQL_SCRIPT_ERROR_CODES = ("1210/", "1295/", "1364/", "1366/")
 """The MySQL error numbers that mean an invalid statement, but have the generic SQLSTATE."""
 _UNKNOWN_OUTCOME_SQLSTATE = "40003"
-"""The SQLSTATE for an unknown outcome. After any other error, a query has changed nothing, even if it calls a function
-that writes."""
+"""The SQLSTATE ``statement_completion_unknown``. It is the only error after which a SELECT that calls a writing
+function may have changed data."""
 _BAD_PROCEDURE_CALL_PATTERN = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
 _TYPE_INFERENCE_ERRORS = ("invalid input syntax for type interval", "could not determine data type of parameter")
 _LIST_PARAMETER_ERROR_PATTERN = re.compile(

@@ -191,9 +191,10 @@ class Dialect(Connector[SqlConnection]):
         return max(clients, len(self.addresses)) if self.shard.is_unsharded else clients
 
     def address_of(self, number: int, skipped: int = 0) -> tuple[str, int]:
-        """Return the server address for a client's connection.
+        """Return the address of the server that this process's connection ``number`` should use.
 
-        Connections are assigned round-robin across all shards. ``skipped`` advances past that many servers.
+        The connections of all processes are spread round-robin over the servers. After failed attempts, ``skipped``
+        moves on by that many servers.
         """
         return self.addresses[(self.shard.index + number * self.shard.count + skipped) % len(self.addresses)]
 
@@ -233,7 +234,8 @@ class Dialect(Connector[SqlConnection]):
             raise
 
     async def _connect_securely(self, host: str, port: int) -> SqlConnection:
-        """Connect, falling back to plaintext if ``sslmode=prefer`` allows it. The first connection decides for all."""
+        """Connect, falling back from TLS to plaintext if ``sslmode=prefer`` allows it. All later connections use the
+        same mode as the first."""
         try:
             connection = await self.connect_to(host, port)
         except NoTlsError:
@@ -270,12 +272,13 @@ class Dialect(Connector[SqlConnection]):
 
     @abstractmethod
     def classify_error(self, error: Exception) -> Result | None:
-        """Convert a library exception to the result of a write, or return ``None`` if the connection is no longer
-        usable."""
+        """Convert a client library's exception to a ``Result``: ``FAILED``, or ``UNKNOWN`` if a write may have been
+        applied. Return ``None`` if the connection is no longer usable."""
 
     @abstractmethod
     def error_result(self, number: int, sqlstate: str, message: str) -> Result | None:
-        """Convert a server error to the result of a write, or return ``None`` if the error closes the connection."""
+        """Convert a server error to a ``Result``: ``FAILED``, or ``UNKNOWN`` if a write may have been applied. Return
+        ``None`` if the error closes the connection."""
 
     @abstractmethod
     async def detect_server(self, connection: SqlConnection) -> str:

@@ -296,8 +296,11 @@ class SqlDriver(Driver):
         return _OK_RESULT if inserted >= len(records) else self.partial_insert_result(table)
 
     def partial_insert_result(self, table: str) -> Result:
-        """Return the result for an insert that affected fewer rows than were sent. The server does not report which
-        rows."""
+        """Return the result for an INSERT that stored fewer rows than were sent.
+
+        The outcome is ``UNKNOWN``, because the server does not report which rows are missing. It is ``OK`` for a table
+        whose row counts are unreliable.
+        """
         return _NOT_STORED_RESULT if self.statements.layout(table).features.has_reliable_insert_count else _OK_RESULT
 
     async def _update(self, connection: SqlConnection, table: str, key: bytes, values: Row) -> Result:

@@ -62,8 +62,11 @@ class RecoverableTransaction(SqlTransaction):
                 raise
 
     async def _recover(self) -> None:
-        """Restore the transaction after an expected error. This is done lazily, because an uncaught error needs only
-        ``ROLLBACK``."""
+        """Make the transaction usable again after an error that the scenario expects.
+
+        This is deferred until the next statement or the commit. If the scenario does not catch the error, a
+        ``ROLLBACK`` is enough.
+        """
         if self._must_recover and not self.has_ended:
             assert self.guard is not None
             self._must_recover, self.guard.failure = False, None
@@ -74,9 +77,10 @@ class RecoverableTransaction(SqlTransaction):
         await super().commit()
 
     async def rollback(self) -> None:
-        """Roll back, after waiting for any statement in flight, because a busy connection would be closed.
+        """Roll back the transaction.
 
-        A statement can be in flight after an error in ``asyncio.gather``.
+        After an error in ``asyncio.gather``, another statement may still be running. Wait for it first, because a busy
+        connection could only be rolled back by closing it.
         """
         self.has_ended = True
         try:

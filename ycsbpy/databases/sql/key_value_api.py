@@ -110,8 +110,8 @@ class SqlKeyValueApi(AutoCommit):
 
 
 class _SnapshotTransaction(BufferedTransaction):
-    """Snapshot reads, shared by optimistic and pessimistic transactions. The SQL transaction begins lazily, at its
-    first statement."""
+    """The base class of optimistic and pessimistic key-value transactions, which implements their snapshot reads. The
+    SQL transaction begins at the first statement."""
 
     def __init__(self, session: SqlSession, table: KeyValueTable, *, pessimistic: bool) -> None:
         super().__init__(pessimistic=pessimistic)

@@ -115,7 +115,8 @@ class KeyValueTable:
     # -- reads
 
     async def value(self, session: SqlSession, key: bytes) -> bytes | None:
-        """Return a key's value, or ``None``. This is the most frequent call, so it skips the version."""
+        """Return a key's value, or ``None`` if the key is missing. For speed, the row's version column is not
+        fetched."""
         rows = await self._send(session, "SELECT v FROM {table} WHERE k = $1", (key,))
         return rows[0][0] if rows else None
 
@@ -154,8 +155,8 @@ class KeyValueTable:
         await self._insert(session, values, self._dialect.upsert_clause(["k"], ["v", VERSION_COLUMN]))
 
     async def lock_absent_keys(self, session: SqlSession, keys: Sequence[bytes]) -> None:
-        """Lock apparently absent keys by inserting rows with a NULL value. A key that exists by now is locked, but not
-        changed."""
+        """Lock keys that a read did not find, by inserting rows with a NULL value. If another client has inserted a key
+        meanwhile, its row is locked but not changed."""
         await self._insert(session, dict.fromkeys(keys), self._dialect.upsert_clause(["k"], ["k"]))
 
     async def replace_if_equal(self, session: SqlSession, key: bytes, expected: bytes, value: bytes) -> bool:
@@ -221,7 +222,8 @@ def _placeholders_for_keys(count: int) -> str:
 
 @cache
 def _placeholders_for_rows(count: int) -> str:
-    """Return the placeholders for a VALUES list of ``count`` rows, which share ``$1`` as their version."""
+    """Return the placeholders for a VALUES list of ``count`` rows, such as ``($2, $3, $1), ($4, $5, $1)``. Each row has
+    a key, a value, and the shared row version ``$1``."""
     return ", ".join(f"(${2 * row + 2}, ${2 * row + 3}, $1)" for row in range(count))
 
 

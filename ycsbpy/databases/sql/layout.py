@@ -56,8 +56,7 @@ class TableFeatures:
     has_reliable_insert_count: bool = True
     """Whether an INSERT's affected row count is reliable. It is not if triggers may route rows to child tables."""
     default_features: tuple[str, ...] = ()
-    """The table's features that reports list although they are not customisations, such as TiDB's default kind of
-    primary key."""
+    """Features that the table has by default and that reports still mention, such as TiDB's clustered primary key."""
 
 
 @dataclass(frozen=True, slots=True)

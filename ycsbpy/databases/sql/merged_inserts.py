@@ -76,15 +76,18 @@ class LoadBatchTransaction(SqlTransaction):
 
     @staticmethod
     def merged_result(size: int = 0) -> Rows:
-        """Return the synthetic result of a buffered insert: one changed row of ``size`` bytes."""
+        """Return the result that a scenario gets for an insert that is buffered and not yet sent: one changed row of
+        ``size`` bytes."""
         rows = Rows()
         rows.changed, rows._bytes_written = 1, size  # noqa: SLF001  hidden from users
         return rows
 
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
-        """Buffer a mergeable insert, or flush the buffers and send any other statement.
+        """Buffer a single-row INSERT for merging. For any other statement, send the buffered rows and then the
+        statement.
 
-        This is the slow path, for other statements, new texts, uncommon value types and rows that fill the buffer.
+        Native code buffers most rows without this method. It passes on only new SQL texts, uncommon value types, rows
+        that fill the buffer, and other statements.
         """
         sessions = self.sessions
         insert = sessions.mergeable_inserts.get(text)
@@ -119,8 +122,8 @@ class LoadBatchTransaction(SqlTransaction):
         return result
 
     async def _look_up_table(self, insert: MergeableInsert, values: Sequence[object]) -> None:
-        """Query the table properties that determine how its inserts can be merged. Clients do not wait for each other's
-        lookups."""
+        """Fetch the target table's triggers, foreign keys and columns, which determine how its inserts can be merged.
+        The result is cached, but concurrent clients may each run the query."""
         table, targets, shapes = insert.parts.table, self.sessions.insert_targets, insert.single_row_statement.shapes
         if table not in targets:
             find = inspect_mysql_table if self.sessions.dialect.syntax.is_mysql else inspect_postgres_table

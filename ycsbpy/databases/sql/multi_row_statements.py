@@ -79,7 +79,8 @@ class _CopyField(NamedTuple):
 
 @lru_cache(maxsize=2000)
 def parse_mergeable_insert(text: str) -> _InsertParts | None:
-    """Parse a mergeable single-row INSERT. Return ``None`` for any other statement."""
+    """Parse a single-row INSERT that a load can merge into a multi-row statement. Return ``None`` for any other
+    statement."""
     found = _INSERT_PATTERN.fullmatch(text)
     if found is None or not _is_mergeable_row(found["row"]):
         return None
@@ -101,7 +102,8 @@ def _is_mergeable_row(row: str) -> bool:
 
 
 class MergeableInsert(BufferedInsert):
-    """A scenario's single-row INSERT whose rows can be merged. All load batches share the instance."""
+    """A scenario's single-row INSERT, whose executions a load merges into multi-row statements. All of the load's
+    transactions share one instance."""
 
     def __init__(
         self, parts: _InsertParts, dialect: Dialect, counts: StatementCounter, caller: tuple[str, int]
@@ -196,8 +198,11 @@ def _named_columns(names: str | None, columns: Sequence[TargetColumn]) -> Sequen
 
 
 def _fields_to_copy(row: str, columns: Sequence[TargetColumn]) -> list[_CopyField]:
-    """Map a VALUES row to ``COPY`` fields. Return an empty list if ``COPY`` would behave differently, as with a
-    GENERATED ALWAYS column, which only ``INSERT`` rejects."""
+    """Translate an INSERT's VALUES row into fields for PostgreSQL's ``COPY``.
+
+    Return an empty list if ``COPY`` would behave differently. For example, ``COPY`` accepts a value for a GENERATED
+    ALWAYS column, but ``INSERT`` does not.
+    """
     fields, start = [], 1
     for column in columns:
         if start == len(row):
@@ -228,8 +233,8 @@ def _parse_constant(field: re.Match[str]) -> object:
 
 
 def _copy_encoders(column_type: str) -> CopyEncoders:
-    """Return the ``COPY`` encoders for the Python types that fit this column type, besides ``None``, ``int`` and
-    ``str``."""
+    """Return the functions that encode values for PostgreSQL's ``COPY`` into a column of this type, keyed by Python
+    type. ``None``, ``int`` and ``str`` need no encoder."""
     match column_type:
         case "numeric" | "real" | "double precision":
             return {float: lambda number: repr(number).removesuffix(".0"), Decimal: str}

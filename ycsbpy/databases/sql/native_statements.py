@@ -37,8 +37,8 @@ run. A statement that is missed is prepared at its first use."""
 
 
 class StatementAdapter(ServerAdapter):
-    """Runs a scenario's statements in the engine. Logins are delegated to ``records``, the adapter for YCSB
-    workloads."""
+    """Lets the native engine run a scenario operation that consists of one SQL statement. Logins are delegated to the
+    adapter for YCSB workloads."""
 
     ready_timeout_s = 60.0
 
@@ -68,8 +68,11 @@ class StatementAdapter(ServerAdapter):
         await self._record_adapter.prepare()
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
-        """Log in, and return the codec's session arguments. Statements are prepared up front only at the first login,
-        not after a reconnect, when a client is waiting."""
+        """Log in, and return the values that the native engine needs to take over the connection.
+
+        The last value is whether to prepare all statements in advance. It is false after a reconnect, because a client
+        is then waiting.
+        """
         login = await self._record_adapter.log_in(wire, pool, number)
         prepares_ahead = number not in self._connected and self._channels.statement_cache_size() > 0
         self._connected.add(number)
@@ -144,7 +147,8 @@ class StatementAdapter(ServerAdapter):
 
 
 def _find_statements(work: SingleStatementOperation) -> list[str]:
-    """Return the distinct SQL texts, by sampling operations until a new text is unlikely."""
+    """Return the distinct SQL texts that an operation sends, so that they can be prepared before the run. Sample calls
+    are generated until a new text is unlikely."""
     texts: dict[str, None] = {}
     number = 0
     while number <= _SAMPLES_PER_STATEMENT * len(texts):

@@ -20,11 +20,11 @@ _NO_TIMEOUT_S = 3600.0
 
 
 class SamplerConnection:
-    """Runs activity sampling queries, preferably on the driver's admin connection.
+    """Provides the connection for the queries that sample session activity.
 
-    The clients may need all other connections that the server allows. If the admin connection is busy, for example
-    because a metadata write waits for a replica, a separate connection is used. This is not done behind a pooler, which
-    would only queue it.
+    It prefers the driver's metadata connection, because the clients may need all others that the server allows. If the
+    metadata connection is busy, for example waiting for a replica, an extra connection is opened. Behind a pooler none
+    is opened, because it would only wait in the pooler's queue.
     """
 
     def __init__(self, calls: CallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool = False) -> None:

@@ -242,7 +242,7 @@ class SqlSession(SqlSender, Session):
     _transaction_class: type[SqlTransaction]
 
     def key_value_statement(self, text: str, *, report_label: str) -> SqlStatement:
-        """Parse and cache a key-value API statement that this session is about to submit."""
+        """Parse and cache an SQL statement that ycsbpy has generated for a key-value call, such as ``db.get``."""
         return self.sessions.statement(text, report_label=report_label, is_key_value=True)
 
     def _key_value_api(self) -> Access:

@@ -89,7 +89,8 @@ async def _kill(connection: SqlConnection, session: SessionIdentity, table: str)
 
 
 async def _local_clients_with_id(connection: SqlConnection, session: SessionIdentity) -> list[str]:
-    """Return the client address of this node's session with the same connection id, if there is one."""
+    """Return the client address of any session on the connected TiDB node that has the same connection id as
+    ``session``. Ids can repeat across nodes, so the address shows whether it is the same session."""
     sql = f"SELECT host FROM information_schema.{_NODE_PROCESSLIST} WHERE id = {session.connection_id} LIMIT 1"
     return [host for (host,) in await query_text_rows(connection, sql)]
 
@@ -97,7 +98,8 @@ async def _local_clients_with_id(connection: SqlConnection, session: SessionIden
 async def _is_in_processlist(connection: SqlConnection, session: SessionIdentity, table: str) -> bool:
     """Return whether the process list ``table`` contains the session.
 
-    The query has a timeout, because a node that has just died delays it by 40 s unless another node has the session.
+    The query has a timeout, because TiDB can wait 40 s for a node that has just died, unless it finds the session on
+    another node.
     """
     is_ours = f"id = {session.connection_id}"
     if table == _CLUSTER_PROCESSLIST:

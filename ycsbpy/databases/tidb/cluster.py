@@ -38,7 +38,8 @@ FROM information_schema.partitions WHERE table_schema = {schema} AND tidb_partit
 
 
 async def check_same_cluster(driver: MysqlDriver, tikv: TikvSettings) -> None:
-    """Raise ``UsageError`` unless the connected TiDB node's random ``server_id`` is registered in the given PD."""
+    """Raise ``UsageError`` unless the PD given with ``--pd`` belongs to the connected TiDB. The test is whether the
+    TiDB node's random ``server_id`` is registered in that PD."""
     try:
         async with asyncio.timeout(_QUERY_TIMEOUT_S):
             status = await driver.execute_then_query([], "SHOW STATUS LIKE 'server_id'")

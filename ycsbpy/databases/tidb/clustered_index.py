@@ -34,8 +34,12 @@ class KeyClustering:
         return _CLUSTERED_CLAUSE if self.wants_clustered else ""
 
     def add_to_table_features(self, design: TableFeatures, definition: str) -> TableFeatures:
-        """Return ``design`` with the primary key's clustering added, as read from the ``CREATE TABLE`` text
-        ``definition``. If the key may contradict ``tidb.cluster_index``, also mark the table for recreation."""
+        """Return the table features ``design``, extended by whether the ``CREATE TABLE`` text has a clustered primary
+        key.
+
+        If the user's ``tidb.cluster_index`` may require the other type of key, mark the table so that ``dropdata``
+        recreates it.
+        """
         if _CLUSTERED_CLAUSE in definition:
             design = replace(design, default_features=(_CLUSTERED,))
         may_differ = NONCLUSTERED in design.custom_features if self.wants_clustered else not design.custom_features

@@ -48,10 +48,10 @@ _TRANSACTIONS_QUERY = "SELECT id, session_id FROM information_schema.cluster_tid
 async def read_tidb_stats(
     query: Query, strict_query: Query, address: str, table: str, connection: SamplerConnection
 ) -> ServerReading:
-    """Read TiDB's settings and uptime, and set up the collectors for a phase.
+    """Read TiDB's settings and uptime, and set up the collection of statement times, lock waits and DDL jobs.
 
-    The sample has no server identity, because all nodes behind an address serve the same data. ``strict_query`` raises
-    ``ClusterError`` if the server rejects a query.
+    The responding node is not recorded, because all nodes behind an address serve the same data. If the server rejects
+    a query, ``query`` returns no rows, and ``strict_query`` raises ``ClusterError``.
     """
     status = await fetch_variables(query, "GLOBAL STATUS", ["Uptime"])
     settings = select_settings(_REPORTED_SETTINGS, await fetch_variables(query, "VARIABLES", _REPORTED_SETTINGS))

@@ -35,8 +35,8 @@ class DdlJobCollector:
         self._ended_before: set[int] = set()
 
     async def begin(self) -> None:
-        """Record the DDL jobs that ended before the phase. Timestamps are unreliable for this, because PD's clock may
-        differ."""
+        """Remember the ids of the DDL jobs that have already ended, to exclude them from the phase's report. Their end
+        times cannot be used for this, because PD's clock may differ."""
         self._ended_before = {
             number for number, *_, ended_us in await self._query(_DDL_JOBS_QUERY) if ended_us is not None
         }

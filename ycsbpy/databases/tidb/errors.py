@@ -19,10 +19,10 @@ _TIDB_ONLY_FAILURES = {
     9004: "resolve_lock_timeout",
     9005: "region_unavailable",
 }
-"""The names of the error codes that prove a write was not applied, but only if the server is known to be TiDB.
+"""Maps error codes to names, for the errors that prove a write was not applied if they come from TiDB.
 
-TiDB closes the connection instead of sending an error when a commit's outcome is unknown. ProxySQL uses some of the
-same codes for writes that may have been applied.
+TiDB never sends an error for a commit with an unknown outcome; it closes the connection. The codes prove nothing on
+other servers: ProxySQL uses some for writes that may have been applied.
 """
 _DROPPED_TABLE_MESSAGE = "Schema change caused error: [schema:1146]"
 """The message prefix of error 8113 if the table was dropped after the statement was prepared."""

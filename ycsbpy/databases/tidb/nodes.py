@@ -1,4 +1,4 @@
-"""Finds the TiDB nodes registered in PD, and reads their PD and store request times from their status ports."""
+"""Finds the TiDB nodes of a cluster, and reads from their metrics how long their requests to PD and TiKV take."""
 
 from __future__ import annotations
 
@@ -55,10 +55,10 @@ NodeMetrics = Mapping[str, float]
 
 
 class NodeMetricDeltas(NamedTuple):
-    """The metric deltas of all TiDB nodes over a phase.
+    """The growth of the TiDB nodes' metrics during a phase.
 
-    ``requests`` has the keys ``STORE.KIND.sum`` and ``STORE.KIND.count``. ``missing_data_reason`` names the nodes
-    without data.
+    ``requests`` has the total time and the number of requests per TiKV store and request type, under keys such as
+    ``1.kv_get.sum`` and ``1.kv_get.count``. ``missing_data_reason`` names the nodes without data.
     """
 
     counters: NodeMetrics

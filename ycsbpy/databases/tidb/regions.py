@@ -1,5 +1,5 @@
-"""Tracks how the workload's Regions are distributed over stores. PD counts them by key range, so they need not be
-listed."""
+"""Tracks how the Regions of the workload's tables are distributed over TiKV stores. It uses PD's totals for each
+table's key range, which avoids listing every Region."""
 
 from __future__ import annotations
 

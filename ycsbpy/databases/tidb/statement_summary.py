@@ -62,8 +62,8 @@ _RECENT_WINDOWS_SQL = (
     "FROM information_schema.cluster_statements_summary_history "
     "WHERE summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND AND summary_begin_time < NOW() + INTERVAL 1 DAY"
 )
-"""The FROM and WHERE clauses for recent summary windows. Without the upper bound, a persistent summary returns only one
-hour."""
+"""The FROM and WHERE clauses that select the last ``seconds`` of TiDB's statement summary history. The condition on
+``summary_begin_time`` is needed if TiDB keeps the history on disk: it would otherwise return only one hour."""
 _TRUNCATION_SUFFIX_PATTERN = re.compile(r"\(len:\d+\)$")
 _PLANS_PER_DIGEST = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
 """The estimated number of cached plans per statement, by text pattern. Each ``IN`` list length and ``LIMIT`` value has
@@ -80,8 +80,8 @@ _MIN_LOCK_WAIT_TO_COMMIT_RATIO, _MIN_LOCK_WAIT_NS = 2, 20_000_000
 
 
 class SummaryRow(NamedTuple):
-    """The summary statistics of one statement and plan. ``metric_totals`` has the keys of ``_SUM_COLUMNS``,
-    ``_MEAN_COLUMNS`` and ``_PLAN_CACHE_COLUMNS``."""
+    """A row of TiDB's statement summary: the statistics of one statement with one plan. ``metric_totals`` has sums over
+    all executions, such as latency and rows read."""
 
     digest: str
     plan_digest: str
@@ -102,8 +102,8 @@ class SummaryRow(NamedTuple):
 
 
 def summary_query(seconds: float, columns: Collection[str]) -> str:
-    """Build the query for the summary windows that overlap the last ``seconds``. ``columns`` lists the columns that
-    this TiDB version has."""
+    """Build the query for the last ``seconds`` of TiDB's statement summary. ``columns`` lists the columns that this
+    TiDB version has."""
     wanted = (
         *_SUM_COLUMNS.values(),
         *_MEAN_COLUMNS.values(),
@@ -123,7 +123,8 @@ def plans_query(seconds: float, digests: str) -> str:
 
 
 def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:
-    """Parse the summary query's result into rows. A row's key changes if TiDB evicts the statement or restarts."""
+    """Parse the rows of TiDB's statement summary, with keys for matching them between two readings. A statement gets a
+    new key if TiDB evicts it or restarts, because its counts then begin again."""
     rows: dict[str, SummaryRow] = {}
     for key, digest, plan, text, tables, is_ours, backoffs, *cells, reason in response:
         sums = dict(
@@ -142,7 +143,8 @@ def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:
 
 
 def row_deltas(first: Mapping[str, SummaryRow], last: Mapping[str, SummaryRow]) -> list[SummaryRow]:
-    """Return the per-row deltas between two readings, omitting rows without new executions."""
+    """Subtract the ``first`` reading of TiDB's statement summary from the ``last``. Statements that did not run in
+    between are omitted."""
     rows = (
         row._replace(metric_totals=row.metric_totals - first[key].metric_totals) if key in first else row
         for key, row in last.items()
@@ -166,9 +168,10 @@ def scanned_table(plan: str, tables: str) -> str:
 def compute_workload_counters(
     rows: Sequence[SummaryRow], statements: Collection[str], table: str, plans: Mapping[tuple[str, str], str]
 ) -> dict[str, float]:
-    """Compute counters for the scenario's ``statements``, or, if there are none, for the YCSB statements on ``table``.
+    """Convert TiDB's statement summary into counters for the diagnosis, such as executions and wait times.
 
-    ``plans`` is keyed by statement digest and plan digest.
+    The workload is recognised by the scenario's ``statements``, or else by YCSB statements on ``table``. ``plans`` has
+    the execution plans by statement digest and plan digest.
     """
     counters: defaultdict[str, float] = defaultdict(float)
     for row in rows:
@@ -213,8 +216,8 @@ def why_uncacheable(rows: Sequence[SummaryRow], statements: Collection[str], tab
 def _select_workload_rows(
     rows: Sequence[SummaryRow], statements: Collection[str], table: str
 ) -> list[tuple[str, SummaryRow]]:
-    """Select the workload's summary rows, each with the normalised text that identifies it in the diagnosis. Other
-    applications' SQL is dropped."""
+    """Return the rows of TiDB's statement summary that come from the benchmark rather than from other applications.
+    Each is paired with its statement's normalised text."""
     known = set(map(normalize_statement, statements))
     truncated = {normalize_statement(text) for text in statements if text.endswith(TRUNCATION_SUFFIX)}
     rows, ours = [row for row in rows if row.is_in_our_database], []
@@ -234,10 +237,11 @@ def _select_workload_rows(
 
 
 def _match_workload_statement(text: str, known: Collection[str], truncated: Collection[str]) -> str:
-    """Return the normalised workload statement that a summary text matches, or else the normalised text itself.
+    """Find the workload's statement for an SQL text from TiDB's statement summary, and return it normalised. If there
+    is none, return ``text`` normalised.
 
-    Either text may be truncated, even within a word. They then match by prefix, if exactly one workload statement has
-    that prefix.
+    Either text may be truncated, even within a word. A common prefix then counts as a match, if it fits only one
+    statement.
     """
     words = normalize_statement(_TRUNCATION_SUFFIX_PATTERN.sub("", text))
     fitting = {ours for ours in truncated if " " in ours and words.startswith(ours.rpartition(" ")[0])}
@@ -272,8 +276,11 @@ def _add_counts(counters: defaultdict[str, float], statement_key: str, row: Summ
 
 
 def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Activity, float]:
-    """Break a summary row's latency down by activity. ``commit_ns`` is the workload's mean commit time, if there were
-    enough commits."""
+    """Divide a statement's total latency into activities, such as lock waits and TiKV reads, in nanoseconds.
+
+    ``commit_ns`` is the workload's mean commit time, which is used to infer unreported lock waits. It is ``None`` if
+    there were too few commits.
+    """
     sums = row.metric_totals
     met_locks = "txnLock" in row.backoff_types
     repeated = sums["conflicts"] / (sums["conflicts"] + sums["executions"])

@@ -242,8 +242,11 @@ class _ActionParser:
         return schema, name
 
     def _identifier(self) -> str:
-        """Parse an identifier as the server stores it. For Unicode escapes, return an empty string, which matches any
-        name."""
+        """Parse the next identifier, and return it unquoted and in the case in which the server stores it.
+
+        Identifiers with Unicode escapes (``U&"…"``) are not decoded. They give an empty string, which callers treat as
+        matching any name.
+        """
         if self._skip("u", "&"):
             self._position += 1
             return ""

@@ -27,13 +27,13 @@ __all__ = ["BatchLog"]
 
 _PAGE_ROWS = 2000
 _MIN_ROWS_TO_COMPACT = 64
-"""The minimum number of log rows that merging a page of rows must save to be worthwhile."""
+"""The threshold for compacting the log of loaded batches: rows are merged only if that removes at least this many."""
 _REPEATABLE_READ_SQL = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
 
 
 class BatchLog(NamedTuple):
-    """One load's log of committed batches: the rows of ``metadata_table`` whose ``about`` column equals
-    ``metadata_key``."""
+    """The log of the batches that a load has committed, from which an interrupted load resumes. It is stored in
+    ``metadata_table``, under ``metadata_key``."""
 
     dialect: Dialect
     catalog: SqlCatalog

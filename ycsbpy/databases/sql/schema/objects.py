@@ -50,7 +50,8 @@ class SessionState(NamedTuple):
     search_path: tuple[str, ...]
     """The schema search path for unqualified names."""
     nonstandard_escape_quotes: str
-    """The quote characters within which backslash escaping differs from the server's usual rule."""
+    """The quote characters whose backslash escaping the session's settings have changed. For example, MySQL's
+    ``NO_BACKSLASH_ESCAPES`` affects single and double quotes."""
 
 
 class DependentObject(NamedTuple):
@@ -98,7 +99,8 @@ class SchemaObjects(ABC):
         return first == second
 
     def may_refer_to(self, action: ObjectAction, found: DatabaseObject, path: Sequence[str] | None = None) -> bool:
-        """Return whether the name in an action may refer to this object. ``path`` is the search path, if known."""
+        """Return whether the object name in a statement (``action``) may refer to the existing object ``found``.
+        ``path`` is the schema search path, if known."""
         is_same = self.is_same_name
         if action.name and not is_same(action.family, action.name, found.name):
             return False
@@ -122,8 +124,8 @@ class SchemaObjects(ABC):
         string if there is none."""
 
     def stable_identity(self, identity: str) -> str:
-        """Return the part of a table's ``DatabaseObject.identity`` that stays the same when ``ALTER`` or ``TRUNCATE``
-        rebuilds the table."""
+        """Return the part of a table's identity that survives ``ALTER`` and ``TRUNCATE``. The identity is a string that
+        distinguishes the table from others that had the same name."""
         return identity
 
     @abstractmethod
@@ -137,8 +139,8 @@ class SchemaObjects(ABC):
         return {object_key(each): each for each in found if object_key(each) in keys}
 
     async def matching_identities(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
-        """Return the keys of the objects that have not been replaced since they were recorded. Both mappings hold
-        identities, such as OIDs."""
+        """Return the keys of the objects that have not been dropped and recreated. ``recorded`` has each object's
+        earlier identity, such as its OID, and ``present`` the current one."""
         return [key for key, identity in present.items() if recorded.get(key) == identity]
 
     async def verified_objects(self, recorded: Collection[DatabaseObject]) -> list[DatabaseObject]:
@@ -176,7 +178,8 @@ class SchemaObjects(ABC):
         return None if isinstance(rows, Result) else _as_texts(rows)
 
     def quoted_name(self, name: str) -> str:
-        """Quote a name from ``tables=`` for use in SQL. Parts that are already quoted are unchanged."""
+        """Quote a table name that a scenario declares, for use in SQL. A schema or table name that is already quoted is
+        unchanged."""
         return ".".join(part if part[0] in '"`' else self.dialect.quoted(part) for part in split_table_name(name))
 
 

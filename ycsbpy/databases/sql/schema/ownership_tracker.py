@@ -28,7 +28,8 @@ __all__ = ["ObjectReference", "Owner", "OwnershipTracker", "object_references"]
 
 
 class Owner(IntEnum):
-    """The owner of a database object. If two owners are possible, the lower value wins."""
+    """Whether a database object belongs to the user or to the scenario. In case of doubt, the lower value is assumed,
+    which protects the user's objects."""
 
     USER = auto()
     USER_REPLACEABLE = auto()
@@ -45,7 +46,8 @@ class ObjectReference(NamedTuple):
     search_path: tuple[str, ...] | None
 
     def as_stub_object(self) -> DatabaseObject:
-        """Return a stub ``DatabaseObject`` with the referenced name and no identity."""
+        """Return a ``DatabaseObject`` built only from the name in the statement, for looking up the real object on the
+        server."""
         action, schema = self.action, self.action.schema
         if not schema and self.search_path is not None and len(self.search_path) == 1:
             schema = self.search_path[0]
@@ -78,7 +80,8 @@ class OwnershipTracker:
             self._owner_by_table_id[serial] = owner
 
     async def fetch_referenced_objects(self, references: Sequence[ObjectReference]) -> list[DatabaseObject]:
-        """Fetch the referenced objects from the server. Objects of unknown origin are assigned to the user."""
+        """Fetch the existing objects that statements refer to. An object that the scenario is not known to have created
+        is recorded as the user's."""
         found = await self._objects.find_by_names(
             [reference.as_stub_object() for reference in references], self._database
         )

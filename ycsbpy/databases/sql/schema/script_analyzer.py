@@ -105,7 +105,8 @@ class ScriptAnalyzer:
         return statement
 
     def _executed_code_blocks(self, tokens: Sequence[str], *, is_block: bool) -> Iterator[Sequence[str]]:
-        """Yield the tokens of a code block, and of the known routines that the statement calls."""
+        """Yield the procedural code that a statement runs, as token lists. This is the statement itself if it is a
+        block such as ``DO``, and each called routine whose definition was seen earlier."""
         pending, called = [self._expand_quoted_body(tokens) if is_block else tokens], set[str]()
         if is_block:
             yield pending[0]

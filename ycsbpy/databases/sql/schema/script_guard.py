@@ -139,10 +139,11 @@ class ScriptGuard(SchemaGuard):
         self._ownership.assign_owner(self._owned_before, Owner.SCENARIO)
 
     def _needs_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
-        """Return whether the referenced object must be looked up before the statement runs.
+        """Return whether to check the catalog for an object before a statement runs, to learn whether the object
+        already existed.
 
-        A successful plain ``CREATE`` proves that its object is new, unless the name is ambiguous or a resumed
-        ``after_load`` repeats the statement.
+        A plain ``CREATE`` usually needs no check, because its success proves that the object is new. The exceptions are
+        scripts, ambiguous names, and tables that a resumed ``after_load`` hook may create again.
         """
         action = reference.action
         if action.verb is ActionKind.WRITES:
@@ -253,8 +254,8 @@ class ScriptGuard(SchemaGuard):
         return [ObjectReference(action, statement.search_path) for action in actions if action.name]
 
     async def _find_write_to_user_table(self, writes: Sequence[ObjectReference]) -> str:
-        """Return a rejection reason if a write targets a user's table that the scenario tried to create; otherwise an
-        empty string."""
+        """Return a rejection reason if a statement would write to a user's table by accident; otherwise an empty
+        string. This happens if the scenario tried to create a table whose name was already taken."""
         if self.permissions.may_remove_user_objects:
             return ""
         references = " ".join(self.permissions.colliding_tables).lower()
@@ -348,7 +349,8 @@ class ScriptGuard(SchemaGuard):
         return body in map(unquoted, tokens)
 
     async def _find_cascade_victim(self, action: ObjectAction, target: DatabaseObject) -> str:
-        """Describe an object outside the scenario that a cascading action may destroy, or return an empty string."""
+        """Describe an object that the scenario does not own and that ``CASCADE`` may drop or truncate along with
+        ``target``. Return an empty string if there is none."""
         if not action.cascades and not (self._is_mysql and target.kind == "schema" and action.verb in _WIPING_ACTIONS):
             return ""
         dependents = await self._objects.dependents(list(await self._ownership.fetch_changeable_objects()))
@@ -422,7 +424,7 @@ class ScriptGuard(SchemaGuard):
         self.may_still_be_running |= not is_certain
 
     def may_have_run_before(self, statement: AnalyzedStatement) -> bool:
-        """Return whether an earlier ``after_load`` call may already have executed this statement."""
+        """Return whether this statement may already have run in the ``after_load`` hook of an interrupted load."""
         return (
             self.permissions.earlier_ddl_checksums is None
             or _checksum(statement) in self.permissions.earlier_ddl_checksums
@@ -468,10 +470,10 @@ class ScriptGuard(SchemaGuard):
         return OwnedObjects(list(tables), [*owned, *new], kept)
 
     def _is_scenario_table(self, table: DatabaseObject, *, has_failed: bool) -> bool:
-        """Return whether a table in ``tables=`` belongs to the scenario.
+        """Return whether a table that the scenario declares was created by the scenario, rather than by the user.
 
-        Stored code can create a table without naming it, so a table of unknown origin counts unless there is contrary
-        evidence.
+        A stored routine can create a table that no statement names. So a table of unknown origin counts as the
+        scenario's, unless a failed ``CREATE`` or a possible rename suggests that it existed before.
         """
         ownership = self._ownership
         if self._may_be_replaced_by_routine(table):

@@ -133,8 +133,8 @@ def _current_guard() -> ScriptGuard:
 
 
 def _is_idempotent(statement: AnalyzedStatement) -> bool:
-    """Return whether a retry of ``after_load`` would skip this statement or repeat it harmlessly. Function calls are
-    assumed to write."""
+    """Return whether a statement is safe to run again when the ``after_load`` hook is retried. A SELECT that calls a
+    function is unsafe, because the function may write."""
     text = statement.source.text
     if statement.verb in ("select", "set"):
         return "(" not in text.lower().replace("version()", "")

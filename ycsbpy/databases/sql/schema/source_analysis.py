@@ -28,7 +28,8 @@ _FORMAT_FIELD_PATTERN = re.compile(r"\{\w*\}|%[sd]")
 
 
 def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionState) -> Iterator[AnalyzedStatement]:
-    """Parse strings from source code as SQL. A string that is not SQL becomes a statement without actions."""
+    """Parse the string literals of a scenario's source code as SQL, to find the objects that they affect. A string that
+    is not SQL affects none."""
     for template in texts:
         text = _FORMAT_FIELD_PATTERN.sub(RUNTIME_PLACEHOLDER, template)
         with suppress(UsageError):  # such as a quote without an end
@@ -76,8 +77,10 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
 
 
 def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
-    """Return the actions with the new names of renamed objects, if any rename may affect a pre-existing object. Return
-    an empty list if the statements rename only objects that they created."""
+    """Return the renames among ``actions``, each with the object's new name.
+
+    The list is empty if only objects that the same statements created are renamed, because none can then be the user's.
+    """
     created = set()
     for action, following in pairwise(actions):
         if action.verb in (ActionKind.CREATES, ActionKind.RENAMES_TO) and RUNTIME_PLACEHOLDER not in action.name:

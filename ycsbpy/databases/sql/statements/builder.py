@@ -53,8 +53,8 @@ class StatementBuilder:
         *,
         is_insert_only: bool = False,
     ) -> None:
-        """Create the builder. ``types`` is a shared cache of PostgreSQL parameter types. ``is_insert_only`` means that
-        the statement only inserts its parameters."""
+        """Create the builder. ``types`` is a shared cache of PostgreSQL parameter types. Pass ``is_insert_only`` if all
+        parameters are values in an INSERT's row."""
         self._known_types = {} if types is None else types
         self._syntax, self._counts, self._is_insert_only = syntax, counts, is_insert_only
 

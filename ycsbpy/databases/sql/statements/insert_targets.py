@@ -54,9 +54,11 @@ class InsertTarget(NamedTuple):
 
 
 async def inspect_postgres_table(query: Query, name: str) -> InsertTarget | None:
-    """Inspect a PostgreSQL table. Return ``None`` if its inserts may have side effects.
+    """Fetch a PostgreSQL table's columns and foreign keys, which a load needs to merge inserts. Return ``None`` if
+    inserts may have side effects, such as triggers.
 
-    Compatible servers also give ``None``: their catalogs differ, and an error would abort the transaction.
+    Also return ``None`` on servers such as CockroachDB. Their catalogs differ, and a failed query would abort the
+    transaction.
     """
     [(version,)] = await query("SELECT version()")
     if not re.match(r"PostgreSQL \d\d(?!.*-YB-)", version):
@@ -69,7 +71,8 @@ async def inspect_postgres_table(query: Query, name: str) -> InsertTarget | None
 
 
 async def inspect_mysql_table(query: Query, name: str) -> InsertTarget | None:
-    """Inspect a MySQL table. Return ``None`` if its inserts may have side effects.
+    """Fetch a MySQL table's foreign keys, which a load needs to reorder inserts. Return ``None`` if inserts may have
+    side effects, such as triggers.
 
     To be safe, tables whose names differ only in case or database count as the same table.
     """

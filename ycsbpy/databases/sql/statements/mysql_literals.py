@@ -23,7 +23,9 @@ def check_character_sets(*names: object) -> None:
 
 
 def check_quotes(text: str) -> None:
-    """Raise ``UsageError`` for a backslash-escaped quote. The string's end would depend on ``sql_mode``, so a value
-    could land inside the string."""
+    """Raise ``UsageError`` if the SQL contains a backslash-escaped quote.
+
+    Where such a string ends depends on ``sql_mode``, so parameter values could not be safely embedded in the text.
+    """
     if re.search(r"""\\['"]""", text.replace("\\\\", "")):
         raise UsageError("db.sql: with mysql.prepare=never, write a quote in a string twice, not after a backslash")

@@ -72,8 +72,10 @@ def _inserted_columns(words: Sequence[str], columns: Sequence[_Column]) -> Itera
 
 
 def _nearest_temporal_columns(words: Sequence[str], index: int, columns: Sequence[_Column]) -> list[_Column]:
-    """Return the date or time columns named closest before a placeholder, or after it if the placeholder begins a
-    comparison."""
+    """Guess which date or time column a placeholder belongs to, and return all columns of that name.
+
+    The guess is the nearest such column before the placeholder, or after it in a comparison such as ``$1 < created``.
+    """
     before, after = words[:index][::-1], words[index + 1 :]
     is_left_side = bool(after) and after[0] in (*COMPARISONS, "between")
     for word in (*after, *before) if is_left_side else (*before, *after):

@@ -58,7 +58,11 @@ class Syntax(NamedTuple):
 
 
 class ParsedStatement(NamedTuple):
-    """A statement that is ready to be sent. The fields are the arguments of ``SqlStatement``."""
+    """A parsed statement, whose fields are the arguments of ``SqlStatement``.
+
+    ``id`` is 0 if the statement is not prepared. ``order`` has the indexes of the parameters, in the order in which
+    they are sent. ``returns_changed`` means that any result rows are the changed rows.
+    """
 
     text: bytes
     id: int
@@ -87,7 +91,8 @@ class Placeholder(NamedTuple):
     end: int
     context: PlaceholderContext
     in_list_columns: int = 0
-    """The number of compared columns if the placeholder is alone in ``IN (…)``, otherwise 0."""
+    """For a placeholder in ``IN ($1)``, the number of columns on the left, such as 2 for ``(a, b) IN ($1)``. Otherwise
+    0."""
     end_of_list: int = 0
     """The offset after the closing parenthesis, if the placeholder is alone in ``IN (…)``."""
 
@@ -284,8 +289,8 @@ def _classify_effect(words: list[str]) -> StatementEffect:
 
 
 def _takes_parameters(words: list[str]) -> bool:
-    """Return whether a statement's placeholders take the caller's values. In a routine definition or PREPARE, they
-    refer to its own arguments instead."""
+    """Return whether ``$1``, ``$2`` and so on are bind parameters in this statement. In a routine definition or
+    PREPARE, they are the arguments of the routine or prepared statement instead."""
     return "function" not in words[:4] and "procedure" not in words[:4] and words[:1] != ["prepare"]
 
 

@@ -74,16 +74,16 @@ _SAVEPOINT = b"ycsbpy_types"
 
 
 class LookupRequest(NamedTuple):
-    """A request that the connection sends for a type lookup. With ``types``, the statement is only described; otherwise
-    it is executed."""
+    """A statement to send to the server to find out parameter or column types. With ``types``, the server only
+    describes the statement; otherwise it executes it."""
 
     text: bytes
     types: Sequence[int] | None = None
 
 
 class _DescribeResult(NamedTuple):
-    """The result of describing a statement: the types that were ``requested_types``, and the resolved parameter and
-    column types."""
+    """The server's description of a statement: the type OIDs of its parameters and result columns. ``requested_types``
+    are the parameter types that the client proposed."""
 
     requested_types: Sequence[int]
     parameters: Sequence[int]
@@ -94,14 +94,14 @@ class ParameterTypes:
     """The PostgreSQL parameter types chosen for one statement, shared by all connections."""
 
     max_wait_s = 0.5
-    """The maximum wait for another connection's type lookup, which may be blocked by a lock that the waiting connection
-    holds."""
+    """The maximum time that a connection waits while another one looks up this statement's parameter types. The limit
+    prevents a deadlock if the lookup needs a lock that the waiting connection holds."""
 
     def __init__(self, text: bytes, parameter_count: int, *, compared: Collection[int], is_insert_only: bool) -> None:
-        """Start with no types chosen.
+        """Set up the choice of parameter types for the statement ``text``.
 
-        ``compared`` has the parameters that form one entire side of a comparison. ``is_insert_only`` means that the
-        statement only inserts its parameters.
+        ``compared`` has the indexes of the parameters that are compared directly, as in ``id = $1``. Pass
+        ``is_insert_only`` if all parameters are values in an INSERT's row.
         """
         self.text, self.parameter_count, self.compared, self.is_insert_only = (
             text,
@@ -115,9 +115,11 @@ class ParameterTypes:
         """Set by the connection that is running ``choose``, so that other connections can wait for its result."""
 
     def choose(self, values: Sequence[tuple[int, int]], is_in_transaction: bool) -> LookupGenerator[None]:
-        """Choose the missing types for ``values``, which are pairs of parameter index and value kind.
+        """Choose a PostgreSQL type for each parameter value that has none yet. ``values`` are pairs of parameter index
+        and ``ValueKind``.
 
-        If the server accepts no types, nothing is chosen, and executing the statement raises the server's error.
+        If the server rejects all candidate types, none is stored. Executing the statement then raises the server's
+        error.
         """
         if is_in_transaction:  # an error would abort the transaction
             yield LookupRequest(b"SAVEPOINT " + _SAVEPOINT)
@@ -157,8 +159,11 @@ class ParameterTypes:
         return kinds if is_missing else None
 
     def _store_types(self, kinds: Sequence[ValueKind], types: Sequence[int]) -> None:
-        """Store the chosen types. ``NULL`` gets the type of the parameter's first value, so it needs no separate
-        prepared statement."""
+        """Cache the PostgreSQL type that was chosen for each parameter and ``ValueKind``.
+
+        The first type of a parameter is also used for its NULL values, so that NULL needs no separate prepared
+        statement.
+        """
         for index, (kind, chosen_type) in enumerate(zip(kinds, types, strict=True)):
             first = index * len(ValueKind)
             if max(self.chosen[first + 1 : first + len(ValueKind)]) == _TYPE_NOT_CHOSEN:
@@ -168,8 +173,8 @@ class ParameterTypes:
 
 
 class _TypeResolver:
-    """Finds the best parameter types for one combination of value kinds, by having the server describe the
-    statement."""
+    """Finds the best PostgreSQL parameter types for a statement, given the Python types of its values. It tests
+    candidates by having the server describe the statement."""
 
     def __init__(self, statement: ParameterTypes, kinds: Sequence[ValueKind], is_in_transaction: bool) -> None:
         self._statement, self._kinds, self._is_in_transaction = statement, kinds, is_in_transaction

@@ -51,7 +51,8 @@ class _BindMode(Enum):
 class _StatementVariant(NamedTuple):
     statement: SqlStatement
     first_placeholders: dict[tuple[int, _BindMode], int]
-    """Maps each original parameter and bind mode to the index of its first placeholder in the rewritten SQL."""
+    """The index of each original parameter's first placeholder in the rewritten SQL. The key includes the
+    ``_BindMode``, because a parameter can be sent both as one value and as list items."""
 
 
 class StatementRewriter:
@@ -112,8 +113,8 @@ class StatementRewriter:
         return shaped.statement, tuple(new_values)
 
     def _has_misplaced_list(self, values: Sequence[Any]) -> bool:
-        """Return whether a list was probably passed by accident: in a comparison, or as a DB-API style tuple around the
-        only value."""
+        """Return whether the user probably passed a list where one value was meant. Examples are a list for ``id =
+        $1``, and DB-API style ``db.sql(text, (value,))``."""
         if len(values) == 1 and isinstance(values[0], tuple) and len(values[0]) == 1 and not self._widths:
             return "json" not in self._text.lower()
         return any(isinstance(values[number], list | tuple) for number in self._in_conditions)
@@ -204,8 +205,11 @@ def _mysql_template(value: dt.datetime | dt.timedelta) -> str:
 
 
 def _bind_mode_at(placeholder: Placeholder, shape: ParameterShape) -> tuple[_BindMode, Sequence[str]]:
-    """Return how a value is bound at one placeholder, and the templates that replace the placeholder. Outside date
-    arithmetic, an interval is sent as a ``TIME``."""
+    """Return how to send a value at one placeholder, and the SQL templates that replace the placeholder.
+
+    A list in ``IN (…)`` is sent item by item. A ``timedelta`` is sent as microseconds in date arithmetic, and as a
+    ``TIME`` elsewhere.
+    """
     if isinstance(shape, tuple) and placeholder.in_list_columns:
         return _BindMode.LIST_ITEMS, [
             _CONVERT_TZ_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else _PLAIN_TEMPLATE for form in shape

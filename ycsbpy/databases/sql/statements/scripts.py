@@ -97,7 +97,7 @@ def _join_segments(text: str, segments: Sequence[_Segment], syntax: Syntax) -> l
 def tokens_of(statement: str, syntax: Syntax, *, runs_comments: bool = True) -> list[str]:
     """Split a statement into words, quoted strings and punctuation.
 
-    Without ``runs_comments``, versioned comments are skipped, as by a server that they do not apply to.
+    ``runs_comments`` decides whether MySQL's executable comments (``/*!50700 … */``) are treated as code or skipped.
     """
     tokens: list[str] = []
     end, is_ignored = 0, False
@@ -171,10 +171,11 @@ def _check_psql_command(text: str, line: int) -> None:
 
 
 def _last_segment_index(segments: Sequence[_Segment], first: int, *, is_mysql: bool) -> int:
-    """Return the index of a statement's last segment. A routine body spans several segments.
+    """Find where a statement ends in a script that was split at semicolons. Return the index of its last segment, which
+    differs from ``first`` only if the statement has a routine body.
 
-    In MySQL, the body extends to the last ``END`` before the next routine. Matching keywords would need a grammar,
-    because ``begin`` and ``end`` are also valid column names.
+    In MySQL, the body is assumed to extend to the last ``END`` before the next routine. Pairing ``BEGIN`` and ``END``
+    would need a grammar, because both are also valid column names.
     """
     words = segments[first].words
     if is_mysql:

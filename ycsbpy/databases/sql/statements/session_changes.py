@@ -1,4 +1,5 @@
-"""Detects from a statement's text the session and transaction changes that the server's response does not report."""
+"""Recognises SQL statements that change session state or restart a transaction. The server's response reports neither,
+so the SQL text is inspected."""
 
 from __future__ import annotations
 
