@@ -31,26 +31,27 @@
 
 namespace ycsbpy {
 
-/// Issues insert offsets from 0, and tracks the prefix of completed inserts. All methods are thread-safe.
+/// Numbers inserts from 0 (their "offsets"), and tracks up to which offset all inserts have completed. Reads stay below
+/// that offset, so that they request only existing records. All methods are thread-safe.
 template <std::size_t kWords>
 class BasicAcknowledgedCounter {
     static_assert(std::has_single_bit(kWords));
 
   public:
-    /// Start with `issued` offsets already issued.
+    /// Create a counter that treats the insert numbers below `issued` as already allocated.
     explicit BasicAcknowledgedCounter(std::uint64_t issued = 0) : _issued(issued) {}
     BasicAcknowledgedCounter(const BasicAcknowledgedCounter&) = delete;
     BasicAcknowledgedCounter& operator=(const BasicAcknowledgedCounter&) = delete;
 
-    /// Allocate the offset of the next insert.
+    /// Allocate the next insert's offset, which is its sequence number from 0.
     std::uint64_t issue() noexcept { return _issued.fetch_add(1, std::memory_order_relaxed); }
 
     [[nodiscard]] std::uint64_t issued() const noexcept { return _issued.load(std::memory_order_relaxed); }
 
-    /// The length of the completed prefix: all inserts with lower offsets have completed.
+    /// The number of the first insert that has not completed. All earlier inserts have succeeded or failed.
     [[nodiscard]] std::uint64_t prefix() const noexcept { return _prefix.load(std::memory_order_acquire); }
 
-    /// Report that the insert with this offset has completed, and whether it succeeded. Ignores offsets that were never
+    /// Report that insert number `offset` has completed, and whether it succeeded. Ignores inserts that were never
     /// issued or have already completed.
     void mark_completed(std::uint64_t offset, bool ok) {
         if (offset >= issued() || offset < prefix()) {
@@ -76,7 +77,7 @@ class BasicAcknowledgedCounter {
         return found != _failed.end() && (found->second & bit_of(offset)) != 0;
     }
 
-    /// The offsets start ≤ offset < stop whose inserts have failed. Below `prefix()`, the result is final.
+    /// Return the numbers of the failed inserts within [start, stop), as ranges. Pending inserts may still fail later.
     [[nodiscard]] IntegerRanges failed_ranges(std::uint64_t start, std::uint64_t stop) const {
         IntegerRanges runs;
         const std::shared_lock lock(_failed_mutex);
@@ -97,8 +98,8 @@ class BasicAcknowledgedCounter {
         return (word / kWords) % 2 == 0;
     }
 
-    /// Whether the ring has a free slot for this word of 64 completion bits. The slot is free once all inserts that
-    /// used it in the previous lap have completed.
+    /// Whether the ring buffer of completion bits can hold word number `word` (64 inserts) yet. A word reuses the slot
+    /// of an earlier word, whose inserts must all have completed.
     [[nodiscard]] bool fits_in_ring(std::uint64_t word) const noexcept { return word < _prefix.load() / 64 + kWords; }
 
     void set_completed(std::uint64_t word, std::uint64_t bits) noexcept {
@@ -110,7 +111,8 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    /// Count the consecutive completed offsets from `prefix` to the end of its 64-bit word.
+    /// Count the consecutive completed inserts from insert number `prefix` on. Reads only one 64-bit word of the
+    /// completion bitmap.
     [[nodiscard]] std::uint64_t count_completed_from(std::uint64_t prefix) const noexcept {
         const std::uint64_t word = prefix / 64;
         const std::uint64_t bits = _ring[word % kWords].load();
@@ -173,7 +175,7 @@ class BasicAcknowledgedCounter {
     std::map<std::uint64_t, std::uint64_t> _failed;  // word → its bits
 };
 
-/// The counter's default size, in which up to 65,536 inserts in flight need no mutex.
+/// The insert counter with its default capacity. It needs no mutex for up to 65,536 inserts in flight.
 using AcknowledgedCounter = BasicAcknowledgedCounter<1024>;
 
 }  // namespace ycsbpy

@@ -30,7 +30,8 @@ class OperationDigester {
   public:
     explicit OperationDigester(const OperationSource& source) : _source(source) {}
 
-    /// Generate `count` operations from number `first` on and return their digest. Inserts are acknowledged at once.
+    /// Generate `count` operations from number `first` on, and return a hash of their bytes. Each insert is treated as
+    /// successful at once.
     [[nodiscard]] std::uint64_t run(Domain domain, std::uint64_t first, std::uint64_t count, bool row) {
         std::uint64_t digest = 0;
         for (std::uint64_t done = 0; done < count;) {

@@ -70,7 +70,8 @@ class Draws {
         _rng.skip(values::draws(length));
     }
 
-    /// Write random letters and digits. Each random word gives eight: the first digits of word / 2^64 in base 62.
+    /// Fill `out` with random letters and digits. One 64-bit random number yields eight characters: the first base-62
+    /// digits of number / 2^64.
     void fill_text(char* out, std::size_t length) noexcept {
         static constexpr char kCharacters[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
         static constexpr std::uint64_t kBase = sizeof kCharacters - 1;

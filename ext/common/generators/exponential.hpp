@@ -13,14 +13,14 @@
 
 namespace ycsbpy {
 
-/// An exponential distribution truncated to [0, n). Caches the constant that depends on n.
+/// An exponential distribution truncated to [0, n). Caches the normalising constant for the last n.
 class TruncatedExponential {
   public:
     /// Create a distribution in which `fraction` of the requests go to the `newest` most recent records; 0 < fraction <
     /// 1, newest > 0.
     TruncatedExponential(double fraction, double newest) noexcept : _rate(-portable::log(1 - fraction) / newest) {}
 
-    /// Convert one random word to an offset in [0, n); n > 0.
+    /// Sample an exponentially distributed integer in [0, n) from 64 random bits. Requires n > 0.
     [[nodiscard]] std::uint64_t offset(std::uint64_t draw, std::uint64_t n) noexcept {
         if (n != _n) {
             _n = n;

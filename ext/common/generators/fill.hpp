@@ -20,10 +20,11 @@
 
 namespace ycsbpy::values {
 
-/// Writes exactly `length` bytes, drawn from the generator (state, gamma), and returns their end.
+/// A function that writes `length` random bytes to `out`, and returns a pointer past them. `state` and `gamma`
+/// initialise its SplitMix64 generator.
 using Fill = char* (*)(std::uint64_t state, std::uint64_t gamma, char* out, std::size_t length);
 
-/// Convert one random word to eight characters from space to underscore.
+/// Convert 64 random bits to eight printable ASCII characters (0x20 to 0x5F).
 [[nodiscard]] constexpr std::uint64_t printable(std::uint64_t draw) noexcept {
     return (draw & 0x3F3F3F3F3F3F3F3F) + 0x2020202020202020;
 }

@@ -31,8 +31,8 @@ class KeyChooser {
           _permutation(permuted_rank_count()),
           _exponential(make_exponential(spec)) {}
 
-    /// Choose the record position for operation `number`. If it hits a failed insert (a hole), sample again up to
-    /// `kMaxAttempts` times, and then fall back to a loaded record, if one is left.
+    /// Choose the record that operation `number` accesses, and return its position in `keys`. If the record's insert
+    /// failed, sample again. After `kMaxAttempts` attempts, use a record from the load phase, if one still exists.
     [[nodiscard]] std::uint64_t position(SplitMix64& rng, std::uint64_t number, LiveKeys& keys) {
         const LiveKeys::Range live = keys.range();
         if (live.size() == 0) {
@@ -94,8 +94,8 @@ class KeyChooser {
         return uniform(rng, live);
     }
 
-    /// The loaded records that still exist, or all live records if there are none. Distributions without a preference
-    /// for new records use only these, like YCSB.
+    /// Narrow a range of existing records to those that the load phase wrote. As in YCSB, distributions such as
+    /// `uniform` ignore records inserted later. If all loaded records were deleted, return the range unchanged.
     [[nodiscard]] LiveKeys::Range loaded(LiveKeys::Range live) const noexcept {
         return live.front < _loaded_count ? LiveKeys::Range{live.front, _loaded_count} : live;
     }
@@ -104,13 +104,14 @@ class KeyChooser {
         return range.front + below(rng.next(), range.size());
     }
 
-    /// Choose a record by sampling a rank from YCSB's Zipfian distribution and hashing it to a slot.
+    /// Choose a record as YCSB's ScrambledZipfianGenerator does: sample a popularity rank, and hash it.
     [[nodiscard]] std::uint64_t sample_scrambled_zipfian(SplitMix64& rng, LiveKeys::Range live) noexcept {
         resize_slots(live);
         return sample_until_live(live, [&] { return _slot_modulo.of(fnv64(_ycsb_zipfian.rank(rng.next()))); });
     }
 
-    /// Choose a record by sampling a rank from the exact Zipf distribution. No two ranks share a slot.
+    /// Choose a record with exact Zipf probabilities. Popularity ranks are permuted instead of hashed, so no two ranks
+    /// select the same record.
     [[nodiscard]] std::uint64_t sample_exact_zipfian(SplitMix64& rng, LiveKeys::Range live) noexcept {
         resize_slots(live);
         return sample_until_live(live, [&] {
@@ -119,9 +120,9 @@ class KeyChooser {
         });
     }
 
-    /// The number of Zipf ranks that are shuffled to scatter the hot keys. With a custom exponent, only the loaded
-    /// records are shuffled: a steep distribution would lose its shape if its top ranks went to records that are not
-    /// inserted yet.
+    /// The size of the permutation that scatters popular keys over the table. With a custom Zipf exponent, the
+    /// permutation covers only the loaded records. Otherwise the most popular keys could be ones that are not inserted
+    /// yet, which would distort a steep distribution.
     [[nodiscard]] std::uint64_t permuted_rank_count() const noexcept {
         return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.count() : std::max<std::uint64_t>(1, _loaded_count);
     }
@@ -133,8 +134,9 @@ class KeyChooser {
         }
     }
 
-    /// Choose a record by sampling `PopularitySlots` until a slot maps to an existing record. After `kMaxAttempts`
-    /// attempts, take the last slot modulo the number of records.
+    /// Sample until an existing record is chosen, and return its position. `sample_slot` returns an index into a key
+    /// space that also includes future inserts. After `kMaxAttempts` misses, use the last index modulo the number of
+    /// records.
     template <class SampleSlot>
     [[nodiscard]] std::uint64_t sample_until_live(LiveKeys::Range live, SampleSlot&& sample_slot) const noexcept {
         std::uint64_t slot = 0;

@@ -97,8 +97,8 @@ class Digits {
     }
 
   private:
-    /// Extract 64 bits from two adjacent words, starting `lead` bits into `first`. Uses shifts, because a memory load
-    /// that spans two recent stores is slow.
+    /// Return the 64 bits that start at bit `lead` of `first` and continue in `next`. This drops the leading zeros of
+    /// packed digits. It uses shifts, because a memory load that spans two recent stores is slow.
     [[nodiscard]] static constexpr std::uint64_t shift_across(std::uint64_t first, std::uint64_t next,
                                                               unsigned lead) noexcept {
         return (first >> lead) | ((next << 1) << (63 - lead));
@@ -123,7 +123,7 @@ class KeyNames {
         std::copy_n(_prefix.begin(), std::min(_prefix.size(), kShortPrefixBytes), _short_prefix.begin());
     }
 
-    /// The buffer size that `write` needs. The key may be shorter.
+    /// The size of the output buffer needed to format any key. The key itself may be shorter.
     [[nodiscard]] std::size_t buffer_space() const noexcept {
         return std::max(_prefix.size(), kShortPrefixBytes) + _padding + decimal::kBufferBytes;
     }

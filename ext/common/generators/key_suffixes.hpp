@@ -20,13 +20,14 @@ class KeySuffixes {
         _zipf.set_ranks(_max - _min + 1);
     }
 
-    /// The buffer space that `append` needs after the key.
+    /// The spare bytes that a key's buffer needs for the longest suffix.
     [[nodiscard]] std::size_t buffer_space() const noexcept { return _max + sizeof(std::uint64_t); }
 
     [[nodiscard]] bool needs_suffix(std::uint64_t record) const noexcept { return _max != 0 || is_absent(record); }
 
-    /// Append the suffix to a key of `size` bytes, and return the new length. The suffix does not depend on the seed,
-    /// so that every run finds the records of a load.
+    /// Pad a key of `size` bytes with letters to its configured length, and return the new length. A deliberately
+    /// absent key also gets a '-'. The letters do not depend on the seed, so that every run generates the same keys as
+    /// the load.
     [[nodiscard]] std::size_t append(std::uint64_t record, char* key, std::size_t size) const noexcept {
         SplitMix64 rng(mix64(record & ~kAbsentKeyFlag), kGoldenGamma);
         const std::size_t length = _min + (_is_zipfian ? _zipf.rank(rng) - 1 : below(rng.next(), _zipf.ranks()));

@@ -19,7 +19,8 @@ namespace ycsbpy {
 
 class LiveKeys {
   public:
-    /// The positions [front, limit) of the records that currently exist.
+    /// The records that currently exist, as the positions [front, limit). A position is a record's index in insertion
+    /// order.
     struct Range {
         std::uint64_t front;
         std::uint64_t limit;
@@ -45,7 +46,7 @@ class LiveKeys {
 
     [[nodiscard]] std::uint64_t limit() const noexcept { return _loaded + _inserts.prefix(); }
 
-    /// Number of loaded records. Positions from this one on were inserted by the run.
+    /// The number of records from the load phase. They precede the records that the run inserts.
     [[nodiscard]] std::uint64_t loaded() const noexcept { return _loaded; }
 
     [[nodiscard]] std::uint64_t record_at(std::uint64_t position) {
@@ -61,7 +62,8 @@ class LiveKeys {
         return position >= _loaded && _inserts.failed(position - _loaded);
     }
 
-    /// Count an operation that targets a record whose insert failed, because no other record was found.
+    /// Count an operation that accesses a record whose insert failed. This happens only if repeated sampling found no
+    /// existing record.
     void count_failed_insert_hit() noexcept { _failed_insert_hits.fetch_add(1, std::memory_order_relaxed); }
     [[nodiscard]] std::uint64_t failed_insert_hits() const noexcept {
         return _failed_insert_hits.load(std::memory_order_relaxed);
@@ -72,8 +74,8 @@ class LiveKeys {
         return _firstinsert + _insert_numbers.global_number(_inserts.issue());
     }
 
-    /// The record for the next delete: the oldest live record, which is removed from the range. If there is none,
-    /// returns the next record to be inserted and leaves the range unchanged.
+    /// Remove the oldest record from the live records, and return its number for a delete operation. If no record is
+    /// left, change nothing and return the next record to be inserted.
     [[nodiscard]] std::uint64_t next_delete_record() {
         std::uint64_t front = _front.load(std::memory_order_acquire);
         while (front < limit()) {
@@ -103,7 +105,8 @@ class LiveKeys {
         return _inserts.failed_ranges(start, stop);
     }
 
-    /// The record numbers that the inserts [start, stop) write, including inserts that are not issued yet.
+    /// Map this shard's insert sequence numbers [start, stop) to the record numbers that they write. Future inserts may
+    /// be included.
     [[nodiscard]] IntegerRanges records_of(std::uint64_t start, std::uint64_t stop) {
         IntegerRanges records;
         while (start < stop) {
@@ -116,7 +119,8 @@ class LiveKeys {
     }
 
   private:
-    /// The first loaded record after a range of skipped records (`WorkloadSpec::gaps`).
+    /// An index entry that maps positions to record numbers in a table with missing ranges (`WorkloadSpec::gaps`). It
+    /// describes the first record after one gap.
     struct AfterGap {
         std::uint64_t position;
         std::uint64_t record;

@@ -11,7 +11,8 @@ namespace ycsbpy {
 
 class OperationMix {
   public:
-    /// `proportions` are in the order of `OpKind` and may have any positive total.
+    /// Create a weighted choice among reads, updates and so on. `proportions` are in the order of `OpKind`, and may
+    /// have any positive total.
     explicit OperationMix(const std::array<double, kOpKinds>& proportions) noexcept {
         double total = 0.0;
         for (const double p : proportions) {
@@ -26,8 +27,8 @@ class OperationMix {
         }
     }
 
-    /// Choose a kind of operation from one random word. The last bound is not compared, because rounding may leave it
-    /// below 1.
+    /// Choose read, update or another operation type by weight, from 64 random bits. The last type is the fallback,
+    /// because the rounded weights may sum to less than 1.
     [[nodiscard]] OpKind choose(std::uint64_t draw) const noexcept {
         const double u = unit(draw);
         for (std::size_t i = 0; i + 1 < _count; ++i) {

@@ -27,7 +27,8 @@ inline constexpr std::uint64_t kAbsentKeyFlag = std::uint64_t{1} << 63;
     return record >= kAbsentKeyFlag;
 }
 
-/// A value to write: its field, its length, and the generator state from which its bytes are drawn.
+/// The recipe for one field value that an operation writes. The bytes are generated later from the random generator's
+/// `state`, directly into the send buffer.
 struct ValuePlan {
     std::uint64_t state;  ///< in an external operation: the value's offset in `external_bytes`
     std::uint32_t field;

@@ -40,7 +40,8 @@ struct ExternalWorkloadInfo {
 
 class OperationSource {
   public:
-    /// Throws std::invalid_argument if the parameters are invalid or inconsistent.
+    /// Create a generator of YCSB operations. Throws std::invalid_argument if the parameters are invalid or
+    /// inconsistent.
     explicit OperationSource(const WorkloadSpec& spec)
         : _spec(validated_copy(spec)),
           _keys(std::make_shared<LiveKeys>(spec)),
@@ -68,7 +69,7 @@ class OperationSource {
         return source;
     }
 
-    /// The fields and examples of the operations from Python; null if this source generates its own.
+    /// The field names and example operations of a Python workload; null if operations are generated in C++.
     [[nodiscard]] const ExternalWorkloadInfo* external_info() const noexcept { return _external_info.get(); }
 
     /// The name of each field by its number. Operations from Python may use more fields than are configured.
@@ -76,8 +77,8 @@ class OperationSource {
         return _external_info == nullptr ? _spec->fieldnames : _external_info->field_names;
     }
 
-    /// Generate operation `number` of a phase. Inserts and deletes of the run and the warm-up advance the shared
-    /// counters.
+    /// Generate operation `number` of a phase into `op`. Outside of a load, each insert or delete takes its key from a
+    /// counter that all threads share.
     void draw(Domain domain, std::uint64_t number, Operation& op) {
         op.number = number;
         op.values.clear();
@@ -91,8 +92,8 @@ class OperationSource {
         generate_of_kind(_mix.choose(rng.next()), rng, number, op);
     }
 
-    /// Generate operation `number` with the given kind instead of a random one. Used for batches, where all rows have
-    /// the kind of the first.
+    /// Generate operation `number` with a fixed type, such as read or update, instead of a random one. A batch needs
+    /// this, because all its rows must have the same type.
     void draw_as(OpKind kind, Domain domain, std::uint64_t number, Operation& op) {
         if (domain == Domain::load) {
             draw(domain, number, op);
@@ -137,7 +138,8 @@ class OperationSource {
         return std::fill_n(end, filler, ' ');
     }
 
-    /// Set a separate seed that affects only the bytes of values. Later copies inherit it.
+    /// Set a separate seed for the bytes of field values; keys are unaffected. Later copies of this object inherit the
+    /// seed.
     void seed_values(std::uint64_t seed) noexcept { _value_offset = mix64(seed); }
 
     /// Exact encoded size of the operation's values as one row.

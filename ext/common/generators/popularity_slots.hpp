@@ -22,7 +22,8 @@ class PopularitySlots {
 
     [[nodiscard]] std::uint64_t count() const noexcept { return _count; }
 
-    /// Adjust the number of slots to `live` records. Returns whether the number has changed.
+    /// Resize the sampled key space so that it has a slot for each of `live` records. Returns whether the size has
+    /// changed.
     bool resize_for_records(std::uint64_t live) noexcept {
         if (live <= _count && live >= _min_live_records) [[likely]] {
             return false;
@@ -35,7 +36,8 @@ class PopularitySlots {
         return true;
     }
 
-    /// The first record position from `front` on that maps to this slot. Position p maps to slot p modulo `count()`.
+    /// Return the position of the record that occupies a slot of the sampled key space. Position p occupies slot p
+    /// modulo `count()`. Positions below `front` were deleted, and are skipped.
     [[nodiscard]] std::uint64_t record_position_for_slot(std::uint64_t front, std::uint64_t slot) const noexcept {
         if (slot >= front) [[likely]] {
             return slot;
@@ -46,14 +48,14 @@ class PopularitySlots {
   private:
     static constexpr std::uint64_t kMaxSlotsPerRecord = 10;
 
-    /// The number of slots to add for compatibility. YCSB's zipfian key space is one larger than its record count, and
-    /// matching that size makes the same records popular.
+    /// Return 1 for YCSB's zipfian distribution, and otherwise 0. YCSB's key space is one larger than its record count,
+    /// and using the same size makes the same records popular.
     [[nodiscard]] static std::uint64_t extra_slots(const WorkloadSpec& spec) noexcept {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }
 
-    /// The number of slots to reserve for the run's inserts: twice the expected inserts, as in YCSB, but at most
-    /// `kMaxSlotsPerRecord - 1` per loaded record.
+    /// How much to enlarge the sampled key space for records that the run will insert. As in YCSB, this is twice the
+    /// expected number of inserts. It is capped at `kMaxSlotsPerRecord - 1` per loaded record.
     [[nodiscard]] static std::uint64_t expected_inserts(const WorkloadSpec& spec) noexcept {
         const double proportion = spec.proportions[static_cast<std::size_t>(OpKind::insert)];
         const double expected = static_cast<double>(spec.operationcount) * proportion * 2;

@@ -30,7 +30,8 @@ __extension__ using Uint128 = unsigned __int128;
     return static_cast<unsigned>((x * 0x0101010101010101) >> 56);
 }
 
-/// Derive an odd increment with enough bit transitions for a good random sequence.
+/// Derive the increment ("gamma") of a SplitMix64 generator from `z`. The result is odd, and has enough bit transitions
+/// for a good random sequence.
 [[nodiscard]] constexpr std::uint64_t mix_gamma(std::uint64_t z) noexcept {
     z = (z ^ (z >> 33)) * 0xFF51AFD7ED558CCD;
     z = (z ^ (z >> 33)) * 0xC4CEB9FE1A85EC53;
@@ -95,7 +96,7 @@ class RngFactory {
     constexpr RngFactory(std::uint64_t seed, Domain domain) noexcept
         : _root(mix64(seed ^ mix64(static_cast<std::uint64_t>(domain) * kGoldenGamma))) {}
 
-    /// The generator for operation `i` (in a load: for record `i`).
+    /// Return the random generator for operation number `i`. In a load, `i` is the record number.
     [[nodiscard]] constexpr SplitMix64 stream(std::uint64_t i) const noexcept {
         const std::uint64_t first = _root + (2 * i + 1) * kGoldenGamma;
         return {mix64(first), mix_gamma(first + kGoldenGamma)};

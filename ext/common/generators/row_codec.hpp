@@ -18,8 +18,8 @@ inline constexpr unsigned char kVarintFlag = 8;
 inline constexpr unsigned char kBytesFlag = 2;
 inline constexpr char kEmptyRow = 0;
 inline constexpr std::size_t kMaxVarintBytes = 10;
-/// The first column number for fields that are not configured. Their values begin with the field's name and
-/// `kEndOfName`, a byte that never occurs in UTF-8.
+/// The first column number for extra fields, which the workload's configuration does not list. An extra field stores
+/// its name in front of its value. `kEndOfName`, a byte that never occurs in UTF-8, separates the two.
 inline constexpr std::uint32_t kFirstNamedColumn = 1 << 25;
 inline constexpr char kEndOfName = '\xff';
 
@@ -30,7 +30,8 @@ inline constexpr char kEndOfName = '\xff';
     return static_cast<std::int64_t>((x >> 1) ^ (0 - (x & 1)));
 }
 
-/// Encoded size: ceil(bits / 7), at least 1, computed without a loop or a division by 7.
+/// The number of bytes that `x` takes as a zigzag varint: ceil(bits / 7), at least 1. The formula avoids a loop and a
+/// division by 7.
 [[nodiscard]] constexpr std::size_t varint_size(std::int64_t x) noexcept {
     return (static_cast<std::size_t>(std::bit_width(zigzag(x) | 1)) * 9 + 64) / 64;
 }
@@ -109,8 +110,8 @@ class Reader {
   private:
     static constexpr std::size_t kFastPathHeaderBytes = 5;
     static constexpr std::size_t kFastPathLengthLimit = 8192;
-    /// Mask and pattern for the fast path. They match a field's first four bytes (little-endian) if it has both flags,
-    /// a one-byte column and no negative number.
+    /// The mask and pattern that recognise a common field header in four bytes (little-endian), for fast decoding. A
+    /// common header has valid type tags, a one-byte column number, and no negative column or length.
     static constexpr std::uint32_t kFastPathMask = 0x01FF81FF;
     static constexpr std::uint32_t kFastPathPattern = kVarintFlag | std::uint32_t{kBytesFlag} << 16;
 

@@ -21,7 +21,8 @@
 
 namespace ycsbpy {
 
-/// Converts between shard-local and global insert numbers. Both count from 0. All methods are thread-safe.
+/// Maps a load generator's own (local) insert numbers to global ones and back, so that the shards of a run insert
+/// different records. Both count from 0. All methods are thread-safe.
 class ShardInserts {
   public:
     static constexpr std::uint64_t kOtherShard = ~std::uint64_t{0};
@@ -46,8 +47,8 @@ class ShardInserts {
         return block.global_number + (local - block.local);
     }
 
-    /// Count this shard's inserts from `local` on that are known to have consecutive global numbers. Call
-    /// `global_number(local)` first.
+    /// Count how many of this shard's inserts, from number `local` on, are known to write consecutive records. Call
+    /// `global_number(local)` first, because the mapping is computed lazily.
     [[nodiscard]] std::uint64_t count_consecutive_inserts(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};
@@ -57,8 +58,8 @@ class ShardInserts {
         return (next == _blocks.load() ? _counted.load() : at(next).local) - local;
     }
 
-    /// Convert a global insert number to the shard-local one. Returns `kOtherShard` if another shard inserts this
-    /// record, or if it was not counted yet.
+    /// Convert a global insert number to this shard's own numbering. Returns `kOtherShard` if the insert belongs to
+    /// another shard, or lies beyond the mapping computed so far.
     [[nodiscard]] std::uint64_t local(std::uint64_t global_number) const noexcept {
         if (_shards == 1) [[likely]] {
             return global_number;
@@ -75,15 +76,15 @@ class ShardInserts {
     }
 
   private:
-    /// The local and global number of this shard's first insert in a block of operations. Blocks in which the shard
-    /// inserts nothing are not stored.
+    /// One entry of the mapping from shard-local to global insert numbers. It holds both numbers for this shard's first
+    /// insert in a block of consecutive operations. Blocks without such an insert have no entry.
     struct Block {
         std::uint64_t local;
         std::uint64_t global_number;
     };
 
     static constexpr std::uint64_t kBlockOperationsPerShard = 512;  ///< operations per shard in a block
-    /// blocks in the first chunk; each further chunk has twice as many
+    /// The number of `Block` entries in the first memory allocation. Each further allocation is twice as large.
     static constexpr std::size_t kFirstChunkBlocks = 64;
 
     /// Extend the mapping of insert numbers until it covers the shard-local insert `local`.
@@ -143,8 +144,8 @@ class ShardInserts {
         _blocks.store(index + 1, std::memory_order_release);
     }
 
-    /// The index of the last block for which `is_before` is true; it is true for the first one. The search begins at
-    /// the end, because new records are requested most often.
+    /// Binary-search for the last `Block` that satisfies `is_before`, and return its index. Block 0 must satisfy the
+    /// predicate. The search starts at the end, because new records are requested most often.
     template <class IsBefore>
     [[nodiscard]] std::size_t last_block(IsBefore&& is_before) const noexcept {
         std::size_t high = _blocks.load(std::memory_order_acquire);

@@ -22,15 +22,17 @@ namespace ycsbpy::values {
     return (length + 7) / 8;
 }
 
-/// Write exactly `length` random bytes, starting with the next draw of `rng`. Returns their end.
+/// Write exactly `length` random bytes from `rng` to `out`, and return a pointer past them.
 [[gnu::always_inline]] inline char* fill_random(SplitMix64 rng, char* out, std::size_t length) noexcept {
     static const auto best = select_fill_function();
     return best(rng.state(), rng.gamma(), out, length);
 }
 
-/// Write exactly `length` bytes that depend only on the key and the field, so that a reader can verify them
-/// (`dataintegrity`). Returns their end. Java YCSB and go-ycsb use different hashes: Java's String.hashCode, which is a
-/// signed number, and FNV-1a. Java's uses UTF-16 units and this function uses bytes, which is the same for ASCII.
+/// Write a verifiable field value of `length` bytes (`dataintegrity`), and return a pointer past it. The value depends
+/// only on the key and the field name.
+///
+/// `as_go_ycsb` selects go-ycsb's hash, FNV-1a, instead of Java YCSB's signed String.hashCode. Java hashes UTF-16 units
+/// and this function hashes bytes, which gives the same result for ASCII.
 inline char* fill_deterministic(std::string_view key, std::string_view field, char* out, std::size_t length,
                                 bool as_go_ycsb) noexcept {
     char* const end = out + length;
@@ -60,9 +62,8 @@ inline char* fill_deterministic(std::string_view key, std::string_view field, ch
     return end;
 }
 
-/// Whether a value passes the `dataintegrity` check, i.e. equals the output of `fill_deterministic`. `scratch` must
-/// have the expected length. With go-ycsb's keys, the first release of ycsbpy wrote Java YCSB's values, so those pass
-/// too.
+/// Whether a field has the value that `dataintegrity` writes for its key. `scratch` is a buffer of the expected length.
+/// With `as_go_ycsb`, Java YCSB's values also pass, because ycsbpy's first release wrote them in that mode.
 [[nodiscard]] inline bool is_deterministic(std::string_view value, std::string_view key, std::string_view field,
                                            std::string& scratch, bool as_go_ycsb) noexcept {
     fill_deterministic(key, field, scratch.data(), scratch.size(), as_go_ycsb);

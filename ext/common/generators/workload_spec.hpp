@@ -28,7 +28,7 @@ enum class RequestDistribution : std::uint8_t {
 };
 enum class LengthDistribution : std::uint8_t { constant, uniform, zipfian, histogram };
 
-/// The numeric parameters. Names and meanings are those of the properties.
+/// The numeric and boolean parameters of a workload. Each field is the workload property of the same name.
 struct WorkloadNumbers {
     std::uint64_t recordcount = 0;
     std::uint64_t insertstart = 0;
@@ -55,12 +55,13 @@ struct WorkloadSpec : WorkloadNumbers {
     std::uint64_t seed = 0;
     /// The first record that the run inserts. Greater than recordcount if earlier runs have inserted records.
     std::uint64_t firstinsert = 0;
-    /// Records from `insertstart` on that a run skips. They do not count in `insertcount`.
+    /// Ranges of record numbers that a run must not access. They lie at or after `insertstart`, and `insertcount`
+    /// excludes them.
     IntegerRanges gaps;
-    /// The part of the run that this load generator does: operations `shard`, `shard + shards`, …
+    /// This load generator's index among the `shards` that share a run. It runs operations `shard`, `shard + shards`, …
     std::uint64_t shard = 0;
     std::uint64_t shards = 1;
-    /// Rows per operation. It matters only for the keys that shards insert.
+    /// The number of rows per operation. The generator needs it only to divide the inserted keys among shards.
     std::uint64_t batchsize = 1;
     std::array<double, kOpKinds> proportions{};
     RequestDistribution requestdistribution = RequestDistribution::uniform;
@@ -84,7 +85,7 @@ struct WorkloadSpec : WorkloadNumbers {
     }
 };
 
-/// Upper limits: far above useful values, and low enough that calculations cannot overflow.
+/// Upper limits for workload parameters. They are far above useful values, and low enough to prevent overflow.
 inline constexpr std::uint64_t kMaxRecords = std::uint64_t{1} << 60;
 inline constexpr std::uint64_t kMaxFieldLength = std::uint64_t{1} << 30;
 inline constexpr std::uint64_t kMaxFields = std::uint64_t{1} << 24;

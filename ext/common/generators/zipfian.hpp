@@ -21,7 +21,8 @@ namespace ycsbpy {
 inline constexpr double kYcsbZipfExponent = 0.99;
 inline constexpr double kMaxExponent = 100;
 
-/// Samples YCSB's Zipfian rank (from 0), before hashing. Each sample uses one random word.
+/// YCSB's Zipfian distribution. It converts 64 random bits to a popularity rank, where 0 is the most popular. The
+/// caller hashes the rank to a record.
 class YcsbZipfian {
   public:
     YcsbZipfian() noexcept
@@ -49,8 +50,8 @@ class YcsbZipfian {
     double _eta;
 };
 
-/// Draws ranks from 1 to n with a probability exactly proportional to rank^-exponent. Caches the constant that
-/// depends on n.
+/// A Zipf distribution that samples ranks from 1 to n, with a probability exactly proportional to rank^-exponent.
+/// Caches its setup for the last n.
 class ExactZipf {
   public:
     ExactZipf() noexcept : ExactZipf(kYcsbZipfExponent) {}
@@ -68,7 +69,8 @@ class ExactZipf {
         _right = integral(static_cast<double>(n) + 0.5);
     }
 
-    /// Sample a rank in [1, n]; n > 0. Uses one or more random words.
+    /// Sample a Zipf-distributed integer in [1, n], where 1 is the most frequent; n > 0. May advance `rng` several
+    /// times.
     [[nodiscard]] std::uint64_t rank(SplitMix64& rng, std::uint64_t n) noexcept {
         if (n != _n) {
             set_ranks(n);
@@ -76,7 +78,7 @@ class ExactZipf {
         return rank(rng);
     }
 
-    /// Sample a rank in [1, ranks()].
+    /// Sample a Zipf-distributed integer from 1 to the n that was last set; 1 is the most frequent.
     [[nodiscard]] std::uint64_t rank(SplitMix64& rng) const noexcept {
         for (;;) {
             const double y = _right + unit(rng.next()) * (_left - _right);

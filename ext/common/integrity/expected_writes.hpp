@@ -25,7 +25,7 @@ namespace ycsbpy::integrity {
 /// The log of one run's acknowledged writes, read from a file.
 class SavedLog {
   public:
-    /// Throws std::runtime_error if the file cannot be read or is not a complete log.
+    /// Read a write log from a file. Throws std::runtime_error if the file cannot be read or is not a complete log.
     explicit SavedLog(const std::string& path) {
         std::ifstream file(path, std::ios::binary | std::ios::ate);
         const auto size = static_cast<std::uint64_t>(std::max<std::streamoff>(0, file.tellg()));
@@ -92,7 +92,7 @@ class ExpectedWrites {
         return last;
     }
 
-    /// The writes whose value a record may hold.
+    /// The writes that could have been the last one to a record. Verification accepts the value of any of them.
     struct AllowedWrites {
         std::vector<Stamp> writes;
         bool is_written = false;  ///< false if no logged run has certainly written the record

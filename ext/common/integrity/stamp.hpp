@@ -35,8 +35,8 @@ inline constexpr std::size_t kStampSize = 32;
     return operation << 2 | static_cast<std::uint64_t>(domain);
 }
 
-/// A 64-bit checksum. Each change within one aligned word changes it; other changes do with a probability of
-/// 1 - 2^-64. Four words are processed side by side, because each multiplication takes several cycles.
+/// A 64-bit checksum. It detects every corruption within one aligned word, and other corruption with a probability of 1
+/// - 2^-64. Four words are processed in parallel to hide the latency of multiplication.
 class Checksum {
   public:
     void add(std::string_view text) noexcept {
@@ -62,7 +62,8 @@ class Checksum {
         return std::rotl((lane ^ word) * 0xBF58476D1CE4E5B9, 29);
     }
 
-    /// The four accumulators. They are not an array, because compilers would then use slower vector instructions.
+    /// The checksum's four accumulators. They are not an array, because compilers would then use slower vector
+    /// instructions.
     struct Lanes {
         std::uint64_t a = 1;
         std::uint64_t b = 2;
@@ -103,7 +104,8 @@ namespace detail {
 
 }  // namespace detail
 
-/// Write the stamp into a complete row. The first field must have `kStampSize` bytes or more.
+/// Embed a write's id and a checksum in an encoded row. This overwrites the first `kStampSize` bytes of the first
+/// field, which must be at least that long.
 inline void write_stamp(const Stamp& stamp, char* row, std::size_t size) {
     const std::string_view whole{row, size};
     char* const address = row + (detail::find_stamp(whole) - row);

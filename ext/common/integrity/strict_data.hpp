@@ -18,7 +18,8 @@
 
 namespace ycsbpy::integrity {
 
-/// A record that failed verification, or whose last write is ambiguous. `expected` is empty in the ambiguous case.
+/// A record that verification reports. Either its value is wrong, or several writes could have been the last one. In
+/// the second case, `expected` is empty.
 struct Finding {
     std::string key;
     std::uint64_t region = 0;
@@ -27,7 +28,7 @@ struct Finding {
     std::string found;
 };
 
-/// The result of checking a row. Both texts are empty if it is correct.
+/// The result of verifying a row. `expected` and `found` describe a mismatch, and are empty if the row is correct.
 struct Difference {
     std::string expected;
     std::string found;
@@ -35,7 +36,8 @@ struct Difference {
     bool is_uncertain = false;           ///< the value is correct, but another write could also have been the last
 };
 
-/// Detects lost and corrupted writes in all phases of a command. Thread-safe, except for `expect`.
+/// Detects lost and corrupted writes (`dataintegrity=strict`). One object serves all phases of a ycsbpy command.
+/// Thread-safe, except while earlier write logs are loaded.
 class StrictData {
   public:
     StrictData(std::uint64_t writer, std::uint64_t first_record, std::int64_t origin_ns)
@@ -47,7 +49,7 @@ class StrictData {
     /// Load an earlier run's write log, and verify later reads against it.
     void expect(const std::string& path) { _expected.add(SavedLog(path)); }
     [[nodiscard]] std::uint64_t logged_records_end() const noexcept { return _expected.end(); }
-    /// Allow records from this number on to be missing, unless a write log contains them.
+    /// Make verification accept missing records from this number on, unless a write log shows that they were written.
     void allow_missing_from(std::uint64_t record) noexcept { _loaded_end = record; }
 
     /// Embed the write's id and a checksum in a fully encoded row.

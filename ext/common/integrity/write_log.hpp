@@ -26,7 +26,8 @@ inline constexpr int kTimeShift = 13;  // 8.192 µs
 inline constexpr std::uint64_t kMaxLogTime = (std::uint64_t{1} << 40) - 1;
 inline constexpr std::uint64_t kNeverEnds = std::numeric_limits<std::uint64_t>::max();
 
-/// The most recently started of a record's acknowledged writes, packed into 16 bytes. `number` is 0 if there is none.
+/// A record's latest acknowledged write, by start time. Its id, start and end are packed into 16 bytes. The id is 0 if
+/// the record has no acknowledged write.
 class LastWrite {
   public:
     LastWrite() = default;
@@ -50,7 +51,8 @@ struct CandidateWrite {
     std::uint64_t end = 0;  ///< `kNeverEnds` if the outcome is unknown
 };
 
-/// The header of a log file. One `LastWrite` per record from `first` on follows, and then each `CandidateWrite`.
+/// The header of a write log file. It is followed by one `LastWrite` per record, starting with record number `first`,
+/// and then by all `CandidateWrite` entries.
 struct LogHeader {
     static constexpr std::array<char, 16> kMagic{"ycsbpy acks 1\n"};
 

@@ -29,7 +29,7 @@ inline constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max() 
 /// The delay beyond which an operation counts as late. It exceeds the scheduling delays of a busy machine.
 inline constexpr std::int64_t kLateNs = 10'000'000;
 
-/// What happens to late operations.
+/// The policy for operations that have missed their scheduled start.
 enum class CatchUp : std::uint8_t {
     burst = 0,  ///< they begin at once
     paced = 1,  ///< they follow the schedule at twice its rate
@@ -49,7 +49,7 @@ class Schedule {
   public:
     Schedule() = default;
 
-    /// A constant rate: operation n is due at n * numerator / denominator.
+    /// Create a schedule with a constant rate: operation n is due after n * numerator / denominator nanoseconds.
     Schedule(std::uint64_t numerator, std::uint64_t denominator) : _numerator(numerator), _denominator(denominator) {
         if (numerator == 0 || denominator == 0) {
             throw std::invalid_argument("a period has to be positive");
@@ -59,7 +59,8 @@ class Schedule {
         _seconds = std::numeric_limits<std::int64_t>::max();
     }
 
-    /// Throws std::invalid_argument if a stage is invalid or if no operations are planned.
+    /// Create a schedule whose rate changes in linear stages. Throws std::invalid_argument if a stage is invalid or if
+    /// no operations are planned.
     explicit Schedule(const std::vector<Stage>& stages) : _has_fixed_period(false) {
         double at = 0;
         for (const Stage& stage : stages) {
@@ -81,7 +82,7 @@ class Schedule {
         _seconds = static_cast<std::int64_t>(std::ceil(at));
     }
 
-    /// Draw Poisson arrivals instead of uniform ones.
+    /// Schedule operations as a Poisson process instead of at even intervals.
     void use_poisson_arrivals(std::uint64_t seed) {
         _has_fixed_period = false;
         _is_poisson = true;
@@ -96,7 +97,7 @@ class Schedule {
         return _is_poisson ? poisson_due_ns(number) : uniform_due_ns(number);
     }
 
-    /// The number of operations that are due before a moment.
+    /// Count the operations that are scheduled within the first `offset_ns` of the phase.
     [[nodiscard]] std::uint64_t due_before(std::int64_t offset_ns) {
         if (offset_ns <= 0) {
             return 0;
@@ -118,7 +119,8 @@ class Schedule {
         return count;
     }
 
-    /// The scheduled time between an operation and the previous one. Call `due_ns(number)` just before.
+    /// The nanoseconds between the scheduled starts of an operation and the previous one. Call `due_ns(number)`
+    /// immediately before, because it caches the Poisson arrival times that this method reads.
     [[nodiscard]] std::int64_t gap_before(std::uint64_t number) {
         if (number == 0) {
             return 0;
@@ -137,16 +139,18 @@ class Schedule {
         return at < segment.end ? segment.rate + segment.slope * (at - segment.begin) : 0;
     }
 
-    /// The end of the last stage; `kNever` for a constant rate.
+    /// The time at which the schedule ends, relative to its start. A constant rate never ends, and gives `kNever`.
     [[nodiscard]] std::int64_t end_ns() const noexcept { return _end_ns; }
 
   private:
     static constexpr std::uint64_t kMaxUnsplitOperations =
         24;  ///< a part of a second with more operations is split in half
-    /// an extra `Domain`, so that arrivals have independent random numbers
+    /// Mixed into the seed, so that arrival times are independent of the operations' random choices. It differs from
+    /// all `Domain` values.
     static constexpr std::uint64_t kArrivalsDomain = 4;
 
-    /// A time segment with a linear rate. Times are in seconds, and `planned` operations precede the segment.
+    /// A time interval, in seconds, during which the target rate changes linearly. `planned` is the number of
+    /// operations scheduled before the interval.
     struct RateSegment {
         double begin;
         double end;
@@ -167,15 +171,15 @@ class Schedule {
         return i;
     }
 
-    /// The number of operations that are planned until a moment.
+    /// The number of operations that the target rate calls for in the first `at` seconds.
     [[nodiscard]] double planned_operations_at(double at) const noexcept {
         const RateSegment& segment = _segments[segment_at(at)];
         const double elapsed = std::min(at, segment.end) - segment.begin;
         return segment.planned + elapsed * (segment.rate + segment.slope * elapsed / 2);
     }
 
-    /// The time at which the integral of the target rate reaches `planned` operations. If the rate is 0 there, return
-    /// the end of that pause.
+    /// The time by which the target rate calls for `planned` operations in total. If an interval with rate 0 starts at
+    /// that time, return the interval's end.
     [[nodiscard]] std::int64_t time_of_planned_ns(double planned) const noexcept {
         std::size_t i = 0;
         while (i + 1 < _segments.size() && _segments[i + 1].planned <= planned) {
@@ -200,8 +204,9 @@ class Schedule {
 
     // ---- Poisson arrivals
 
-    /// A slice of one second of Poisson arrivals, made by repeated halving. `id` is 1 for the whole second, and the
-    /// halves of a slice are 2 * id and 2 * id + 1.
+    /// The Poisson arrivals within a fraction of one second. Each second is halved repeatedly, so that one arrival can
+    /// be computed without generating all others. `id` numbers the slices like a binary heap: 1 is the whole second,
+    /// and a slice's halves are 2 * id and 2 * id + 1.
     struct ArrivalSlice {
         std::uint64_t first;  ///< number of its first operation
         std::uint64_t count;
@@ -271,7 +276,7 @@ class Schedule {
                static_cast<std::uint64_t>(std::lower_bound(due.begin(), due.end(), offset_ns) - due.begin());
     }
 
-    /// Draw the number of operations of the next second. Returns false after the last stage.
+    /// Sample how many Poisson arrivals fall in the next second. Returns false if the schedule has ended.
     [[nodiscard]] bool sample_next_second_count() {
         const auto second = static_cast<std::int64_t>(_before_second.size()) - 1;
         if (second >= _seconds) {
@@ -309,7 +314,7 @@ class Schedule {
                 {part.first + left, part.count - left, 2 * part.id + 1, part.middle(), size}};
     }
 
-    /// Generate the sorted due times of the operations in a part of a second.
+    /// Generate the sorted Poisson arrival times within one time slice.
     [[nodiscard]] std::vector<std::int64_t> sample_arrivals(const ArrivalSlice& part) const {
         SplitMix64 random = rng_for_slice(_second, part.id);
         std::vector<std::int64_t> due(part.count);
@@ -320,7 +325,8 @@ class Schedule {
         return due;
     }
 
-    /// The time at which this fraction of the current second's planned operations is reached.
+    /// Convert a `position` from 0 to 1 within the current second to a scheduled start time. At 0.5, for example, half
+    /// of the second's expected operations are due.
     [[nodiscard]] std::int64_t time_at_fraction_ns(double position) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
         return std::clamp(time_of_planned_ns(_second_begin + position * _second_size), earliest,

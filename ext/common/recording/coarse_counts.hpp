@@ -64,7 +64,7 @@ class Packed {
     [[nodiscard]] std::uint64_t sum() const noexcept { return _sum; }
     [[nodiscard]] std::uint64_t max() const noexcept { return _max; }
 
-    /// Call `visit(index, count)` for each counter that is not zero, in order, until it returns false.
+    /// Call `visit(index, count)` for each non-empty bucket in ascending order. Stop when `visit` returns false.
     template <class Visit>
     void for_each_bucket(Visit&& visit) const {
         std::string_view rest = _rest;
@@ -95,7 +95,7 @@ class Packed {
         }
     }
 
-    /// The latency at a percentile (0 … 100), interpolated within its counter; 0 if the histogram is empty.
+    /// The latency at a percentile (0 … 100), interpolated within its bucket; 0 if the histogram is empty.
     [[nodiscard]] std::uint64_t value_at_percentile(double percentile) const {
         const double rank = std::min(percentile, 100.0) * static_cast<double>(_total) / 100 + 0.5;
         const std::uint64_t wanted = rank >= 1 ? std::min(static_cast<std::uint64_t>(rank), _total) : 1;

@@ -69,7 +69,7 @@ struct WideSum {
     }
 };
 
-/// One histogram. The counters come from calloc, so pages that are never written use no memory.
+/// A latency histogram with HdrHistogram's buckets. The counters come from calloc, so unused pages take no memory.
 class HdrCounts {
   public:
     HdrCounts() : _counts(allocate()) {}
@@ -78,7 +78,8 @@ class HdrCounts {
     HdrCounts& operator=(const HdrCounts&) = delete;
     ~HdrCounts() = default;
 
-    /// Count a value in nanoseconds. Values above `hdr::kHighest` are counted in its bucket, and as saturated.
+    /// Record a latency in nanoseconds. A value above `hdr::kHighest` goes into the highest bucket, and is also counted
+    /// as out of range.
     void record(std::uint64_t value) noexcept {
         std::uint64_t bucketed = value;
         if (value > hdr::kHighest) [[unlikely]] {
@@ -120,8 +121,9 @@ class HdrCounts {
         _max = std::max(_max, other._max);
     }
 
-    /// Add counters from another source. Counts above `hdr::kHighest` are handled as in `record`. Throws
-    /// std::invalid_argument and changes nothing if `min` and `max` do not fit the counters.
+    /// Merge a histogram that is given as raw bucket counts. Counts above `hdr::kHighest` go into the highest bucket.
+    /// Throws std::invalid_argument and changes nothing unless `min` and `max` lie in the first and last non-empty
+    /// bucket.
     void add(std::span<const std::uint64_t, hdr::kCounts> counts, WideSum sum, std::uint64_t min, std::uint64_t max) {
         const auto used = [](std::uint64_t count) { return count != 0; };
         const auto first = std::find_if(counts.begin(), counts.end(), used);

@@ -19,8 +19,9 @@ namespace ycsbpy {
 
 class Recorder {
   public:
-    /// If `response` is true, also record response times (from the intended start) in addition to service times (from
-    /// the actual start). `samples` must outlive the recorder.
+    /// Create a latency recorder with a histogram for each operation type and outcome. It measures from each
+    /// operation's actual start (service time). If `response` is true, it also measures from the scheduled start
+    /// (response time). `samples` must outlive the recorder.
     Recorder(std::size_t kinds, std::size_t outcomes, bool response, SampleQueue* samples = nullptr)
         : _kinds(kinds), _outcomes(outcomes), _response(response), _samples(samples), _cells(kinds * outcomes * 2) {}
 
@@ -40,12 +41,13 @@ class Recorder {
         }
     }
 
-    /// Record how long an operation that was never sent has waited. It has a response time but no service time.
+    /// Record an operation that was scheduled but never sent. Its wait since the scheduled start counts as its response
+    /// time, and no service time is recorded.
     void record_dropped(std::size_t kind, std::int64_t intended, std::int64_t now) {
         histogram(histogram_index(kind, 0) + 1).record(elapsed(intended, now));
     }
 
-    /// Move buffered samples to the queue.
+    /// Pass the buffered per-operation samples to the queue of the CSV writer.
     void flush_samples() {
         if (_samples != nullptr) {
             _samples->put(std::exchange(_block, {}));
@@ -57,10 +59,12 @@ class Recorder {
         return std::move(_cells[histogram_index(kind, outcome) + (response ? 1 : 0)]);
     }
 
-    /// Swap all histograms with a recorder of the same kinds and outcomes. `recorded()` does not change.
+    /// Swap all histograms with another recorder, which must have the same numbers of operation types and outcomes.
+    /// Each recorder keeps its own total of recorded operations.
     void swap(Recorder& other) noexcept { _cells.swap(other._cells); }
 
-    /// Add the histograms of another recorder with the same outcomes. Only kinds that both recorders have are added.
+    /// Merge another recorder's histograms into this one. Both must have the same number of outcomes. Operation types
+    /// that this recorder lacks are skipped.
     void add(const Recorder& other) {
         const std::size_t both = std::min(_cells.size(), other._cells.size());
         for (std::size_t cell = 0; cell < both; ++cell) {

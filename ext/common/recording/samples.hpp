@@ -37,7 +37,7 @@ class SampleQueue {
 
     static constexpr std::chrono::milliseconds kMaxWait{10};
 
-    /// Add a block to the queue. Never blocks. Empty blocks are ignored.
+    /// Add a batch of samples to the queue without waiting, even if the queue is full. An empty batch is ignored.
     void put(Block&& block) {
         if (block.empty()) {
             return;
@@ -54,7 +54,7 @@ class SampleQueue {
         }
     }
 
-    /// Whether recording threads should wait for the writer.
+    /// Whether the queue is full, so that recording threads should wait for the CSV writer to drain it.
     [[nodiscard]] bool is_full() const noexcept { return _full.load(std::memory_order_relaxed); }
 
     /// Wait until the queue has free space, but at most `kMaxWait`.
@@ -65,8 +65,8 @@ class SampleQueue {
         _blocked_time += std::chrono::steady_clock::now() - before;
     }
 
-    /// Take all blocks. Waits until there are at least `kWakeWriterBlocks`, `wait_ns` has passed or the queue is
-    /// closed.
+    /// Remove and return all queued samples. First waits until `kWakeWriterBlocks` batches have accumulated, `wait_ns`
+    /// has passed or the queue is closed.
     [[nodiscard]] std::vector<Block> take(std::int64_t wait_ns) {
         std::vector<Block> taken;
         {
@@ -80,7 +80,7 @@ class SampleQueue {
         return taken;
     }
 
-    /// Close the queue when no more samples will be added. Nothing waits afterwards.
+    /// Signal that no more samples will be added. Waiting threads wake up, and later calls do not block.
     void close() {
         {
             const std::lock_guard lock(_mutex);
@@ -96,7 +96,7 @@ class SampleQueue {
         return _closed;
     }
 
-    /// Total time that recording threads have waited for the writer.
+    /// The total time for which recording threads were blocked because the queue was full.
     [[nodiscard]] std::int64_t blocked_ns() {
         const std::lock_guard lock(_mutex);
         return std::chrono::duration_cast<std::chrono::nanoseconds>(_blocked_time).count();
