@@ -86,7 +86,8 @@ inline char* write_text_field(char* out, std::uint32_t field, std::string_view t
     return text.empty() ? out : write_bytes_field(out, field, text);
 }
 
-/// Append the header of a command whose body has `body` bytes, and reserve space. Returns where to write the body.
+/// Append a command's header to a BatchCommandsRequest, and reserve `body` bytes after it. Returns a pointer to the
+/// reserved bytes.
 [[nodiscard]] inline char* open(http2::Buffer& batch, Command command, std::size_t body) {
     const auto number = static_cast<std::uint32_t>(command);
     const std::size_t request = bytes_field_size(number, body);
@@ -124,7 +125,7 @@ inline char* write_key_command(char* out, std::string_view context, const SplitK
     return write_bytes_head(write_number_field(out, 6, options.is_atomic), 3, value_size);
 }
 
-/// Scan at most `limit` keys from `start` (inclusive) to `end` (exclusive).
+/// Append a RawScan request for at most `limit` keys from `start` (inclusive) to `end` (exclusive).
 inline void raw_scan(http2::Buffer& batch, std::string_view context, const SplitKey& start, std::uint64_t limit,
                      std::string_view end, const RawOptions& options = {}, ScanOptions scan = {}) {
     const std::size_t size = key_command_size(context, start) + number_field_size(3, limit) +
@@ -136,7 +137,7 @@ inline void raw_scan(http2::Buffer& batch, std::string_view context, const Split
     write_bytes_field(out, 7, end);
 }
 
-/// Get or delete `count` keys of one Region. `key_at(i)` returns the i-th key.
+/// Append a RawBatchGet or RawBatchDelete request for `count` keys of one Region. `key_at(i)` returns the i-th key.
 template <class KeyAt>
 void raw_batch_get_or_delete(http2::Buffer& batch, Command command, std::string_view context, std::size_t count,
                              KeyAt&& key_at, const RawOptions& options = {}) {
@@ -153,8 +154,8 @@ void raw_batch_get_or_delete(http2::Buffer& batch, Command command, std::string_
     write_number_field(write_text_field(out, 3, options.cf), 4, options.is_atomic);
 }
 
-/// Put `count` pairs, whose keys are in one Region. `write_value(i, out)` must write exactly `value_size(i)` bytes and
-/// return their end.
+/// Append a RawBatchPut request for `count` keys of one Region. `write_value(i, out)` must write exactly
+/// `value_size(i)` bytes, and return a pointer past them.
 template <class KeyAt, class ValueSize, class WriteValue>
 void raw_batch_put(http2::Buffer& batch, std::string_view context, std::size_t count, KeyAt&& key_at,
                    ValueSize&& value_size, WriteValue&& write_value, const RawOptions& options = {}) {

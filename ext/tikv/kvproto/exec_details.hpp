@@ -17,7 +17,8 @@ class ExecDetails {
     /// Field numbers of the submessages of ExecDetailsV2.
     enum Submessage : std::uint8_t { old_time = 1, scan = 2, write = 3, time = 4 };
 
-    /// Decode the details in field `number` of a response. Missing or invalid values count as 0.
+    /// Decode TiKV's server-side timings (ExecDetailsV2) from protobuf field `number` of a response. Missing or invalid
+    /// values count as 0.
     ExecDetails(std::string_view response, std::uint32_t number) noexcept {
         Reader reader(response);
         for (Field field; reader.next(field);) {
@@ -27,12 +28,14 @@ class ExecDetails {
         }
     }
 
-    /// The store's total time for the RPC. TiKV 6.5 reports it only in the older submessage.
+    /// The total time that the store spent on the RPC. TiKV 6.5 reports it in TimeDetail, and later versions in
+    /// TimeDetailV2.
     [[nodiscard]] std::uint64_t total_rpc_ns() const noexcept {
         return std::max(field_value(time, 5), field_value(old_time, 4));
     }
 
-    /// The duration of one stage, or 0 if it exceeds the RPC's total: TiKV computes some by unchecked subtraction.
+    /// The time that the store spent in one processing stage, such as applying the Raft log. Returns 0 for a value
+    /// above the RPC's total time, because TiKV's unchecked subtractions can underflow.
     [[nodiscard]] std::uint64_t stage_ns(Submessage submessage, std::uint32_t field) const noexcept {
         return field_value(submessage, field) <= total_rpc_ns() ? field_value(submessage, field) : 0;
     }

@@ -50,7 +50,8 @@ void kv_lock(http2::Buffer& batch, std::string_view context, const LockOptions& 
     write_number_field(out, 11, locking.for_update_ts + 1);  // min_commit_ts
 }
 
-/// Remove pessimistic locks in one Region. Unlike a rollback, this leaves no record.
+/// Append a PessimisticRollback request, which releases locks in one Region. Unlike BatchRollback, it writes no
+/// rollback record.
 inline void kv_unlock(http2::Buffer& batch, std::string_view context, std::uint64_t start_ts,
                       std::uint64_t for_update_ts, std::span<const std::string> keys) {
     std::size_t size =
@@ -76,8 +77,8 @@ inline void kv_heart_beat(http2::Buffer& batch, std::string_view context, std::s
 
 }  // namespace commands
 
-/// Decode the values in a PessimisticLockResponse into `value` and `exists` of each `row_at(i)`. Returns false unless
-/// the response has exactly `count` values and not-found flags.
+/// Decode the values of the locked keys from a PessimisticLockResponse. `row_at(i)` returns the row that receives
+/// result i. Returns false unless the response has exactly `count` values and not-found flags.
 template <class RowAt>
 [[nodiscard]] bool read_locked_values(std::string_view body, std::size_t count, RowAt&& row_at) {
     std::size_t values = 0;

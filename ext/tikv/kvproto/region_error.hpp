@@ -12,8 +12,8 @@
 
 namespace ycsbpy::kvproto {
 
-/// Field numbers in errorpb.Error. Errors with none of these fields, or with several, are `message_only`, because their
-/// meaning is uncertain.
+/// The types of Region error, numbered like the fields of errorpb.Error. An error that sets no type field, or several,
+/// is ambiguous and is classified as `message_only`.
 enum class RegionErrorKind : std::uint8_t {
     message_only = 1,
     not_leader = 2,

@@ -26,7 +26,8 @@ struct Response {
     std::string_view body;   ///< the complete response, for `for_each_pair`
 };
 
-/// How the fields of a response are used. Field 1 is the Region error in all of them.
+/// The protobuf fields that hold the error and the value in one type of TiKV response. Field 1 is always the Region
+/// error.
 struct ResponseLayout {
     std::uint32_t error = 2;  ///< number of the field with the error; 0: there is none
     bool is_get = false;      ///< field 3 is the value, and field 4 the not-found flag
@@ -49,7 +50,7 @@ struct ResponseLayout {
     }
 }
 
-/// Decode the body of any response.
+/// Decode TiKV's response to one command. Returns false if the protobuf encoding is invalid.
 [[nodiscard]] inline bool read_response_body(std::uint32_t command, std::string_view body,
                                              Response& response) noexcept {
     response = Response{};
@@ -109,11 +110,11 @@ template <class OnPair>
     return reader.good();
 }
 
-/// Decodes batches. Reuse the object to avoid allocations.
+/// Decodes TiKV's BatchCommandsResponse messages. Reuse the object to avoid allocations.
 class BatchReader {
   public:
     /// Decode a BatchCommandsResponse, and call `on_response(id, response)` for each command. Returns false if the
-    /// message is invalid or the numbers of ids and responses differ, possibly after some calls.
+    /// message is invalid or has unequal numbers of ids and responses. Some callbacks may already have run by then.
     template <class OnResponse>
     [[nodiscard]] bool read(std::string_view message, OnResponse&& on_response) {
         if (!collect_ids_and_responses(message)) {

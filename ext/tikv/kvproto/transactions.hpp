@@ -15,7 +15,7 @@
 
 namespace ycsbpy::kvproto {
 
-/// A kvrpcpb.Op.
+/// The change that a prewrite makes to a key. The values match kvrpcpb.Op.
 enum class MutationOp : std::uint8_t { put = 0, remove = 1, lock = 2 };
 
 /// The parameters that all prewrites of one transaction share, including the allowed commit protocols.
@@ -33,14 +33,14 @@ struct Prewrite {
 
 namespace commands {
 
-/// Read a key as of `version`.
+/// Append a KvGet request that reads a key at the timestamp `version`.
 [[gnu::flatten]] inline void kv_get(http2::Buffer& batch, std::string_view context, const SplitKey& key,
                                     std::uint64_t version) {
     const std::size_t size = key_command_size(context, key) + number_field_size(3, version);
     write_number_field(write_key_command(open(batch, Command::kv_get, size), context, key), 3, version);
 }
 
-/// Scan at most `limit` keys from `start` (inclusive) to `end` (exclusive) as of `version`.
+/// Append a KvScan request that reads at most `limit` keys in [start, end) at the timestamp `version`.
 inline void kv_scan(http2::Buffer& batch, std::string_view context, const SplitKey& start, std::uint64_t limit,
                     std::string_view end, std::uint64_t version, ScanOptions scan = {}) {
     const std::size_t size = key_command_size(context, start) + number_field_size(3, limit) +
@@ -52,7 +52,8 @@ inline void kv_scan(http2::Buffer& batch, std::string_view context, const SplitK
     write_bytes_field(out, 7, end);
 }
 
-/// Read `count` keys of one Region as of `version`. `key_at(i)` returns the i-th key.
+/// Append a KvBatchGet request that reads `count` keys of one Region at the timestamp `version`. `key_at(i)` returns
+/// the i-th key.
 template <class KeyAt>
 void kv_batch_get(http2::Buffer& batch, std::string_view context, std::size_t count, KeyAt&& key_at,
                   std::uint64_t version) {
@@ -68,9 +69,11 @@ void kv_batch_get(http2::Buffer& batch, std::string_view context, std::size_t co
     write_number_field(out, 3, version);
 }
 
-/// Prewrite `count` keys of one Region. `value_size(i)` and `write_value(i, out)` are those of the i-th value; they are
-/// used if `op_at(i)` is a put. `secondary_at(i)` returns one of `secondaries` other keys of the transaction,
-/// which the lock of the primary must list for an async commit.
+/// Append a KvPrewrite request for `count` keys of one Region.
+///
+/// `op_at(i)` and `key_at(i)` describe mutation i. For a put, `write_value(i, out)` writes its `value_size(i)` bytes.
+/// An async commit must list the transaction's other keys in the primary lock: `secondaries` is their number, and
+/// `secondary_at(i)` returns each one.
 template <class OpAt, class KeyAt, class ValueSize, class WriteValue, class SecondaryAt>
 void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite& prewrite, OpAt&& op_at,
                  std::size_t count, KeyAt&& key_at, ValueSize&& value_size, WriteValue&& write_value,
@@ -124,7 +127,7 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite&
     }
 }
 
-/// Commit `count` keys of one Region at `commit_ts`, or roll them back if it is 0.
+/// Append a request that commits `count` keys of one Region at `commit_ts`. If `commit_ts` is 0, append a rollback.
 template <class KeyAt>
 void kv_commit_or_rollback(http2::Buffer& batch, std::string_view context, std::uint64_t start_ts,
                            std::uint64_t commit_ts, std::size_t count, KeyAt&& key_at) {
@@ -144,7 +147,7 @@ void kv_commit_or_rollback(http2::Buffer& batch, std::string_view context, std::
 
 }  // namespace commands
 
-/// Field numbers in kvrpcpb.KeyError.
+/// The types of transactional error, numbered like the fields of kvrpcpb.KeyError.
 enum class KeyErrorKind : std::uint8_t {
     unknown = 0,
     locked = 1,

@@ -29,8 +29,8 @@ class Delays {
 
     [[nodiscard]] bool is_disabled() const noexcept { return _config.is_zero(); }
 
-    /// Return when the response to a message with this many commands is due. Each command takes the first free worker.
-    /// Service starts when the worker is free, not when a timer fires, so that timer delays do not accumulate.
+    /// Compute when the fake store should respond to a batch of commands. Each command queues for the first free
+    /// simulated worker. The computation uses planned finish times, so that late timers do not add up.
     [[nodiscard]] std::int64_t response_due_ns(std::int64_t arrived_ns, std::uint64_t commands) noexcept {
         if (_free_ns.empty()) {
             return arrived_ns + sample_delay_ns();

@@ -71,8 +71,9 @@ class NullStores {
         _waker.notify();
     }
 
-    /// Move the service times of commands in batches, from reading to writing, into `recorder`, which must have one
-    /// kind and one outcome. Times are recorded only if there is a delay.
+    /// Move the fake stores' measured latencies into `recorder`, which must have one operation type and one outcome.
+    /// Each batched command is timed from reading its request to writing its response, but only if a delay is
+    /// simulated.
     void merge_into(Recorder& recorder) {
         Recorder taken(1, 1, false);
         {

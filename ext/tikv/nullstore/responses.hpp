@@ -18,7 +18,7 @@
 
 namespace ycsbpy::nullstore {
 
-/// The value of an integer field; 0 if it is absent.
+/// Return the integer in field number `wanted` of a protobuf message; 0 if the field is absent.
 [[nodiscard]] inline std::uint64_t read_number_field(std::string_view message, std::uint32_t wanted) {
     kvproto::Reader reader(message);
     std::uint64_t found = 0;
@@ -105,8 +105,8 @@ class CannedResponses {
         return bytes;
     }
 
-    /// Agree to a one-phase commit or an async commit if the request allows it. The commit timestamp is the smallest
-    /// that the request allows.
+    /// Append a successful prewrite result. It grants one-phase commit or async commit if the request asks for either,
+    /// at the request's `min_commit_ts`.
     static void add_prewrite_result(std::string_view request, std::string& body) {
         constexpr std::uint32_t kMinCommitTs = 10;
         constexpr std::uint32_t kMayCommitAsync = 11;
@@ -153,7 +153,7 @@ class CannedResponses {
         }
     }
 
-    /// Append a pair for each requested key.
+    /// Append the result of a batch get: each requested key with the fake store's fixed value.
     void add_pairs(std::string_view request, std::string& body) const {
         kvproto::Reader reader(request);
         for (kvproto::Field field; reader.next(field);) {
@@ -177,8 +177,8 @@ class CannedResponses {
     std::string _kv_get;   ///< a GetResponse as part of a batch
 };
 
-/// Appends the BatchCommandsResponse for a BatchCommandsRequest to `out`, and adds the number of commands to `seen`.
-/// Returns false if the request is invalid.
+/// Builds a fake store's BatchCommandsResponse for each request. `reply` appends the response to `out`, adds the number
+/// of commands to `seen`, and returns false if the request is invalid.
 class BatchResponder {
   public:
     [[nodiscard]] bool reply(const CannedResponses& responses, std::string_view message, http2::Buffer& out,
@@ -207,7 +207,7 @@ class BatchResponder {
     std::vector<std::uint64_t> _ids;
 };
 
-/// The command for a method of tikvpb.Tikv; 0 if the method is not supported.
+/// Map a gRPC path, such as "/tikvpb.Tikv/RawGet", to its `kvproto::Command` number; 0 if it is not supported.
 [[nodiscard]] inline std::uint32_t command_of(std::string_view path) noexcept {
     struct MethodEntry {
         std::string_view path;

@@ -25,7 +25,7 @@
 
 namespace ycsbpy::nullstore {
 
-/// Counters for all stores together.
+/// Traffic counters, summed over all fake stores.
 struct Counts {
     std::uint64_t connections = 0;  ///< accepted connections
     std::uint64_t commands = 0;
@@ -37,7 +37,7 @@ struct Counts {
 
 class Session {
   public:
-    /// Closes the connection after `drop_after` responses (0: never).
+    /// Serve an accepted client connection. It is closed after `drop_after` responses (0: never).
     Session(loop::Fd fd, const CannedResponses& responses, Counts& counts, std::uint64_t drop_after, Delays& delays,
             Recorder& times)
         : _fd(std::move(fd)),
@@ -153,7 +153,7 @@ class Session {
     static constexpr std::uint64_t kNoBuffer = ~std::uint64_t{0};
     static constexpr std::string_view kServing = "\x08\x01";  // HealthCheckResponse{status: SERVING}
 
-    /// A delayed response.
+    /// A response that is held back until its simulated service time has passed.
     struct DelayedResponse {
         std::int64_t due_ns;
         std::int64_t arrived_ns;
@@ -170,7 +170,7 @@ class Session {
         bool is_health = false;
         bool is_tso = false;
 
-        /// Whether the client may send several messages.
+        /// Whether this is a streaming RPC, on which the client may send several messages.
         [[nodiscard]] bool stays_open() const noexcept { return is_batch || is_tso; }
     };
 

@@ -16,8 +16,8 @@ enum class BackoffKind : std::uint8_t {
 inline constexpr std::uint64_t kMaxSuggestedBackoffMs =
     3'600'000;  ///< an hour, longer than the timeout of any operation
 
-/// The pause before attempt `number` (from 1). Half of it is random, so that clients that failed together do not retry
-/// together. `random_bits` is a random number.
+/// The exponential backoff before retry `number` (from 1). Half of the delay is jitter from `random_bits`, so that
+/// clients that failed together do not retry together.
 [[nodiscard]] inline std::int64_t pause_ns(BackoffKind kind, std::uint32_t number, std::uint64_t random_bits) noexcept {
     constexpr std::int64_t kMs = 1'000'000;
     const std::int64_t base = kind == BackoffKind::region ? 2 * kMs : 100 * kMs;
@@ -26,8 +26,8 @@ inline constexpr std::uint64_t kMaxSuggestedBackoffMs =
     return whole / 2 + static_cast<std::int64_t>(random_bits % static_cast<std::uint64_t>(whole / 2 + 1));
 }
 
-/// The backoff after a store has reported that it is busy. `suggested_ms` is the store's suggestion (0: none). The
-/// result is at least that long, plus up to 50 % jitter. A short suggestion grows with the attempts.
+/// The backoff before retry `number` after a ServerIsBusy error. It is the store's `suggested_ms` plus up to 50 %
+/// jitter, but at least the normal exponential backoff. Without a suggestion (0), a longer exponential backoff applies.
 [[nodiscard]] inline std::int64_t busy_backoff_ns(std::uint64_t suggested_ms, std::uint32_t number,
                                                   std::uint64_t random_bits) noexcept {
     if (suggested_ms == 0) {

@@ -15,8 +15,9 @@ class FollowerReads {
   public:
     FollowerReads(const RegionMap& map, bool includes_leader) : _map(map), _includes_leader(includes_leader) {}
 
-    /// Return a copy of the Region that addresses a random replica; valid until the next call. Only stores for which
-    /// `is_usable(store_id)` are chosen. Falls back to the leader if there is none.
+    /// Choose a random replica for a read, among the stores that satisfy `is_usable(store_id)`. If no store does,
+    /// choose the leader. Returns the Region's routing entry for the chosen replica, which is valid until the next
+    /// call.
     template <class IsUsable>
     [[nodiscard]] const CachedRegion& choose(const CachedRegion& region, std::uint64_t random_bits,
                                              IsUsable&& is_usable) {

@@ -15,12 +15,12 @@
 
 namespace ycsbpy::tikv {
 
-/// The common prefix of some keys.
+/// The prefix that all keys in a sorted list share. A binary search skips these bytes.
 class CommonPrefix {
   public:
     CommonPrefix() = default;
 
-    /// The common prefix of all keys from `first` to `last`, limited to the size of `_bytes`.
+    /// Compute the common prefix of a sorted list from its first and last key. At most 44 bytes are kept.
     CommonPrefix(std::string_view first, std::string_view last) {
         const std::size_t max_size = std::min({first.size(), last.size(), _bytes.size()});
         while (_size < max_size && first[_size] == last[_size]) {
@@ -29,8 +29,7 @@ class CommonPrefix {
         }
     }
 
-    /// 0 if the key has this prefix. Otherwise negative if the key sorts before all keys with this prefix, and positive
-    /// if it sorts after them.
+    /// Compare the start of a key with this prefix, like memcmp. Returns 0 if the key has the prefix.
     [[nodiscard]] int compare(std::string_view key) const {
         return key.substr(0, _size).compare({_bytes.data(), _size});
     }
@@ -51,8 +50,9 @@ class CommonPrefix {
     std::uint32_t _size = 0;
 };
 
-/// Count the sorted keys that are less than or equal to `key`. `start` is their common prefix, `heads` has each key's
-/// next eight bytes, and `keys.key_at(i)` returns the complete key `i`.
+/// Binary-search sorted `keys`, and return how many are less than or equal to `key`. For speed, the search compares
+/// `heads`: each key's eight bytes after the common prefix `start`. Ties are decided by the complete keys, from
+/// `keys.key_at(i)`.
 template <class Keys>
 [[nodiscard]] std::size_t count_keys_up_to(std::string_view key, const CommonPrefix& start,
                                            std::span<const std::uint64_t> heads, const Keys& keys) {

@@ -90,7 +90,8 @@ struct alignas(64) CachedRegion {
 };
 static_assert(offsetof(CachedRegion, text) == 64);
 
-/// A sorted, non-empty block of Regions, with their keys and contexts.
+/// A leaf of the Region cache's two-level search tree. It holds 1 to 64 sorted Regions, and owns their boundary keys
+/// and encoded request contexts.
 class RegionLeaf {
   public:
     static constexpr std::size_t kMaxRegions = 64;
@@ -123,10 +124,10 @@ class RegionLeaf {
     [[nodiscard]] std::size_t index_of(std::string_view key) const {
         return count_keys_up_to(key, _common_prefix, std::span(_heads).first(_regions.size() - 1), *this);
     }
-    /// The start key of Region `i + 1`.
+    /// Separator key `i` for the binary search, as in a B-tree node: the start key of Region `i + 1`.
     [[nodiscard]] std::string_view key_at(std::size_t i) const noexcept { return _regions[i + 1].start(); }
 
-    /// Prefetch the data that `index_of` reads.
+    /// Prefetch this leaf's search keys into the CPU cache, ahead of a lookup.
     void prefetch() const noexcept {
         __builtin_prefetch(this);
         for (std::size_t i = 0; i < kMaxRegions; i += 64 / sizeof _heads[0]) {
@@ -225,7 +226,7 @@ class RegionSnapshot {
         return ranges;
     }
 
-    /// Index of the only leaf that can hold a key.
+    /// The index of the leaf (a group of neighbouring Regions) in which to search for a key's Region.
     [[nodiscard]] std::size_t leaf_of(std::string_view key) const {
         return count_keys_up_to(key, _common_prefix, _heads, *this);
     }
@@ -233,7 +234,7 @@ class RegionSnapshot {
     /// The addresses of all stores that lead Regions; empty strings for unknown addresses.
     [[nodiscard]] const std::shared_ptr<const Addresses>& addresses() const noexcept { return _addresses; }
 
-    /// The start key of leaf `i + 1`.
+    /// Separator key `i` for the binary search, as in a B-tree node: the start key of leaf `i + 1`.
     [[nodiscard]] std::string_view key_at(std::size_t i) const noexcept { return _leaves[i + 1]->start(); }
 
   private:
@@ -302,8 +303,8 @@ class RegionMap {
         return has_changed;
     }
 
-    /// Set the leader of the Region that holds a key. Does nothing and returns false if the cached Region no longer has
-    /// this revision.
+    /// Update the cached leader of the Region that holds a key. Does nothing and returns false if the cache entry has
+    /// changed since the caller saw `revision`.
     bool set_leader(std::string_view key, std::uint64_t revision, const kvproto::Peer& leader) {
         std::string text;
         return edit_region(key, revision, [&](std::vector<CachedRegion>& regions, std::size_t position) {
@@ -317,7 +318,7 @@ class RegionMap {
         });
     }
 
-    /// Remove the Region that holds a key, if the cached Region still has this revision.
+    /// Evict the Region that holds a key, unless its cache entry has changed since the caller saw `revision`.
     bool forget(std::string_view key, std::uint64_t revision) {
         return edit_region(key, revision, [this](std::vector<CachedRegion>& regions, std::size_t position) {
             _invalidated.push_back({std::string(regions[position].start()), std::string(regions[position].end())});
@@ -362,7 +363,7 @@ class RegionMap {
     }
 
   private:
-    /// Limits on the Regions and leaves merged at once. They bound how long other writers wait for the lock.
+    /// Size limits for one update of the Region cache. They bound how long other writers wait for the lock.
     static constexpr std::size_t kMaxRegionsPerMerge = 1024;
     static constexpr std::size_t kMaxLeavesPerMerge = 32;
 
@@ -371,7 +372,7 @@ class RegionMap {
                (region.end.empty() || region.start < region.end);
     }
 
-    /// Whether the known Region is newer than `other`, so that `other` must be ignored.
+    /// Whether Region `id` with the epoch `known` is newer than the overlapping Region `other`, which is then stale.
     [[nodiscard]] static bool is_newer(std::uint64_t id, const kvproto::Epoch& known,
                                        const kvproto::Region& other) noexcept {
         if (known.version != other.epoch.version) {
@@ -438,7 +439,8 @@ class RegionMap {
 
     // ---- the caller must hold `_write_mutex`
 
-    /// How many of these sorted Regions to merge at once. A merge copies all cached Regions between them.
+    /// How many of the sorted `reported` Regions to add to the cache in one update. An update copies every cached
+    /// Region in the key range that it spans, so that range is limited too.
     [[nodiscard]] std::size_t merge_batch_size(std::span<const RegionWithLeader> reported) const {
         const auto some = reported.first(std::min(reported.size(), kMaxRegionsPerMerge));
         const std::size_t end_leaf = _latest->leaf_of(reported.front().region.start) + kMaxLeavesPerMerge;
@@ -450,7 +452,7 @@ class RegionMap {
         return static_cast<std::size_t>(far - some.begin());
     }
 
-    /// Merge sorted Regions that do not overlap into the cached ones. Returns whether the map has changed.
+    /// Merge Regions into the cache, and return whether it has changed. `reported` must be sorted and free of overlaps.
     bool merge(std::span<const RegionWithLeader> reported) {
         const auto& leaves = _latest->leaves();
         const std::string& end = reported.back().region.end;
@@ -504,8 +506,9 @@ class RegionMap {
         return has_changed;
     }
 
-    /// Modify the cached Region that holds a key: call `change(regions, index)` on a copy of its leaf, and publish the
-    /// copy. Does nothing and returns false if the Region no longer has this revision.
+    /// Modify the cached Region that holds a key, by copy-on-write. `change(regions, index)` receives a copy of the
+    /// neighbouring Regions and the index of the one to modify. Does nothing and returns false if the cache entry has
+    /// changed since the caller saw `revision`.
     template <class Change>
     bool edit_region(std::string_view key, std::uint64_t revision, Change&& change) {
         const std::lock_guard lock(_write_mutex);
@@ -521,7 +524,7 @@ class RegionMap {
         return true;
     }
 
-    /// Publish a snapshot in which these Regions replace the leaves from `first` to `end_leaf` (exclusive).
+    /// Publish a new snapshot of the Region cache, with its tree leaves [first, end_leaf) rebuilt from `regions`.
     void replace_leaves(std::size_t first, std::size_t end_leaf, std::span<const CachedRegion> regions) {
         const auto& present = _latest->leaves();
         const std::size_t pieces = (regions.size() + RegionLeaf::kMaxRegions - 1) / RegionLeaf::kMaxRegions;
@@ -537,8 +540,8 @@ class RegionMap {
         publish(std::make_shared<RegionSnapshot>(std::move(leaves), addresses_with_new_stores(regions)));
     }
 
-    /// Return the map of store addresses, with an empty address added for each new store that has a leader or a cached
-    /// replica of these Regions.
+    /// Return the map of store addresses, extended by any new stores that host `regions`. A new store gets an empty
+    /// address until PD supplies one.
     [[nodiscard]] std::shared_ptr<const RegionSnapshot::Addresses> addresses_with_new_stores(
         std::span<const CachedRegion> regions) const {
         std::shared_ptr<const RegionSnapshot::Addresses> all = _latest->addresses();
@@ -608,7 +611,7 @@ class RegionReader {
         return _snapshot;
     }
 
-    /// The address of a store as of the last call of `find`; null if it is unknown.
+    /// A store's address in this thread's snapshot, which each Region lookup refreshes; null if it is unknown.
     [[nodiscard]] const std::string* address(std::uint64_t store_id) const { return _snapshot->address(store_id); }
 
   private:

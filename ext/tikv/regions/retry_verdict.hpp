@@ -106,9 +106,11 @@ struct ErrorPattern {
 
 }  // namespace detail
 
-/// Classify a Region error. Some TiKV errors have no field in `errorpb.Error` and can only be recognised by their
-/// message. The messages listed here are sent before the request is proposed to Raft. Others (disk errors, engine
-/// errors, a dropped callback) may be sent afterwards.
+/// Decide whether a request that got a Region error may have been applied, and how to retry it.
+///
+/// Some errors have no field in `errorpb.Error`, and are recognised by their message. Those in `kMessages` occur before
+/// the Raft proposal, so nothing was applied. Others (disk errors, engine errors, a dropped callback) may occur after
+/// it.
 [[nodiscard]] inline ClassifiedError region_error(const kvproto::RegionError& error) noexcept {
     static constexpr RetryVerdict kNotProposed{ApplyGuarantee::not_applied, RetryAction::pause};
     static constexpr std::array<detail::ErrorPattern, 3> kMessages{{
@@ -128,8 +130,8 @@ struct ErrorPattern {
     return {kvproto::kRegionErrorNames[static_cast<std::size_t>(error.kind)], verdict_for(error.kind)};
 }
 
-/// Classify the `error` text of a response. The texts listed here reject an invalid request. After any other, the
-/// request may have been applied.
+/// Classify the `error` text of a TiKV response. Known validation errors, such as a key that is too large, prove that
+/// the request was not applied. After any other error, it may have been.
 [[nodiscard]] inline ClassifiedError store_error(std::string_view text) noexcept {
     static constexpr RetryVerdict kRejected{ApplyGuarantee::always_rejected, RetryAction::give_up};
     static constexpr std::array<detail::ErrorPattern, 12> kTexts{{

@@ -20,13 +20,14 @@
 
 namespace ycsbpy::engine {
 
-/// Limits of one request. A store replicates a write request as one log entry, so large requests delay others.
+/// The maximum rows and bytes in one TiKV request. A write is replicated as one Raft entry, so a large one delays
+/// others.
 inline constexpr std::size_t kMaxRequestRows = 512;
 inline constexpr std::size_t kMaxRequestBytes = std::size_t{1} << 20;
 
-/// Count the leading rows of a sub-batch that fit in one request: they must be in `region`, and within the request's
-/// row and byte limits. Rows with the same key stay together, because their order matters. `value_size(i)` is the size
-/// of row i without its key.
+/// Count how many of the rows listed in `part`, from the first on, fit in one request to `region`. They must lie in the
+/// Region, and stay within the row and byte limits. Rows with the same key stay together, because their order matters.
+/// `value_size(i)` is the size of row i without its key.
 template <class ValueSize>
 [[nodiscard]] std::size_t rows_that_fit(const Batch& batch, const std::vector<std::uint32_t>& part,
                                         std::string_view prefix, const tikv::CachedRegion& region,

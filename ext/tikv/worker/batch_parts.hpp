@@ -68,8 +68,8 @@ class BatchParts {
         return number;
     }
 
-    /// Split off the rows of a batch part that do not fit in one request to the Region. Returns the index of the new
-    /// part, or `kNoClient` if all rows fit.
+    /// Move the rows that do not fit in one request to `region` into a new sub-batch. Returns the index of the internal
+    /// client that will send the moved rows, or `kNoClient` if all rows fit.
     [[nodiscard]] std::uint32_t split_sub_batch(Client& part, const tikv::CachedRegion& region) {
         const Batch& batch = batch_of(part);
         const std::size_t stay =
@@ -90,7 +90,8 @@ class BatchParts {
         return number;
     }
 
-    /// Process the response to a batch get for one Region. For an update, the rows that exist go on to be written.
+    /// Process the response to a batch get for one Region. If the batch is an update, continue by writing the rows that
+    /// were found.
     void on_sub_batch_read(Client& part, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Batch& batch = batch_of(part);
         BatchGetValues found;
@@ -116,7 +117,8 @@ class BatchParts {
         self().next_stage(part, index, part.stage == Stage::read ? Stage::read_for_update : Stage::write);
     }
 
-    /// Whether this read fetches the values that the update will modify. A transaction reads them only once.
+    /// Whether the values from this batch get must be kept, because an update will modify them. In a transaction, this
+    /// includes the first read of a read-modify-write, which is not repeated.
     [[nodiscard]] bool is_read_for_update(const Client& part) {
         return part.stage == Stage::read_for_update ||
                (self()._plan.transactions.enabled && part.op.kind != OpKind::read);

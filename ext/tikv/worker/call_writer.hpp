@@ -24,7 +24,8 @@ namespace ycsbpy::engine {
     return {call.is_reverse ? call.end : call.start, {}};
 }
 
-/// Encode the RawKV request for a call from Python, or for its keys in one Region.
+/// Encode the RawKV request for a key-value call from Python. If the call spans Regions, the request has only the keys
+/// assigned to `client`.
 inline void write_raw_call(const Client& client, http2::Buffer& out, std::string_view context, std::string_view cf) {
     namespace commands = kvproto::commands;
     using kvproto::Command;

@@ -40,7 +40,8 @@ struct CallRow {
 /// The timestamp that reads the newest version of a key.
 inline constexpr std::uint64_t kLatestTimestamp = ~std::uint64_t{0};
 
-/// A transaction's state, passed in and out with each call because the engine keeps none between calls.
+/// The state of a transaction that Python drives. It travels with each get, lock or commit call, because the engine
+/// keeps no state between calls.
 struct CallTransaction {
     std::uint64_t start_ts = 0;       ///< 0: fetch it from PD
     std::uint64_t for_update_ts = 0;  ///< timestamp of the latest pessimistic lock
@@ -51,7 +52,8 @@ struct CallTransaction {
     bool is_single_call = false;  ///< the transaction has only this call, so the engine retries it after conflicts
 };
 
-/// The fields of a call that are reset to their defaults when the object is reused.
+/// The type and scalar options of a key-value call from Python. They are a separate struct so that a pooled call can be
+/// reset with one assignment.
 struct CallOptions {
     CallKind kind = CallKind::get;
     std::uint32_t operation = 0;  ///< the kind of operation under which its times are counted
@@ -96,7 +98,7 @@ struct alignas(64) Call : CallOptions {
     }
 };
 
-/// Passes calls from one thread to another.
+/// A one-way queue of key-value calls between Python's thread and the engine's thread.
 class CallChannel {
   public:
     /// A file descriptor that is readable while calls are queued.
@@ -129,7 +131,8 @@ class CallChannel {
     }
 
   private:
-    /// Prefetch calls from another CPU's cache. Each loop covers all calls, so that the cache misses overlap.
+    /// Prefetch the call objects, which another thread has just written, into this CPU's cache. All are requested
+    /// together, so that the cache misses overlap.
     static void prefetch(std::span<Call* const> calls) noexcept {
         for (const Call* const call : calls) {
             __builtin_prefetch(call);
@@ -149,7 +152,8 @@ class CallChannel {
     std::vector<Call*> _calls;
 };
 
-/// Owns the pool of calls and the queues to and from the engine. The engine's thread may use only the queues.
+/// Connects Python to the TiKV engine, with one queue for new key-value calls and one for completed calls. It also
+/// pools the call objects; only Python's thread may use the pool.
 class CallQueue {
   public:
     CallChannel sent;

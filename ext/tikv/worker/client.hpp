@@ -13,11 +13,12 @@
 
 namespace ycsbpy::engine {
 
-/// The maximum rows per scan request, as in TiKV's Go client. For a transactional scan, a store allocates memory for
-/// all rows at once, and exits if that fails.
+/// The maximum rows per scan request, as in TiKV's Go client. A higher limit could crash TiKV: a transactional scan
+/// allocates memory for all requested rows at once.
 inline constexpr std::uint64_t kMaxScanPageRows = 10'240;
 
-/// The current request of an operation. Each value lists its raw / transactional command.
+/// The type of TiKV request that an operation is currently making. An update, for example, reads and then writes. The
+/// comments name the RawKV command, then the transactional one.
 enum class Stage : std::uint8_t {
     read,             ///< RawGet / KvGet of a read or read-modify-write
     read_for_update,  ///< RawGet / KvGet for the row that an update changes

@@ -77,8 +77,9 @@ class CommandWriter {
         write_updated_row(update, client.op, client.key, reserve(update.size()));
     }
 
-    /// Supply the new values of a sub-batch to a request encoder, by calling `write(value_size, write_value)`.
-    /// `write_value(i, out)` writes the `value_size(i)` bytes of row i and returns their end.
+    /// Generate the row values of a batch write. `write` is the request's encoder, and is called once with two
+    /// callbacks. `value_size(i)` returns the size of row i. `write_value(i, out)` writes row i, and returns a pointer
+    /// past it.
     template <class Write>
     void write_values(const Client& part, const Batch& batch, Write&& write) const {
         const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };

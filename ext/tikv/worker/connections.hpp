@@ -30,8 +30,8 @@ class Connections {
     /// The event id that signals finished DNS lookups.
     static constexpr std::uint32_t kDnsEventId = 0xFFFFFFFE;
 
-    /// Opens `pool_size` connections to each store, for `clients` clients. Uses TLS if `tls` is not null. `first_id` is
-    /// added to the numbers of connections to get their ids in the reactor.
+    /// Create empty connection pools, which grow to `pool_size` connections per store and serve `clients` clients. Uses
+    /// TLS if `tls` is not null. Connection n is registered in the event loop with the id `first_id + n`.
     Connections(Owner& owner, loop::Reactor& reactor, loop::Resolver& resolver, std::uint32_t pool_size,
                 std::uint64_t clients, const loop::TlsContext* tls, std::uint64_t first_id = 0)
         : _owner(owner),
@@ -117,8 +117,8 @@ class Connections {
         }
     }
 
-    /// Write all pending data. Returns whether connections were lost; the owner must then call `take_lost`, and flush
-    /// again because retries may have produced new data.
+    /// Write the pending data of all connections, and return whether any connection was lost. If so, the caller must
+    /// handle it with `take_lost`, and then flush again to send the retries.
     [[nodiscard]] bool flush() {
         _flushing.clear();
         std::swap(_flushing, _dirty);
@@ -189,8 +189,9 @@ class Connections {
         bool is_dirty = false;
     };
 
-    /// How many commands to batch on one connection before using the next. This is the number of clients per
-    /// connection, so that many clients use all connections, but at least `kMinCommandsPerMessage`.
+    /// How many commands to batch on one connection before moving to the next in the pool. The result is the number of
+    /// clients per connection, which spreads a high load over the whole pool. It is never below
+    /// `kMinCommandsPerMessage`.
     [[nodiscard]] static std::size_t commands_per_message(std::uint32_t pool_size, std::uint64_t clients) noexcept {
         return static_cast<std::size_t>(std::max(kMinCommandsPerMessage, clients / pool_size));
     }

@@ -96,7 +96,8 @@ class DataChecks {
         return problem.empty() ? std::string() : self()._violations.add(key, problem);
     }
 
-    /// Log one write. If `uncertain`, an earlier attempt may still be applied, even if a later one has succeeded.
+    /// Add one write to the log for `dataintegrity=strict`. `uncertain` means that an earlier attempt has an unknown
+    /// outcome, and could still take effect after a successful retry.
     void log_write(const Operation& op, Outcome outcome, bool uncertain, std::int64_t began, std::int64_t ended) const {
         const std::uint64_t number = integrity::write_number(op.number, self()._plan.domain);
         integrity::WriteLog& log = self()._plan.strict->log();

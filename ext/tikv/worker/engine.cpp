@@ -25,7 +25,7 @@ Plan limit_threads(Plan plan) {
     return plan;
 }
 
-/// Create a placeholder source for an engine that only serves calls from Python.
+/// Create a dummy operation generator, for an engine whose requests all come from Python clients.
 OperationSource unused_source() {
     return OperationSource::for_external({""}, false, nullptr);
 }
@@ -35,8 +35,9 @@ OperationSource unused_source() {
 struct Engine::Impl {
     Impl(Plan plan, const OperationSource& drawn) : source(drawn), shared(limit_threads(std::move(plan))) {}
 
-    /// Create the workers, and divide the clients and connections among them. The stores must be known already. Threads
-    /// are reduced until each has enough clients per store, and connections until they fit the open-file limit.
+    /// Create one worker per thread, and divide the clients and connections among them. The Region cache must be filled
+    /// first, because the sizes depend on the number of stores. Fewer threads are used if each would have too few
+    /// clients per store. Fewer connections are used if the open-file limit requires it.
     void make_workers() {
         Plan& p = shared.plan;
         const std::uint64_t stores = std::max<std::uint64_t>(1, shared.regions.latest().first->addresses()->size());

@@ -24,7 +24,8 @@ namespace ycsbpy::engine {
 
 class Engine final : public PhaseEngine {
   public:
-    /// Throws std::invalid_argument if the plan is inconsistent or does not fit the workload.
+    /// Create an engine that runs the operations from `source` on TiKV. Throws std::invalid_argument if the settings in
+    /// `plan` are inconsistent or do not fit the workload.
     Engine(Plan plan, const OperationSource& source);
     /// Create an engine that only serves calls from Python, and generates no operations.
     explicit Engine(Plan plan);
@@ -35,8 +36,8 @@ class Engine final : public PhaseEngine {
 
     // ---- for the control plane (the Python code that queries PD): call from one thread, before and during the phase
 
-    /// Add the Regions in a response from PD to the map; see `kvproto::read_regions_with_leaders`. Throws
-    /// std::invalid_argument if the response cannot be decoded.
+    /// Update the Region cache from a serialised PD response. `field` is the number of the protobuf field with the
+    /// Regions. Throws std::invalid_argument if the response cannot be decoded.
     RegionScanSummary update_regions(std::string_view reply, std::uint32_t field);
 
     /// Set the member of PD that gives out timestamps. Only for transactions.
@@ -50,20 +51,21 @@ class Engine final : public PhaseEngine {
     /// Stores that lead Regions but whose address is unknown.
     [[nodiscard]] std::vector<std::uint64_t> stores_without_address() const;
 
-    /// Take the threads' pending PD queries. Waits up to `wait_ns` for the first. Returns at once after the phase.
+    /// Take the routing lookups that the engine needs Python to send to PD. If there are none, wait up to `wait_ns`,
+    /// unless the phase has ended.
     [[nodiscard]] PdQueries pd_queries(std::int64_t wait_ns);
 
     /// Notify the threads that the last PD queries are complete and the Region cache is up to date. `problem` is the
     /// error message if PD did not respond.
     void on_response(std::string problem);
 
-    /// Take the next request to resolve a lock or a transaction; see `LockQueryQueue::take`.
+    /// Take the next request for Python to resolve a blocking lock or an unknown commit status. Waits up to `wait_ns`.
     [[nodiscard]] std::optional<LockQuery> take_lock_query(std::int64_t wait_ns);
     void complete_lock_query(LockResolution reply);
 
     // ---- results, also during the phase
 
-    /// Stores that do not respond to any thread.
+    /// The stores from which no engine thread has received a response for at least a second.
     [[nodiscard]] std::vector<LostStore> lost_stores();
 
     /// Addresses of the stores that lead Regions, by their id.
@@ -72,10 +74,11 @@ class Engine final : public PhaseEngine {
     /// Return and reset each store's service times and number of failed requests.
     [[nodiscard]] std::vector<StoreStatsRow> take_store_counts();
 
-    /// Return and reset the latency breakdown. Rows with the same kind and name must be added.
+    /// Return and reset the time spent on timestamps, locks, retries and each TiKV command. Each thread contributes its
+    /// own rows, which the caller must sum by operation type and name.
     [[nodiscard]] std::vector<TimeBreakdownRow> take_latency_breakdown();
 
-    /// A uniform sample of the requests since the last call.
+    /// Return a uniform sample of the keys requested since the last call, each with its Region and store.
     [[nodiscard]] std::vector<SampledRequest> take_key_sample();
 
   private:

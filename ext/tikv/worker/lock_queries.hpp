@@ -26,7 +26,7 @@ class LockQueryQueue {
         _not_empty.notify_one();
     }
 
-    /// Take the oldest query. Waits up to `wait_ns` for one, unless the queue is closed.
+    /// Take the oldest request for lock resolution. Waits up to `wait_ns` for one, unless the queue is closed.
     [[nodiscard]] std::optional<LockQuery> take(std::int64_t wait_ns) {
         std::unique_lock lock(_mutex);
         _not_empty.wait_for(lock, std::chrono::nanoseconds(wait_ns),

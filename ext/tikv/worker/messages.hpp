@@ -55,8 +55,8 @@ struct LockResolution {
 
 // ---- reports
 
-/// Summary of a response from PD: the number of Regions, and the end key of the last one as PD encodes it (empty: it is
-/// unbounded).
+/// The number of Regions in a ScanRegions response from PD, and the key at which the next page starts. `end` is in PD's
+/// key encoding, and is empty at the end of the key space.
 struct RegionScanSummary {
     std::size_t count = 0;
     std::string end;
@@ -70,22 +70,22 @@ struct LostStore {
     std::uint64_t operations = 0;  ///< operations that have waited for the store since then
 };
 
-/// The request statistics of one store. `service` is a packed histogram (`recording/coarse_counts.hpp`) of successful
-/// requests and those without a response. `failed` counts all unsuccessful requests, even retried ones.
+/// The request statistics of one store. `service` is a serialised latency histogram (`recording/coarse_counts.hpp`),
+/// which covers successful and unanswered requests. `failed` counts all unsuccessful requests, even retried ones.
 struct StoreStatsRow {
     std::uint64_t id = 0;
     std::string service;
     std::uint64_t failed = 0;
 };
 
-/// One component of the latency breakdown, summed over the operations of one kind (`time_breakdown.hpp`).
+/// One entry of the latency breakdown (`time_breakdown.hpp`), such as the total time that updates waited for locks.
 struct TimeBreakdownRow {
     std::uint32_t kind = 0;
     std::string name;
     std::uint64_t sum = 0;
 };
 
-/// The first key of a request, and where it was sent.
+/// A request that was sampled to find hot keys: its first key, and the Region and store that it was sent to.
 struct SampledRequest {
     std::string key;
     std::uint64_t region_id = 0;

@@ -61,7 +61,8 @@ class PdQueryQueue {
         }
     }
 
-    /// Take all due queries. Waits up to `wait_ns` for the first one. Returns at once after `close`.
+    /// Take all queued PD queries whose backoff has expired. If there are none, wait up to `wait_ns`, unless the queue
+    /// is closed.
     [[nodiscard]] PdQueries take(std::int64_t wait_ns) {
         const std::int64_t until = loop::now_ns() + wait_ns;
         std::unique_lock lock(_mutex);
@@ -76,7 +77,7 @@ class PdQueryQueue {
         }
     }
 
-    /// Mark PD queries as completed, successfully or not, and start their backoff.
+    /// Mark PD queries as completed, successfully or not. The same queries can be repeated only after a backoff.
     void completed(const PdQueries& wanted) {
         const std::lock_guard lock(_mutex);
         const std::int64_t now = loop::now_ns();
@@ -98,7 +99,7 @@ class PdQueryQueue {
         }
     }
 
-    /// When the next query is due; -1 if there is none.
+    /// The earliest time at which a queued PD query may be sent; -1 if none is queued.
     [[nodiscard]] std::int64_t due_ns() {
         const std::lock_guard lock(_mutex);
         return next_due();

@@ -28,7 +28,8 @@
 
 namespace ycsbpy::engine {
 
-/// Acquires and releases pessimistic locks. A CRTP base of `Worker`. The client's `rows` are those still to be locked.
+/// Acquires and releases pessimistic locks. A CRTP base of `Worker`. During locking, `Client::rows` lists the rows that
+/// still need a lock.
 template <class Worker>
 class PessimisticLocks {
   protected:
@@ -82,7 +83,7 @@ class PessimisticLocks {
         return client.stage == Stage::lock && client.key < client.call->transaction.last_locked;
     }
 
-    /// Remove the locks of a call's rows in the background.
+    /// Release the pessimistic locks on the keys in `call`, without waiting for the result.
     void unlock(Call& call) {
         Transaction end;
         end.start_ts = call.transaction.start_ts;
@@ -109,7 +110,8 @@ class PessimisticLocks {
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
-    /// The time to live of a lock, which counts from the start of its transaction.
+    /// The TTL for a lock of a transaction that is `age_ns` old. The age is included, because TiKV measures a TTL from
+    /// the transaction's start.
     [[nodiscard]] std::uint64_t lock_ttl_for_age_ms(std::int64_t age_ns) noexcept {
         return static_cast<std::uint64_t>(age_ns +
                                           std::min(kMaxLockTtlNs, self()._plan.timeout_ns + kLockTtlMarginNs)) /

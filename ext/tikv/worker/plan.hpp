@@ -19,7 +19,7 @@ class CallQueue;
 /// Which replicas serve reads.
 enum class ReplicaRead : std::uint8_t { leader = 0, follower = 1, mixed = 2 };
 
-/// How operations use transactions.
+/// Whether operations run as TiKV transactions, and with which commit protocols and retry limit.
 struct TransactionOptions {
     bool enabled = false;  ///< each operation or batch is one transaction; otherwise, the raw commands are used
     bool one_pc = true;    ///< allow one-phase commit
@@ -28,7 +28,7 @@ struct TransactionOptions {
     std::uint64_t retries = 0;     ///< maximum retries of a transaction after write conflicts
 };
 
-/// Settings of the phase and the cluster.
+/// The TiKV engine's settings for one phase (load, warm-up or run).
 struct Plan : PhasePlan {
     std::uint32_t clients_per_store = 1;  ///< minimum per thread and store; limits the number of threads
     std::uint32_t connections = 1;        ///< connections per store, divided among the threads; at least one each
@@ -45,8 +45,9 @@ struct Plan : PhasePlan {
     ReplicaRead replica_read = ReplicaRead::leader;
     integrity::StrictData* strict = nullptr;  ///< for `dataintegrity=strict`; null: off
     loop::TlsFiles tls;
-    /// The queue of key-value calls from Python clients, or null. If set, one thread serves these calls until it is
-    /// stopped, and there is no key prefix.
+    /// The queue of key-value calls from Python clients, or null. If set, the engine generates no operations, and
+    /// serves these calls on one thread until stopped. `key_prefix` must then be empty, because the calls have full
+    /// keys.
     std::shared_ptr<CallQueue> calls;
 };
 

@@ -47,7 +47,7 @@ class PythonCallHandler {
         }
     }
 
-    /// Send the first requests of a call that takes no locks.
+    /// Start a key-value call from Python by queueing its first TiKV requests. Calls that lock keys do not use this.
     void begin_requests(Client& client, std::uint32_t index) {
         const Call& call = *client.call;
         if (client.batch != nullptr) {
@@ -60,8 +60,9 @@ class PythonCallHandler {
         self().queue_request(index);
     }
 
-    /// Limit the next scan request to a Region. If a reverse scan must start in a later Region, move the client's key
-    /// there and return false.
+    /// Limit a scan's next request to the bounds of `region`. Returns false if this is the wrong Region, because a
+    /// reverse scan starts beyond its end. `client.key` is then advanced, so that the caller can look up the next
+    /// Region.
     [[nodiscard]] static bool clamp_scan_to_region(Client& client, const tikv::CachedRegion& region) {
         Call& call = *client.call;
         const bool ends_early = !region.end().empty() && region.end() < call.end;
@@ -204,8 +205,9 @@ class PythonCallHandler {
 
     // ---- scans
 
-    /// Send the next request of a scan. A reverse scan looks up its Region with a key just below the end of its range;
-    /// `clamp_scan_to_region` corrects a wrong guess.
+    /// Queue the request for a scan's next page. A reverse scan starts just below its exclusive end key, so its Region
+    /// is looked up with an approximate predecessor of that key. If the lookup finds an earlier Region,
+    /// `clamp_scan_to_region` moves on to the right one.
     void continue_scan(Client& client, std::uint32_t index) {
         const Call& call = *client.call;
         client.key = call.is_reverse ? call.end : call.start;

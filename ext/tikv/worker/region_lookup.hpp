@@ -87,8 +87,9 @@ class RegionLookup {
         self().on_attempt_failed(client, index, name, error.message, verdict, now, error.backoff_ms);
     }
 
-    /// Update the Region map from an error. Returns true if the request can be retried without a pause, because the map
-    /// has changed since it was sent. This is limited to the first `kMaxImmediateAttempts` attempts.
+    /// Update the Region cache with the new leader or Regions that a Region error reports. Returns whether to retry
+    /// without backoff: the key's route must have changed, and the request must have had fewer than
+    /// `kMaxImmediateAttempts` attempts.
     bool update_regions(const Client& client, kvproto::RegionError& error) {
         const std::string_view key = self().full_key(client);
         if (error.kind == kvproto::RegionErrorKind::not_leader && error.leader.id != 0) {
@@ -109,8 +110,8 @@ class RegionLookup {
   private:
     static constexpr std::uint32_t kMaxImmediateAttempts = 8;  ///< attempts of one request without a pause
 
-    /// The key range of the table that holds a key. Calls from Python can use any table, whose name follows the
-    /// keyspace prefix and ends with a colon.
+    /// The key range of the table that holds a key. Python clients can use any table, so their table is parsed from the
+    /// key, which has the form `<keyspace prefix><table>:<rest>`.
     [[nodiscard]] tikv::KeyRange table_range_of(std::string_view key) {
         const Plan& plan = self()._plan;
         if (plan.calls == nullptr) {

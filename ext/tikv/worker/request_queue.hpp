@@ -24,7 +24,7 @@ namespace ycsbpy::engine {
 template <class Worker>
 class RequestQueue {
   protected:
-    /// Queue the client's current request.
+    /// Queue the current request of client `index`, to be sent at the end of this event loop iteration.
     void queue_request(std::uint32_t index) {
         Client& client = self()._clients[index];
         client.wait = Wait::sending;
@@ -63,7 +63,7 @@ class RequestQueue {
         std::uint64_t turn;
     };
 
-    /// Whether the client still waits for this request to be sent. Its operation may have timed out.
+    /// Whether a queued request should still be sent. False if, for example, its operation has timed out meanwhile.
     [[nodiscard]] bool is_current(const QueuedRequest& queued) {
         return self()._clients[queued.client].turn == queued.turn;
     }

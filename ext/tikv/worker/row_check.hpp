@@ -24,8 +24,8 @@ namespace ycsbpy::engine {
     return {};
 }
 
-/// The first difference between a valid row and what was written for its key; empty if there is none. `read_field` is
-/// the field to compare, or `kAllFields`.
+/// Compare a row with the values that `dataintegrity` writes for its key, and describe the first mismatch. Returns an
+/// empty string if there is none. The row must be decodable. `read_field` is the field to compare, or `kAllFields`.
 [[nodiscard]] inline std::string difference(const WorkloadSpec& spec, std::string_view key, std::int32_t read_field,
                                             std::string_view value) {
     std::map<std::int64_t, std::string_view> fields;

@@ -31,7 +31,8 @@ class RowLayout {
         std::uint64_t header_mask;  ///< selects the header's bytes from the word at `begin`
     };
 
-    /// Update the cached layout to match this row. Throws like `row::Reader` if the row is invalid.
+    /// Find the offsets of a row's fields, reusing the previous row's if they match. Throws std::invalid_argument if
+    /// the row is invalid.
     void read(std::string_view row) {
         if (!matches(row)) {
             decode(row);

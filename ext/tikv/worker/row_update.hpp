@@ -21,8 +21,9 @@ namespace ycsbpy::engine {
 
 class RowUpdate {
   public:
-    /// Plan the update of a row. `layout` is a cache shared between rows. For an operation from Python,
-    /// `external_bytes` has its bytes, which include the names of fields that are not configured.
+    /// Prepare to apply field `changes` to an encoded row, and compute the new size. `layout` caches field offsets
+    /// between rows. `external_bytes` is needed only for an operation generated in Python, and supplies the names of
+    /// fields that have no column number.
     RowUpdate(std::string_view row, RowLayout& layout, const std::vector<ValuePlan>& changes,
               std::span<const char> external_bytes = {}) {
         if (changes.size() != 1 || changes.front().field >= row::kFirstNamedColumn ||
@@ -33,7 +34,8 @@ class RowUpdate {
 
     [[nodiscard]] std::size_t size() const noexcept { return _size; }
 
-    /// Write exactly `size()` bytes. `write_value(plan, out)` writes a changed value and returns its end.
+    /// Write the updated row, exactly `size()` bytes, to `out`. The callback `write_value(plan, out)` writes one
+    /// changed value, and returns a pointer past it.
     template <class WriteValue>
     void write(char* out, WriteValue&& write_value) const {
         if (_single_change != nullptr) {
@@ -81,7 +83,8 @@ class RowUpdate {
         return true;
     }
 
-    /// Replace or append a field that is stored by name. The new value begins with that name.
+    /// Replace or append a field that has no column number. Such a field is identified by its name, which is stored in
+    /// front of its value.
     void update_named_field(const ValuePlan& change, std::span<const char> external_bytes) {
         const std::string_view value(external_bytes.data() + change.state, change.length);
         const std::string_view name = value.substr(0, value.find(row::kEndOfName) + 1);

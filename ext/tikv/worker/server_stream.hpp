@@ -46,9 +46,10 @@ class ServerStream {
     [[nodiscard]] bool is_resolving() const noexcept { return _state == State::resolving; }
     /// Whether the server has sent its HTTP/2 settings.
     [[nodiscard]] bool is_ready() const noexcept { return _is_ready; }
-    /// Whether the connection failed or was closed because the server did not respond.
+    /// For a lost connection: whether the server never completed the handshake, or stopped responding to PINGs.
     [[nodiscard]] bool is_unresponsive() const noexcept { return !_is_ready || _is_stalled; }
-    /// How many sockets were opened so far. Each new socket must be registered with the reactor.
+    /// The number of sockets opened by connection attempts. When it changes, the caller must register the new socket
+    /// with the event loop.
     [[nodiscard]] std::uint32_t sockets_opened() const noexcept { return _sockets_opened; }
     [[nodiscard]] bool is_usable() const noexcept { return _state != State::lost && !_is_draining; }
     [[nodiscard]] const std::string& address() const noexcept { return _address; }
@@ -58,8 +59,8 @@ class ServerStream {
     [[nodiscard]] bool wants_write() const noexcept { return _wants_write; }
     /// When data was last received; 0 if never.
     [[nodiscard]] std::int64_t received_ns() const noexcept { return _received_ns; }
-    /// Since when requests have been in flight without any data received; 0 if that is not the case. Updated by
-    /// `check_for_stalls`.
+    /// The time since which the server has sent nothing despite requests in flight; 0 if there is no such wait. Updated
+    /// by `check_for_stalls`.
     [[nodiscard]] std::int64_t stalled_since_ns() const noexcept { return _stalled_since_ns; }
 
     /// Whether the connection is stalled: requests have been in flight for a second without any data received. An
@@ -226,7 +227,7 @@ class ServerStream {
     static constexpr std::int64_t kSecond = 1'000'000'000;
     static constexpr std::int64_t kConnectTimeoutNs = 2 * kSecond;    ///< timeout for connecting to one address
     static constexpr std::int64_t kHandshakeTimeoutNs = 5 * kSecond;  ///< timeout including TLS and the HTTP/2 settings
-    /// wait for data before a PING, with requests in flight
+    /// How long the server may be silent, while requests are in flight, before an HTTP/2 PING is sent.
     static constexpr std::int64_t kBusyPingAfterNs = 1 * kSecond;
     static constexpr std::int64_t kStallNs =
         3 * kSecond / 2;  ///< `kBusyPingAfterNs` plus time for the response to the PING
@@ -236,7 +237,7 @@ class ServerStream {
 
     /// Called when the server has sent its first HTTP/2 settings.
     virtual void on_ready() = 0;
-    /// Pass the pending requests to `send`. Called just before the socket is written.
+    /// Called just before the socket is written, so that the subclass can `send` its buffered requests.
     virtual void send_pending() = 0;
     /// Called for each gRPC message from the server. Returns false if the message is invalid.
     [[nodiscard]] virtual bool handle_message(std::string_view message) = 0;

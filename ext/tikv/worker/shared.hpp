@@ -43,8 +43,8 @@ struct PdQueryResult {
     std::shared_ptr<const tikv::RegionSnapshot> result;  ///< the Region cache after PD's response
     std::vector<tikv::KeyRange> invalidated;             ///< Regions that clients invalidated during the query; sorted
 
-    /// Whether the query covered a key but PD returned no leader for it. The current cache cannot show this, because a
-    /// client may invalidate the Region at any time after PD's response.
+    /// Whether PD was asked for this key's Region and returned no leader. This uses the snapshot from the time of PD's
+    /// response, because a client may since have evicted the Region from the live cache.
     [[nodiscard]] bool has_no_leader_for(std::string_view key) const {
         return tikv::contains(ranges, key) && !result->can_route(key) && !tikv::contains(invalidated, key);
     }
@@ -88,7 +88,7 @@ class Inbox {
 };
 
 struct Shared final : SharedPhase {
-    /// Throws std::runtime_error if TLS is configured but cannot be set up.
+    /// Create the state that the TiKV engine's threads share. Throws std::runtime_error if TLS cannot be set up.
     explicit Shared(Plan given)
         : SharedPhase(given),
           plan(std::move(given)),
@@ -105,7 +105,8 @@ struct Shared final : SharedPhase {
     loop::Resolver resolver;
     std::vector<Inbox> inboxes;
 
-    /// Take the next PD queries. For each store that may be down, they include the key ranges of its Regions.
+    /// Take the PD queries that are ready to be sent. For each store that may be down, also query the Regions that it
+    /// leads, to find their new leaders.
     [[nodiscard]] PdQueries take_due_pd_queries(std::int64_t wait_ns) {
         PdQueries wanted = pd_queries.take(wait_ns);
         regions.take_invalidated();  // PD's response will be newer
@@ -116,7 +117,7 @@ struct Shared final : SharedPhase {
         return wanted;
     }
 
-    /// Notify all threads that these PD queries are complete. Update the Region cache with PD's response first.
+    /// Notify all threads that these PD queries are complete. The caller must already have updated the Region cache.
     void reply(PdQueries wanted, std::string problem) {
         pd_queries.completed(wanted);
         auto result = regions.latest().first;  // read first, so that any Region removed from it is listed below

@@ -25,8 +25,8 @@
 
 namespace ycsbpy::engine {
 
-/// A BatchCommands connection to one store. It calls `on_store_ready` and `on_response` of its `Owner`, the `Worker`. A
-/// template avoids a virtual call for each command.
+/// A connection to one TiKV store, with a BatchCommands stream. It reports readiness and responses to its `Owner`, the
+/// engine's `Worker`. The owner is a template parameter to avoid a virtual call per command.
 template <class Owner>
 class StoreConnection final : public ServerStream {
   public:
@@ -46,13 +46,13 @@ class StoreConnection final : public ServerStream {
 
     // ---- commands
 
-    /// Whether the open batch has fewer than `fill` commands. False if there is no open batch.
+    /// Whether a BatchCommands message is being built and has fewer than `fill` commands.
     [[nodiscard]] bool has_underfull_batch(std::size_t fill) const noexcept {
         return _open_batch != nullptr && !_open_batch->is_swap && _open_batch->ids.size() < fill;
     }
 
-    /// Reserve a slot for a command of `client` and return the buffer to write the command to. Starts a new batch if
-    /// the open one has `limit` commands.
+    /// Add a client's command to the BatchCommands message being built, and return the buffer to encode it into. Starts
+    /// a new message after `limit` commands. `slot` receives the command's index in the table of commands in flight.
     [[nodiscard]] http2::Buffer& reserve_command(std::uint32_t client, std::uint32_t& slot, std::uint32_t limit) {
         if (_open_batch == nullptr) {
             begin_batch();
@@ -74,15 +74,16 @@ class StoreConnection final : public ServerStream {
         return _open_batch->bytes;
     }
 
-    /// Reserve a slot and a buffer for a compare-and-swap, which is sent alone as a unary call.
+    /// Register a client's compare-and-swap request, and return the buffer to encode it into. BatchCommands has no such
+    /// command, so it is sent as a unary RPC.
     [[nodiscard]] http2::Buffer& swap(std::uint32_t client, std::uint32_t& slot) {
         http2::Buffer& bytes = reserve_command(client, slot, 1);
         _open_batch->is_swap = true;
         return bytes;
     }
 
-    /// Abandon a command: drop it if the store is not ready yet, or else ignore its response. Returns whether the
-    /// command may have been sent.
+    /// Stop waiting for a command's response, and return whether the store may have received the command. If the
+    /// connection is still being established, the command is never sent.
     [[nodiscard]] bool abandon(std::uint32_t slot) noexcept {
         _slots[slot].client = kNoClient;
         _has_abandoned = _has_abandoned || !is_ready();
@@ -221,7 +222,8 @@ class StoreConnection final : public ServerStream {
         }
     }
 
-    /// Discard the unsent batches, because they contain abandoned commands. The owner resends the other commands.
+    /// Discard the messages that were buffered while connecting, so that abandoned commands in them are never sent. The
+    /// commands that are still wanted are queued again.
     void discard_held_batches() {
         for (const Batch* const batch : std::exchange(_held_batches, {})) {
             on_buffer_released(batch->entry, http2::Sent::nothing);
@@ -238,7 +240,8 @@ class StoreConnection final : public ServerStream {
         return static_cast<std::uint32_t>(id & ((1U << kSlotBits) - 1));
     }
 
-    /// Free a completed command's slot. Returns the client that waits for it, or `kNoClient`.
+    /// Remove a completed command from the table of commands in flight. Returns the index of its waiting client, or
+    /// `kNoClient`.
     [[nodiscard, gnu::flatten]] std::uint32_t free_slot(std::uint64_t id) {
         const std::uint32_t slot = slot_of(id);
         if (slot >= _slots.size() || _slots[slot].generation != static_cast<std::uint32_t>(id >> kSlotBits)) {

@@ -33,14 +33,14 @@ class StoreHealthTracker {
         }
     }
 
-    /// Count operations that have been waiting for a store since `since`.
+    /// Mark a store as stalled since `since`, and count the operations that wait for it.
     void waiting(std::uint64_t store_id, const std::string& address, std::int64_t since, std::uint64_t operations) {
         StoreHealth& health = mark_stalled(store_id, address, since);
         health.affected_operations += operations - subtract_up_to(health.previously_waiting, operations);
         health.waiting += operations;
     }
 
-    /// Count operations that were waiting on a connection that was lost.
+    /// Mark a store as stalled after a lost connection, and count the operations that were in flight on the connection.
     void lost(std::uint64_t store_id, const std::string& address, std::int64_t at, std::uint64_t operations) {
         StoreHealth& health = mark_stalled(store_id, address, at);
         health.affected_operations += operations - subtract_up_to(health.waiting, operations);
@@ -98,8 +98,8 @@ class StoreHealthTracker {
     /// Count one more operation that waits for a store that is unreachable.
     void count_waiting(std::uint64_t store_id) { ++_health.at(store_id).affected_operations; }
 
-    /// Reset each store's count of waiting operations before the connections are polled again. Operations that moved to
-    /// another leader still count as affected by the stall.
+    /// Reset each store's count of currently waiting operations, before the next stall check recounts them. The total
+    /// of affected operations is kept, even for operations that have moved to another store.
     void reset_waiting_counts() {
         for (auto& [store_id, health] : _health) {
             health.previously_waiting = std::exchange(health.waiting, 0);

@@ -13,8 +13,8 @@
 
 namespace ycsbpy::engine {
 
-/// Request statistics by store, of one thread or merged from several. Each store's 4 KiB are reused after `move_to`,
-/// because freeing and allocating them every second fragments memory.
+/// The latency histogram and failure count of each TiKV store, for one thread or merged from several. The 4 KiB
+/// histograms are cleared and reused, because reallocating them every second fragments memory.
 class StoreCounts {
   public:
     void on_response(std::uint64_t store_id, std::int64_t service_ns) {
@@ -28,7 +28,7 @@ class StoreCounts {
         }
     }
 
-    /// Add the counts to `all`, and start from zero.
+    /// Add this thread's per-store statistics to `all`, and reset them here.
     void move_to(StoreCounts& all) {
         for (auto& [store_id, local] : _stores) {
             if (local.service.total() != 0 || local.failed != 0) {

@@ -19,7 +19,7 @@
 
 namespace ycsbpy::engine {
 
-/// The per-client state of the latency breakdown.
+/// The state needed to attribute one client's waiting time to retries or lock conflicts.
 struct ClientTiming {
     static constexpr std::uint32_t kNone = 0xFFFFFFFF;
 
@@ -62,7 +62,8 @@ class TimeBreakdown {
         }
     }
 
-    /// Add the time since the last failed attempt, if any, to the retry or lock time.
+    /// If the client's last attempt failed, add the time since it was sent to the latency breakdown. The time counts as
+    /// lock wait after a lock conflict, and otherwise as retry time.
     void record_retry_delay(ClientTiming& timing, std::int64_t now) {
         if (timing.delayed_ns != 0 && timing.kind != ClientTiming::kNone) [[unlikely]] {
             Sums& sums = sums_of(timing);

@@ -13,11 +13,13 @@
 
 namespace ycsbpy::engine {
 
-/// A gRPC stream to PD's timestamp oracle (TSO). It passes responses to its `Owner`, the thread's `Timestamps`.
+/// A gRPC stream to PD's timestamp oracle (TSO). It passes each response to its `Owner`, which distributes the
+/// timestamps.
 template <class Owner>
 class TimestampStream final : public ServerStream {
   public:
-    /// Create the stream without connecting. `id` stands in for a store id in the connection pool.
+    /// Create the stream without connecting. `id` is PD's key in the connection pool, which is otherwise keyed by store
+    /// id.
     TimestampStream(Owner& owner, std::uint64_t id, const std::string& address, const loop::TlsContext* tls)
         : ServerStream(address, tls, "/pdpb.PD/Tso"), _owner(owner), _id(id) {}
 

@@ -24,11 +24,12 @@
 
 namespace ycsbpy::engine {
 
-/// Fetches timestamps from PD in batches. Calls `on_timestamp` of its `Owner`, the `Worker`, for each client.
+/// Fetches transaction timestamps from PD, with one request for all waiting clients. Each timestamp is delivered
+/// through `Owner::on_timestamp`.
 template <class Owner>
 class Timestamps {
   public:
-    /// Ids of PD's connections in the reactor start here.
+    /// The first event loop id for connections to PD. Lower ids belong to connections to stores.
     static constexpr std::uint64_t kFirstEventId = std::uint64_t{1} << 32;
 
     Timestamps(Owner& owner, Shared& shared, loop::Reactor& reactor)

@@ -116,7 +116,7 @@ class TransactionWriter {
         }
     }
 
-    /// Write a commit, a rollback or a heartbeat.
+    /// Encode the request that commits a transaction's keys, rolls them back, or extends their locks with a heartbeat.
     static void write_commit_stage(const Transaction& txn, http2::Buffer& out, std::string_view context) {
         if (txn.heartbeat_ttl_ms != 0) {
             return kvproto::commands::kv_heart_beat(out, context, txn.keys.front(), txn.start_ts, txn.heartbeat_ttl_ms);
@@ -131,9 +131,9 @@ class TransactionWriter {
   private:
     static constexpr std::uint64_t kLockTtlMs = 3000;  ///< lock TTL, after which other transactions may remove the lock
     static constexpr std::uint64_t kLargeTxnLockTtlMs = 20'000;
-    /// how far in the future a store may set an async commit timestamp
+    /// How far in the future a store may choose the timestamp of an async or one-phase commit.
     static constexpr std::uint64_t kMaxCommitTsAheadMs = 2000;
-    /// maximum keys for async commit, whose primary lock lists them all
+    /// The maximum number of keys in an async commit. It is limited because the primary lock must list all keys.
     static constexpr std::size_t kMaxAsyncCommitKeys = 256;
     static constexpr auto kNoSize = [](std::size_t) { return std::size_t{0}; };
     static constexpr auto kNoValue = [](std::size_t, char* out) { return out; };
@@ -143,7 +143,8 @@ class TransactionWriter {
         kvproto::MutationOp operator()(std::size_t) const noexcept { return op; }
     };
 
-    /// Prewrite one key. Returns where to write its value, which has `size` bytes.
+    /// Encode a prewrite request for one key. Returns the address at which the caller must write the `size` bytes of
+    /// the value.
     [[gnu::flatten]] char* prewrite_one(const Client& client, Transaction& txn, http2::Buffer& out,
                                         std::string_view context, kvproto::MutationOp op, std::size_t size) const {
         const kvproto::SplitKey key{_plan.key_prefix, client.key};
@@ -163,10 +164,10 @@ class TransactionWriter {
     /// Build the parameters of a prewrite. `age_ns` is the time since the operation began. `has_all_keys` means that
     /// the request has all keys of the transaction.
     ///
-    /// Other TiKV clients fetch a second timestamp before the prewrite, as the minimum for the commit. It is not needed
-    /// here, because the start timestamp is requested after the operation has begun. Every transaction that had ended
-    /// before that has a commit timestamp of at most the start timestamp, and this one commits later than its start
-    /// timestamp. Transactions that ended after the operation had begun are concurrent, so any order is valid.
+    /// Other TiKV clients fetch a second timestamp here, to order the commit after all earlier transactions. ycsbpy
+    /// does not need to, because it requests `start_ts` after the operation begins. A transaction that ended before the
+    /// operation began has commit_ts <= `start_ts`, and so is ordered first. Any other transaction is concurrent with
+    /// the operation, and may be ordered either way.
     [[nodiscard]] kvproto::Prewrite make_prewrite(Transaction& txn, const kvproto::SplitKey& primary,
                                                   std::int64_t age_ns, std::size_t count, bool has_all_keys,
                                                   bool is_small) const noexcept {
@@ -189,7 +190,8 @@ class TransactionWriter {
         return region.end().empty() ? _plan.key_end : std::min<std::string_view>(region.end(), _plan.key_end);
     }
 
-    /// The Region's context, with the locks that the transaction may ignore.
+    /// Return an encoded kvrpcpb.Context, extended by the locks that the transaction has resolved. TiKV then does not
+    /// block the request on those locks again.
     [[nodiscard]] std::string_view context_with_resolved_locks(std::string_view context, const Transaction& txn) {
         return txn.resolved_lock_fields.empty() ? context : _context.assign(context).append(txn.resolved_lock_fields);
     }

@@ -33,19 +33,21 @@
 
 namespace ycsbpy::engine {
 
-/// Runs operations as transactions. A CRTP base of `Worker`. Unless noted, its functions require transactions to be on.
+/// Runs operations as TiKV transactions. A CRTP base of `Worker`. Unless noted, its methods must not be called in RawKV
+/// mode.
 template <class Worker>
 class Transactions {
   protected:
     static constexpr std::string_view kWriteConflict = "write_conflict";
 
-    /// Begin the transaction of a client whose operation is ready.
+    /// Begin a transaction for the client's new operation, by requesting a start timestamp from PD.
     void begin_transaction(Client& client, std::uint32_t index) {
         client.transaction->retry_count = 0;
         restart_transaction(client, index);
     }
 
-    /// Start a call from Python within its transaction. The transaction's first call fetches the start timestamp.
+    /// Execute the next read, lock or commit of a transaction that Python drives. If the transaction has no start
+    /// timestamp yet, fetch one first.
     void resume_transaction(Client& client, std::uint32_t index, std::int64_t now) {
         CallTransaction& given = client.call->transaction;
         client.start_ns = given.began_ns = given.began_ns != 0 ? given.began_ns : now;
@@ -86,8 +88,8 @@ class Transactions {
 
     // ---- requests and responses
 
-    /// Fetch a second timestamp before the first prewrite of a one-phase or async commit (`txn.timestamps=2`). Returns
-    /// whether the request must wait.
+    /// Request a minimum commit timestamp from PD if the client's prewrite still needs one, and return whether it did.
+    /// With `txn.timestamps=2`, a one-phase or async commit waits for this timestamp before its first prewrite.
     [[nodiscard]] bool wait_for_min_commit_ts(Client& client, std::uint32_t index) {
         const bool is_prewrite = client.stage == Stage::write || client.stage == Stage::remove;
         if (!is_prewrite || transaction_of(client).latest_ts != 0 || !(options().one_pc || options().async_commit)) {
@@ -182,8 +184,9 @@ class Transactions {
         return true;
     }
 
-    /// Try to end the client's transaction. Returns false if it is retried after a write conflict, if its commit status
-    /// must be resolved first, or if it was background work.
+    /// Finish the client's transaction, and return whether the operation's outcome can be recorded now. Returns false
+    /// if a write conflict restarts the transaction, or if its commit status must be resolved first. Also returns false
+    /// for background commits and rollbacks, which are not recorded.
     [[nodiscard]] bool try_end_transaction(Client& client, std::uint32_t index, Outcome& outcome,
                                            std::string_view error, std::string_view detail, std::int64_t now) {
         Transaction& txn = *client.transaction;
@@ -224,7 +227,7 @@ class Transactions {
         return true;
     }
 
-    /// Commit keys in the background at the transaction's `commit_ts`, or roll them back if it is 0.
+    /// Commit `keys` in the background at `txn.commit_ts`. If `txn.commit_ts` is 0, roll them back instead.
     void start_background_client(const Transaction& txn, std::vector<std::string> keys) {
         if (self()._is_force_stopping) {
             return;  // the next client that encounters the locks removes them
@@ -275,7 +278,8 @@ class Transactions {
         }
     }
 
-    /// Set the error of an operation that timed out while waiting for a timestamp. May be called without transactions.
+    /// If a timed-out client was waiting for a timestamp, set its error to `pd_unreachable`. Safe to call in RawKV
+    /// mode.
     void set_timestamp_timeout_error(Client& client) {
         if (client.wait == Wait::timestamp) {
             const std::string& problem = self()._timestamps.problem();
@@ -370,8 +374,8 @@ class Transactions {
 
     using KeyIterator = std::vector<std::string>::iterator;
 
-    /// Find the end of the keys that fit in one commit or rollback. The request's Raft entry contains each key several
-    /// times, and values of up to 255 bytes.
+    /// Return an iterator past the last key that fits in one commit or rollback request. The size is limited because
+    /// the Raft entry is much larger than the request: it has each key several times, and values of up to 255 bytes.
     [[nodiscard]] static KeyIterator end_of_request(KeyIterator first, KeyIterator last) noexcept {
         std::size_t bytes = 0;
         for (std::size_t count = 0; first != last && count < kMaxRequestRows && bytes < kMaxRequestBytes; ++count) {
@@ -548,8 +552,8 @@ class Transactions {
         self().queue_request(index);
     }
 
-    /// Have the Python lock resolver determine whether the transaction was committed. The operation gets a full new
-    /// timeout, which keeps the list of running operations sorted by deadline.
+    /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed. The operation's
+    /// timeout restarts. It restarts in full, so that the list of running operations stays sorted by deadline.
     void resolve_status(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
                         std::int64_t now) {
         Transaction& txn = *client.transaction;

@@ -24,7 +24,7 @@ class UnresponsiveStores {
   protected:
     [[nodiscard]] const StoreHealthTracker& stores() const noexcept { return _stores; }
 
-    /// Record that a store has sent its HTTP/2 settings on a new connection.
+    /// Called when a new connection to a store completes its HTTP/2 handshake. Marks the store as reachable.
     void on_store_ready(std::uint64_t store_id, std::int64_t now) { on_data_received(store_id, now); }
 
     /// When `check_for_stalls` should be called next.

@@ -42,8 +42,8 @@
 
 namespace ycsbpy::engine {
 
-/// One thread of the TiKV engine. `_clients` holds the workload's clients, followed by internal clients for per-Region
-/// sub-batches and background commits.
+/// One thread of the TiKV engine, which runs many simulated clients on an event loop. Background commits and the
+/// per-Region requests of a batch run as extra, internal clients at the end of `_clients`.
 class Worker final : public ClientLoop<Worker, Client, Shared>,
                      private BatchParts<Worker>,
                      private DataChecks<Worker>,
@@ -72,9 +72,9 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         }
     }
 
-    /// Connect to the stores that lead Regions before the phase begins, so that the first operations do not have to
-    /// wait. Connections that are not ready at `until` continue during the phase. If the phase begins later, call this
-    /// again every few seconds: it answers the stores' PINGs, and replaces lost connections.
+    /// Connect to all stores that lead Regions, so that the first operations do not have to wait. Returns by the time
+    /// `until`; unfinished connections are completed during the phase. Until the phase starts, call this every few
+    /// seconds to respond to PINGs and replace lost connections.
     void connect(std::int64_t until) override {
         for (auto events = _reactor.wait(0); !events.empty(); events = _reactor.wait(0)) {
             handle_events(events);
@@ -193,7 +193,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         _timestamps.close();
     }
 
-    /// Wait for the last commits in the background, as long as they make progress.
+    /// At shutdown, wait for the remaining background commits. Give up if none finishes for `kBackgroundCommitWaitNs`.
     void wait_for_background_commits() {
         for (std::int64_t until = loop::now_ns() + kBackgroundCommitWaitNs;
              background_count() != 0 && loop::now_ns() < until;) {
@@ -286,8 +286,8 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         finish(client, index, outcome_without_response(client), name, detail, now);
     }
 
-    /// Abandon the current attempt. If it was a write that may have been sent, it remains unknown whether it was
-    /// applied.
+    /// Stop waiting for the response to the client's request. A write that may have reached the store gets an unknown
+    /// outcome.
     void abandon_attempt(Client& client) {
         if (client.wait == Wait::response && _connections.at(client.connection).abandon(client.slot)) {
             client.uncertain = client.uncertain || client.writes();
@@ -313,7 +313,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         }
     }
 
-    /// Send the first requests of an operation.
+    /// Queue the first TiKV request of the client's operation. A batch is later split into one request per Region.
     void send_first_requests(Client& client, std::uint32_t index) {
         if (client.batch != nullptr) {
             begin_batch_requests(client, index);
