@@ -412,7 +412,8 @@ cdef class Access:
 cdef class Transaction:
     """A TiKV transaction that buffers its writes until the commit.
 
-    The first call and each locking call change the transaction's state, so later calls wait for them.
+    Calls may overlap, with two exceptions: later calls wait for the first call, which fetches the start timestamp, and
+    for any call that takes pessimistic locks.
     """
 
     cdef Access access
@@ -569,7 +570,7 @@ cdef class Transaction:
                 self.access.add_key(call, key).is_locked = True
 
     cdef completed(self, Call* call, error):
-        """Update the transaction's state from a completed call, and send the calls that waited for it."""
+        """Store the timestamps and locks that a completed call acquired, and send the calls queued behind it."""
         cdef size_t row
         self.state = call.transaction
         self.failure = error

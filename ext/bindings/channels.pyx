@@ -45,7 +45,10 @@ cdef class StatementCounter:
 
 
 cdef class Channel:
-    """Moves bytes between a socket and a codec, and enforces timeouts. A subclass provides the codec and the calls."""
+    """The base class of native SQL and Redis connections. It does the socket I/O and enforces timeouts.
+
+    A subclass implements the wire protocol and tracks the pending requests.
+    """
 
     cdef readonly str server
     cdef readonly bint is_open
@@ -169,7 +172,7 @@ cdef class Channel:
 
     @cython.final
     cdef set_deadline(self, int64_t sent_ns, int64_t timeout_ns):
-        """Set the deadline for the oldest pending call. One timer serves many calls."""
+        """Set the timeout of the oldest pending request. The timer is replaced only if it would fire too late."""
         self.deadline_ns = sent_ns + timeout_ns
         self.timeout_ns = timeout_ns
         if self.timer is None or self.deadline_ns < self.timer_ns:

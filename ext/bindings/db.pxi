@@ -276,7 +276,10 @@ cdef class DbCalls:
 
 @cython.final
 cdef class _CountedCall(_DelegatingCoroutine):
-    """One database call of a scenario. `subject` is the keys of a read, the size of a write, or a statement's text."""
+    """Wraps one database call of a scenario, and updates the call statistics when it completes.
+
+    `subject` depends on the call: the keys of a read, the byte size of a write, or the text of an SQL statement.
+    """
 
     cdef DbCalls db
     cdef object awaitable
@@ -325,8 +328,10 @@ cdef class _CountedCall(_DelegatingCoroutine):
 @cython.no_gc
 @cython.freelist(8)
 cdef class _MergedInsert:
-    """The awaitable that `db.sql` returns when a load buffers the row for a bulk insert. It completes at once, so it is
-    cheaper than a `_CountedCall`."""
+    """The awaitable that `db.sql` returns when a load only buffers the row for a later bulk insert.
+
+    It completes at once, which avoids the overhead of tracking a real database call.
+    """
 
     cdef DbCalls db  # None once the call was awaited
 

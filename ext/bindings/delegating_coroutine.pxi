@@ -13,11 +13,11 @@ cdef object CoroutineType = _CoroutineType
 
 
 cdef class _DelegatingCoroutine:
-    """A hand-written coroutine that delegates to other awaitables.
+    """A base class for coroutines written as callbacks, which are cheaper than ``async def``.
 
-    A subclass's `begin` returns the first awaitable. `on_result` receives its result and `failed` its exception. Each
-    then returns the final result, raises, or continues with `delegate_to`. `failed` also receives the exceptions of
-    `begin` and `on_result`.
+    A subclass implements three methods. `begin` returns the first awaitable. `on_result` is called with an awaitable's
+    result. `failed` is called with any exception, including one from the other two methods. Both callbacks may return
+    the final result, raise, or await something else by calling `delegate_to`.
     """
 
     cdef object iterator  # the iterator of the current awaitable
@@ -39,7 +39,10 @@ cdef class _DelegatingCoroutine:
 
     @cython.final
     cdef object resume(self, value, thrown):
-        """Advance the coroutine. Return the yielded value, or the final result if `iterator` is None afterwards."""
+        """Send `value` or throw `thrown` into the coroutine, and return what it yields.
+
+        If the coroutine finishes instead, return its result and set `iterator` to None.
+        """
         cdef PyObject* given = NULL
         cdef PySendResult status
         if self.has_begun and self.iterator is None:
@@ -111,9 +114,9 @@ cdef PySendResult send_to_delegating(relay, sent, PyObject** given) except PYGEN
 
 @cython.final
 cdef class _DirectAwaiter:
-    """A reusable, low-overhead way to await Python coroutines, one at a time.
+    """A reusable adapter with which Cython code awaits Python coroutines cheaply, one at a time.
 
-    Cython's `await` would wrap each coroutine, and receive its result as an exception.
+    A plain `await` in Cython would allocate a wrapper for each coroutine, and receive the result via StopIteration.
     """
 
     cdef object coroutine

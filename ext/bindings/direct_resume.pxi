@@ -7,7 +7,10 @@
 
 @cython.final
 cdef class DirectResumeCoroutine:
-    """Wraps a coroutine, and acts as both the coroutine of its asyncio task and the future that the task waits for."""
+    """Wraps a coroutine so that database responses resume it directly, bypassing its asyncio task.
+
+    The task sees this object both as its coroutine and as one long-pending future.
+    """
 
     cdef public object _asyncio_future_blocking
     cdef readonly object _loop
@@ -77,7 +80,10 @@ cdef class DirectResumeCoroutine:
         self.call._resume_with(self.on_result, context)
 
     def result(self):
-        """Return None. The coroutine receives results and errors directly from the calls that it awaits."""
+        """Implement ``Future.result`` for the asyncio task, by returning None.
+
+        The wrapped coroutine gets the real results and errors from the database calls that it awaits.
+        """
 
     def cancel(self, msg=None):
         if self.call is None:

@@ -22,8 +22,10 @@ cdef object require_integer(value, str name):
 
 
 cdef inline bint parse_small_int(value, int64_t* number) noexcept:
-    """Store `value` in `number` and return true if it is an int below 2^62 in magnitude, so differences fit in
-    int64."""
+    """Convert a Python int to the C integer `number`, and return whether that succeeded.
+
+    The magnitude must be below 2^62, so that the difference of two such values cannot overflow.
+    """
     cdef int is_too_large = 0
     if type(value) is not int:
         return False
@@ -171,7 +173,10 @@ cdef class Draw:
         return self._sample_uniform(size, wanted) if skew == 0 else self._sample_zipfian(size, wanted, skew)
 
     cdef list _sample_uniform(self, uint64_t n, uint64_t count):
-        """Sample distinct integers with a partial Fisher-Yates shuffle. Only numbers that have moved are stored."""
+        """Sample `count` distinct integers below `n` with a partial Fisher-Yates shuffle.
+
+        Only swapped elements are stored, so memory does not grow with `n`.
+        """
         cdef dict moved = {}
         cdef list taken = []
         cdef uint64_t i

@@ -12,8 +12,8 @@ import asyncio as _asyncio
 cdef class _Future:
     """A future that resumes its waiting task immediately, without another event loop iteration.
 
-    For ``asyncio.create_task`` and ``gather``, it acts as a coroutine. Pass each subclass to ``resume_with``, with
-    ``send_to_future``.
+    It also implements the coroutine protocol, for ``asyncio.create_task`` and ``gather``. To make a subclass awaitable,
+    call ``set_send_slot(subclass, send_to_future)``.
     """
 
     cdef public object _asyncio_future_blocking
@@ -58,8 +58,10 @@ cdef class _Future:
         self._resume_with(callback, context)
 
     cpdef _resume_with(self, callback, context):
-        """Register the completion callback. `DirectResumeCoroutine` (direct_resume.pxi) recognises native calls by this
-        method."""
+        """Register the callback to run when this future completes.
+
+        `DirectResumeCoroutine` tests for this method to distinguish native futures from other awaitables.
+        """
         if self.callback is not None:
             raise RuntimeError("the call is being awaited already")
         self.callback = callback
@@ -86,8 +88,8 @@ cdef class _Future:
     cdef resume_task(self, done_future):
         """Resume the waiting task immediately.
 
-        The task receives ``done_future``, a finished asyncio future: it only checks the future for an error, which is
-        much faster with asyncio's type. The real result or error is delivered when the task resumes this call.
+        The task's wake-up callback receives ``done_future``, a dummy finished asyncio future, because asyncio checks
+        its own type for errors much faster. The coroutine still gets the real result or error from this object.
         """
         callback, self.callback = self.callback, None
         if callback is None:

@@ -73,7 +73,7 @@ cdef class OperationQueue:
         self.unsupported_reason = ""
 
     def _capsule(self):
-        """Return a capsule with the C++ source that the engine uses to serialise these operations."""
+        """Return a PyCapsule with the C++ ``OperationSource`` that encodes the queued keys and values."""
         return PyCapsule_New(<void*> &dereference(self._queue).source(), "ycsbpy.OperationSource", NULL)
 
     def generate_block(self, draw, phase, numbers, bint are_batches):
@@ -99,7 +99,10 @@ cdef class OperationQueue:
                 return
 
     cdef add_statement(self, tuple call):
-        """Add an SQL statement and its parameters to the block, encoded for `ext/servers/sql/single_statements.hpp`."""
+        """Buffer an SQL statement for the native engine. `call` is (text, *parameters).
+
+        `ext/servers/sql/single_statements.hpp` decodes it.
+        """
         cdef int64_t integer
         cdef Py_ssize_t position
         self._block.add_row(OpKind.update, utf8_of(call[0]), 0, 0)
@@ -120,7 +123,10 @@ cdef class OperationQueue:
         return self._unsupported_batch_reason(rows) or None
 
     cdef str add_row(self, op, kind_of_batch):
-        """Add one row to the block. Return the reason if the engine does not support it, or else None."""
+        """Buffer one operation, or one row of a batch, for the native engine.
+
+        Return None on success, or the reason why the engine cannot run the operation.
+        """
         if type(op) is not _Operation or (key := op.key) is None:
             return "is no Operation with a key"
         cdef int number_of_kind = op.kind if kind_of_batch is None else kind_of_batch

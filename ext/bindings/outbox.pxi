@@ -41,8 +41,10 @@ cdef class Outbox:
         self.send_pending()
 
     cdef send_pending(self):
-        """Send the buffered statements. Their timeouts start only now, because a client may have blocked the event
-        loop."""
+        """Send the buffered SQL statements, and start their timeouts.
+
+        Time in the buffer does not count, because slow scenario code could otherwise cause false timeouts.
+        """
         cdef SqlChannel channel
         cdef int64_t now = now_ns()
         pending_channels, self.pending_channels = self.pending_channels, []

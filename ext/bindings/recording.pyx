@@ -62,8 +62,10 @@ cdef uint64_t require_non_negative(int64_t value_ns) except? 0xFFFFFFFFFFFFFFFF:
 
 
 cdef int get_uint64_buffer(object numbers, Py_buffer* buffer) except -1:
-    """Fill ``buffer``, which the caller must release, from an object with ``uint64_t`` numbers. Typed memoryviews do
-    the same, but take many seconds to compile."""
+    """Get a buffer view of an array of ``uint64_t``. The caller must release ``buffer``.
+
+    This replaces Cython's typed memoryviews, which take many seconds to compile.
+    """
     PyObject_GetBuffer(numbers, buffer, PyBUF_FORMAT | PyBUF_C_CONTIGUOUS)
     if buffer.itemsize != sizeof(uint64_t) or buffer.format == NULL or strpbrk(buffer.format, b"QL") == NULL:
         PyBuffer_Release(buffer)
@@ -332,7 +334,7 @@ cdef class SampleQueue:
         return dereference(self._queue).blocked_ns()
 
     def _capsule(self):
-        """Return a capsule with the C++ queue, for the engine. It is valid as long as this object exists."""
+        """Return a PyCapsule that passes the C++ sample queue to the engine. It must not outlive this object."""
         return PyCapsule_New(self._queue.get(), "ycsbpy.SampleQueue", NULL)
 
 
@@ -369,8 +371,10 @@ cdef class Recorder:
         dereference(self._recorder).record_dropped(kind, intended_ns, now_ns)
 
     cdef wait_for_space(self):
-        """Wait briefly for the writer of samples. The wait is short, so that an event loop can still be stopped. The
-        GIL is released, because the writer needs it."""
+        """Wait for the CSV writer to free space in the sample queue.
+
+        The wait is brief, so that the event loop can still be stopped. It releases the GIL, which the writer needs.
+        """
         cdef CxxSampleQueue* queue = self._samples._queue.get()
         with nogil:
             queue.wait_for_space()

@@ -144,8 +144,10 @@ cdef class SqlChannel(Channel):
         self.close()
 
     cdef begin(self, SqlRequest request):
-        """Send a statement, or fail it if it was cancelled, its transaction has failed or ended, or the connection is
-        closed."""
+        """Start executing a request's SQL statement.
+
+        Fail the request instead if it was cancelled, its transaction has failed or ended, or the connection is closed.
+        """
         cdef StatementCodec* codec = self.codec.get()
         cdef SqlStatement statement = request.statement
         if request.guard is not None and request.guard.failure is not None:
@@ -216,7 +218,10 @@ cdef class SqlChannel(Channel):
             self.send_output()
 
     cdef send_next_type_query(self, response):
-        """Send the next query that looks up parameter types, or the statement itself after the last query."""
+        """Continue looking up the current statement's parameter types, given the previous lookup's `response`.
+
+        Once all types are known, send the statement itself.
+        """
         cdef StatementCodec* codec = self.codec.get()
         cdef size_t position
         try:
@@ -238,9 +243,9 @@ cdef class SqlChannel(Channel):
         self.send_output()
 
     cdef bint handle_type_reply(self, Reply* reply) except -1:
-        """Process the reply to a parameter type lookup.
+        """Process the server's reply to a parameter type lookup, and return whether the lookup continues.
 
-        Return false for an error that the SQL text did not cause. The statement then fails with that error.
+        It continues after a syntax or type error. Any other error fails the user's statement.
         """
         code = reply.error_code.decode("utf-8", "replace")
         if code and (reply.has_run or not code.startswith(("0/42", "0/22", "0/0A"))):

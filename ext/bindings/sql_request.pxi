@@ -209,7 +209,10 @@ cdef class SqlRequest(_Future):
         return is_complete
 
     cdef bint rewrite_for_columns(self) except -1:
-        """Rewrite the statement for its values using MySQL's column types. Return false if those are not known yet."""
+        """Rewrite a MySQL statement whose SQL depends on both its parameter values and the column types.
+
+        Return false if the column types must be fetched from the server first.
+        """
         if self.origin.shapes.needs_column_types:
             return False
         cdef SqlRequest fitted = self.origin.request(self.deferred_values, self.timeout_ns, self.guard)

@@ -125,7 +125,7 @@ cdef class InsertBuffer:
         self.take_batches()
 
     cdef bint may_reorder(self, InsertBatch batch) except -1:
-        """Whether a new row may join this earlier batch, and so be inserted before the rows in later batches."""
+        """Whether a new row can safely be added to `batch`, although that inserts it ahead of newer batches."""
         cdef InsertBatch later
         cdef Py_ssize_t position
         for position in range(batch.position + 1, len(self.batches)):

@@ -126,7 +126,7 @@ cdef Domain domain_of(int domain) except *:
 
 
 cdef int _set_numeric_parameters(WorkloadSpec& spec, dict numbers) except -1:
-    """Set the numeric parameters. Raises ``TypeError`` if one is missing or unknown."""
+    """Copy numeric workload properties into `spec`. Raises ``TypeError`` if one is missing or unknown."""
     cdef WorkloadNumbers* target = <WorkloadNumbers*> &spec
     names = (<dict> target[0]).keys()
     if numbers.keys() != names:
@@ -213,8 +213,10 @@ cdef class OperationSource:
         return self._source.get()
 
     def _capsule(self):
-        """Return a capsule with the C++ source, which the engine copies. Copies share the insert and delete
-        counters."""
+        """Return a PyCapsule that passes the C++ operation generator to the engine.
+
+        The engine makes copies, which share this generator's insert and delete counters.
+        """
         return PyCapsule_New(self.require_native(), SOURCE_CAPSULE, NULL)
 
     def clone(self):
@@ -481,7 +483,7 @@ cdef class ReadResultDecoder:
         return self.make_found_result(row)
 
     cdef object make_found_result(self, dict row):
-        """Build the result of a successful read. This is a fast ``found._replace(row=row)``."""
+        """Return a successful read result that holds `row`. This is a faster ``NamedTuple._replace``."""
         cdef Py_ssize_t position, size = len(self._found)
         result = PyType_GenericAlloc(<PyTypeObject*> self._result_type, size)
         for position in range(size):
@@ -559,7 +561,7 @@ cdef class StrictData:
         return self._data.get()
 
     def _capsule(self):
-        """Return a capsule with the C++ object, for the engine. It must not outlive this object."""
+        """Return a PyCapsule that passes the C++ integrity checker to the engine. It must not outlive this object."""
         return PyCapsule_New(self.require_native(), "ycsbpy.StrictData", NULL)
 
     def save_log(self, bytes path not None, *, int64_t began_ns, int64_t ended_ns):

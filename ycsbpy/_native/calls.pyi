@@ -11,10 +11,10 @@ from typing import Self, final
 
 @final
 class Caller:
-    """Passes key-value calls from an event loop to a native ``Engine``. Use it as the engine's ``source``.
+    """Passes key-value calls from an asyncio event loop to the native TiKV engine.
 
-    ``contract`` is the module ``ycsbpy.drivers.access``, which provides the exceptions. A transaction fails when it is
-    older than ``timeout_ns``.
+    Give this object to the engine's constructor as ``source``. ``contract`` is the module ``ycsbpy.drivers.access``,
+    which provides the exception types. A transaction fails when it is older than ``timeout_ns``.
     """
 
     def __new__(cls, loop: AbstractEventLoop, contract: ModuleType, timeout_ns: int) -> Self: ...
@@ -30,7 +30,7 @@ class Caller:
 
     @property
     def waited_ns(self) -> int:
-        """The total time between the engine completing calls and Python processing their results."""
+        """The total time that completed calls have waited for Python to process their results."""
 
 @final
 class Access:

@@ -21,8 +21,11 @@ class StatementCounter:
     keys_absent: int
     bytes_read: int
     bytes_written: int
-    """The bytes that a Redis command wrote. The Redis session counts keys and bytes here, because ``Db`` cannot
-    interpret Redis replies. They are later added to the operation's ``CallCounts``."""
+    """The bytes written by this Redis command.
+
+    Keys and bytes are counted per command, because only the Redis session can interpret the replies. The counts are
+    later added to the operation's totals.
+    """
     def record_call(self, ns: int, has_failed: bool) -> None: ...
 
 class Channel:
@@ -42,7 +45,7 @@ class Channel:
 
 @final
 class Outbox:
-    """Collects the SQL statements of one event loop iteration and sends them together. Internal to channels."""
+    """Buffers the SQL statements of one event loop iteration, so that all connections write together. Internal."""
 
 class Rows(list[tuple[Any, ...]]):
     """The rows that an SQL statement returned. ``changed`` is the number of rows inserted, updated or deleted."""
@@ -54,7 +57,7 @@ class Rows(list[tuple[Any, ...]]):
 class TransactionGuard:
     """Stops a transaction from sending more statements after one has failed.
 
-    The server may have ended the transaction at the ``failure``, and each later statement would then autocommit.
+    The error may have made the server end the transaction. Each later statement would then autocommit.
     """
 
     failure: BaseException | None
@@ -66,17 +69,21 @@ class TransactionGuard:
 class SqlStatement:
     """A parsed SQL statement that can be executed with different values.
 
-    ``id`` identifies the text in the cache of prepared statements; 0 means never prepare it. ``order`` has the index of
-    the value for each parameter. ``returns_changed`` means that the result rows are the changed rows. ``plain_value``
-    converts a value of an uncommon type, or raises ``TypeError``.
-
-    ``types`` is a ``ParameterTypes`` for PostgreSQL, and ``origins`` maps each parameter to its placeholder there.
-    ``shapes`` is a ``StatementRewriter`` if some values require rewriting the text. With ``is_uncached``, PostgreSQL
-    does not keep the prepared statement.
+    - ``id``: the key in the cache of prepared statements; 0: never prepare the statement.
+    - ``order``: for each parameter sent to the server, the index of the caller's value.
+    - ``returns_changed``: whether the statement returns the rows that it changed (``RETURNING``).
+    - ``plain_value``: converts a value that the native code cannot encode, or raises ``TypeError``.
+    - ``types``: on PostgreSQL, the ``ParameterTypes`` that looks up each placeholder's type.
+    - ``origins``: for each parameter, the index of its placeholder in ``types``.
+    - ``shapes``: a ``StatementRewriter``, if some values require a different SQL text.
+    - ``is_uncached``: whether PostgreSQL should not keep the prepared statement.
     """
 
     restarts_transaction: bool
-    """Whether the statement commits the transaction and immediately begins another. The reply does not show this."""
+    """Whether the statement commits the open transaction and immediately begins another.
+
+    The server's reply cannot reveal such a commit, because its status is still "in a transaction".
+    """
     only_counts_rows: bool
     """Whether result rows are returned as empty tuples, because the caller only counts them."""
 
@@ -147,10 +154,11 @@ class SqlChannel(Channel):
         """Send the protocol's termination message, and close the connection."""
 
 class SqlSender:
-    """The native base class of ``SqlSession``: the fast path for sending an operation's statements.
+    """Sends one scenario operation's SQL statements on a pooled connection. The native base class of ``SqlSession``.
 
-    If the pool has no idle connection, it calls the subclass's ``_connect_for(request)``. The subclass also provides
-    ``_stop_connecting()``, ``_refuse_open_transaction()`` and ``_transaction_class``.
+    The Python subclass handles the slow cases. ``_connect_for(request)`` gets a connection if none is idle, and
+    ``_stop_connecting()`` cancels the attempt. ``_refuse_open_transaction()`` raises if the operation left a
+    transaction open. ``_transaction_class`` is the type that ``begin`` creates.
     """
 
     sessions: Any
@@ -181,10 +189,11 @@ class SqlSender:
         """Detach the connection from this session. Return the connection if it can be reused."""
 
 class TransactionSender(SqlSender):
-    """The native base class of ``SqlTransaction``. It borrows the connection of the session ``outer`` until released.
+    """Sends the SQL statements of one transaction. The native base class of ``SqlTransaction``.
 
-    If a plain ``BEGIN`` is not enough, it sends the subclass's ``_begin_statements()``, which may raise. If the
-    transaction is empty or has ended, ``commit`` calls the subclass's ``_commit_without_statements()``.
+    It borrows the connection of the enclosing session, ``outer``, until released. The Python subclass provides two
+    hooks. ``_begin_statements()`` replaces the plain ``BEGIN``, for example to set an isolation level, and may raise.
+    ``_commit_without_statements()`` handles the commit of an empty or ended transaction.
     """
 
     isolation: str
@@ -194,7 +203,7 @@ class TransactionSender(SqlSender):
     _on_keys: Transaction | None
     _has_begun: bool
     _has_restarted: bool
-    """Whether one of the user's statements has implicitly committed the earlier statements."""
+    """Whether a statement has implicitly committed this transaction's earlier work and begun a new transaction."""
 
     def __init__(self, outer: SqlSender, isolation: str) -> None: ...
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]: ...
@@ -217,7 +226,8 @@ class BufferedInsert:
     table: str | None
     """The target table, or ``None`` if the rows must not be reordered with rows for other tables."""
     follows: frozenset[str] | None
-    """The tables whose earlier rows must be sent before the rows of this insert."""
+    """The tables that this insert depends on. Merging must not move a row ahead of its record's rows for these
+    tables."""
     has_table_info: bool
     """Whether the table's definition was fetched from the server. Until then, ``try_add`` accepts no row."""
 
@@ -236,25 +246,31 @@ class InsertBuffer:
     def __init__(self, inserts: dict[str, Any], max_bytes: int) -> None: ...
     @property
     def current_record_rows(self) -> list[tuple[Any, tuple[object, ...]]]:
-        """The (insert, values) pairs buffered for the record being loaded, not yet in a batch. The list may be
-        modified."""
+        """The rows that the current call of the scenario's load function has inserted, as (statement, values).
+
+        They are not yet in a batch, and the caller may modify the list.
+        """
 
     @property
     def is_full(self) -> bool: ...
     def try_add(self, text: str, values: tuple[object, ...]) -> int | None:
-        """Buffer a row on the fast path, and return its size.
+        """Buffer the row of an ``INSERT`` for bulk loading, and return its size in bytes.
 
-        Return ``None`` if the statement is not in ``inserts``, a value has an uncommon type, or the buffer is full.
+        Return ``None`` if the statement is not registered for buffering, a value needs conversion in Python, or the
+        buffer is full.
         """
 
     def add(self, insert: BufferedInsert, values: tuple[object, ...], size: int) -> None:
-        """Buffer a row of the record that is being loaded."""
+        """Buffer one row of an ``INSERT`` for bulk loading. ``size`` is the size of the values in bytes."""
 
     def close(self) -> None:
         """Discard the buffered batches, and make ``try_add`` reject further rows."""
 
     def end_record(self) -> None:
-        """Finish loading one record: add each of its buffered rows to a batch for the row's ``INSERT`` statement."""
+        """Group the newly buffered rows into batches by ``INSERT`` statement.
+
+        Called each time the scenario's load function has finished one record, which may consist of several rows.
+        """
 
     def take_batches(self) -> list[InsertBatch]:
         """Remove and return all batches, in the order in which they must be sent."""
@@ -271,7 +287,8 @@ def build_multirow_insert(
 def encode_copy_data(batch: InsertBatch, fields: list[tuple[int, object, Any]]) -> bytes | None:
     """Encode the rows in the text format of PostgreSQL's ``COPY``. Return ``None`` if a value cannot be encoded.
 
-    Each of the ``fields`` is (placeholder index or -1, the constant to use for -1, encoders by value type).
+    ``fields`` has (index, constant, encoders) for each column. The column gets the row's value at that index, or the
+    constant if the index is -1. The encoders map Python types to functions that format a value.
     """
 
 def encode_argument(word: object) -> bytes:

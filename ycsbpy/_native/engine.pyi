@@ -1,7 +1,7 @@
 """The native engines, which run one phase of a workload on threads that do not need the GIL.
 
-The TiKV engine does not query PD for routing. Until the phase ends, the caller must poll ``Engine.pd_queries`` and
-fetch the results from PD. The engine for other servers opens no connections; the caller must ``add`` them.
+Both engines need help from Python throughout the phase. For TiKV, Python polls the engine for routing lookups and sends
+them to PD. For other databases, Python opens the connections and hands them to the engine.
 """
 
 from collections.abc import Callable, Sequence
@@ -33,8 +33,8 @@ class OperationQueue:
     ) -> None:
         """Create an empty queue.
 
-        With ``has_ttls``, the ``key_number`` of an insert is its time to live. ``due_ns`` returns each operation's
-        scheduled start, and replaces the engine's schedule.
+        If ``has_ttls`` is true, each insert carries its time to live in ``Operation.key_number``. If ``due_ns`` is
+        given, it maps an operation's number to its scheduled start, and replaces the engine's schedule.
         """
 
     @property
@@ -43,7 +43,7 @@ class OperationQueue:
 
     @property
     def unsupported_reason(self) -> str:
-        """Why the engine cannot run the next operation, such as "has a key that is no text".
+        """Why the native engine cannot run the last generated operation, such as "is a batch of scans"; or empty.
 
         Once this is set, no more operations may be added.
         """
@@ -53,24 +53,27 @@ class OperationQueue:
         """The operation that was not added because the engine cannot run it."""
 
     def generate_block(self, draw: Callable[[Any, int], Any], phase: int, numbers: range, are_batches: bool) -> None:
-        """Generate the next block of operations by calling ``draw`` for each of the ``numbers``.
+        """Generate operations by calling ``draw(phase, number)`` for each of the ``numbers``, and buffer them.
 
-        Stops early after about a millisecond or 64 KiB. With ``are_batches``, ``draw`` returns lists of operations. If
-        ``draw`` raises, the exception propagates and earlier operations are kept.
+        Stops early after about a millisecond or 64 KiB, to keep the event loop responsive. With ``are_batches``,
+        ``draw`` returns lists of operations. If ``draw`` raises, the exception propagates and earlier operations stay
+        buffered.
         """
 
     def put_block(self) -> int:
-        """Pass the generated block of operations to the engine.
+        """Pass the buffered operations to the engine.
 
-        Return the time since which a client has been waiting for operations, or 0 if no client is waiting.
+        If a client is idle because the queue ran empty, return the time at which it began to wait. Otherwise return 0.
         """
 
     def close(self) -> None:
         """Signal that no more operations follow, so that the clients stop after the last one."""
 
     def is_full(self) -> bool:
-        """Return whether the queue is at its size limit. If so, ``free_space_fd`` becomes readable once a quarter is
-        free."""
+        """Return whether the queue is at its size limit.
+
+        If so, the caller can wait on ``free_space_fd``, which becomes readable once a quarter of the queue is free.
+        """
 
     def free_space_fd(self) -> int: ...
     def is_used_up(self) -> bool:
@@ -141,11 +144,13 @@ class PhaseEngine:
     def take_latency_breakdown(self) -> list[tuple[int, str, int]]: ...
     def take_key_sample(self) -> list[tuple[bytes, int, int]]: ...
     def merge_into(self, recorder: Recorder) -> None:
-        """Move everything recorded since the last call into a recorder. Raises ``ValueError`` if the recorder does not
-        have all kinds of operations."""
+        """Move the latencies measured since the last call into ``recorder``.
+
+        Raises ``ValueError`` if the recorder has too few operation types.
+        """
 
     def merge_inner_into(self, recorder: Recorder) -> None:
-        """Move the latencies of the reads and updates inside read-modify-writes into a recorder."""
+        """Move the separate latencies of each read-modify-write's read step and write step into ``recorder``."""
 
     @property
     def running(self) -> bool: ...
@@ -236,11 +241,16 @@ class Engine(PhaseEngine):
     def take_lock_query(
         self, wait_ns: int
     ) -> tuple[tuple[int, int, int, int], int, bytes, bool, bytes, list[bytes], int] | None:
-        """Return the engine's next request to resolve a lock or a transaction's outcome.
+        """Return the engine's next request to resolve a blocking lock or an unknown commit status.
 
-        Return ``None`` after ``wait_ns``, or when the phase is over. The tuple is (ticket for the result, start
-        timestamp, lock, whether the lock blocks a write, primary key, all keys, deadline in ``time.monotonic_ns()``).
-        The primary and the keys are set only if the lock is empty. The values are arguments for a ``LockResolver``.
+        Return ``None`` after ``wait_ns``, or when the phase is over. The tuple has:
+
+        - a ticket to pass to ``complete_lock_query``;
+        - the start timestamp of the client's transaction;
+        - the encoded ``LockInfo``, or empty bytes in a request for the commit status;
+        - whether the lock blocks a write;
+        - the transaction's primary key, then all its keys (only for the commit status);
+        - the deadline, in ``time.monotonic_ns()``.
         """
 
     def complete_lock_query(
@@ -252,10 +262,11 @@ class Engine(PhaseEngine):
         commit_ts: int = 0,
         problem: str = "",
     ) -> None:
-        """Report the result of resolving a lock or a transaction's outcome, as requested by ``take_lock_query``.
+        """Give the engine the result of a request from ``take_lock_query``.
 
-        ``state`` is a ``LockState``, or ``None`` if resolving failed with the error ``problem``. For a transaction's
-        outcome, any ``LockState`` means success, and ``commit_ts`` is 0 if the transaction was rolled back.
+        If resolving failed, ``state`` is ``None`` and ``problem`` is the error message. Otherwise ``state`` is a
+        ``LockState``. A request for a commit status accepts any state, and reads its result from ``commit_ts``, where 0
+        means rolled back.
         """
 
     def lost_stores(self) -> list[tuple[int, str, int, int]]:
@@ -274,9 +285,10 @@ class Engine(PhaseEngine):
         """
 
     def take_latency_breakdown(self) -> list[tuple[int, str, int]]:
-        """Return and reset the latency breakdown, as (operation kind, component name, sum).
+        """Return and reset the time spent on timestamps, locks, retries and each TiKV command.
 
-        Rows with the same kind and name must be added. See ``ext/tikv/worker/time_breakdown.hpp``.
+        Each row is (operation type, component name, sum) for one thread, so the caller must add up matching rows. See
+        ``ext/tikv/worker/time_breakdown.hpp``.
         """
 
     def take_key_sample(self) -> list[tuple[bytes, int, int]]:
@@ -331,28 +343,30 @@ class ServerEngine(PhaseEngine):
         **general: Any,
     ) -> None: ...
     def add(self, thread: int, pool: int, slot_id: int, wire: Wire, login: Sequence[bytes | str | int]) -> None:
-        """Hand a connection to an engine thread. ``take_lost`` returns ``slot_id`` if the connection is lost."""
+        """Hand an authenticated connection to an engine thread. ``slot_id`` identifies it if it is later lost."""
 
     def lost_fd(self) -> int:
         """Return a file descriptor that becomes readable when a connection is lost."""
 
     def take_lost(self) -> list[int]: ...
     def take_unanswered(self) -> list[tuple[int, int]]:
-        """Return (slot id, socket or -1) for each connection that was closed with a request still in flight.
+        """Return the connections that the engine gave up while a request was still in flight.
 
-        The caller must close the socket. A connection appears here before it appears in ``take_lost``, and also after a
-        forced stop.
+        Each is (the connection's ``slot_id``, its socket or -1). The caller must close the socket. A connection is
+        reported here before it is reported as lost. Connections interrupted by a forced stop are included.
         """
 
     def set_connect_error(self, pool: int, problem: str) -> None:
-        """Set the reason why a pool cannot connect, to be reported by calls that time out. Empty clears it."""
+        """Set the error message for requests that time out because a pool cannot connect. An empty string clears it."""
 
     def broadcast(self, update: Sequence[bytes | str | int]) -> None:
         """Send a message to the protocol codec of every engine thread."""
 
     def statement_counts(self) -> list[dict[str, Any]]:
-        """Return the counters for each thread and scenario statement; see
-        ``ext/servers/worker/statement_counts.hpp``."""
+        """Return the execution counts and latencies of a scenario's SQL, with one dict per thread and statement.
+
+        ``ext/servers/worker/statement_counts.hpp`` defines the keys.
+        """
 
     def disconnect(self) -> None:
         """Close all connections. No thread may be running."""

@@ -33,8 +33,10 @@ class NullStores:
 
     def stop(self) -> None: ...
     def merge_into(self, recorder: Recorder) -> None:
-        """Move the service times of commands since the last call into a recorder with one kind and one outcome. Times
-        are recorded only if there is a delay."""
+        """Move the server-side latencies measured since the last call into ``recorder``.
+
+        The recorder must have one operation type and one outcome. Latencies are measured only if a delay is simulated.
+        """
 
     def counts(self) -> dict[str, int]:
         """Totals since the start: accepted ``connections``, ``commands``, ``batches`` (BatchCommands messages),

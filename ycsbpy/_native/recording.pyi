@@ -38,7 +38,7 @@ class LatencyCounts:
         bucket."""
 
     def sparse(self) -> bytes:
-        """Serialise the non-zero counters, for ``add_sparse`` on a machine with the same byte order."""
+        """Serialise the non-empty buckets in native byte order. ``add_sparse`` reads the result."""
 
     def coarse(self) -> CoarseCounts:
         """Return a copy of the histogram with fewer, wider buckets."""
@@ -73,9 +73,9 @@ def add_sparse(counters: Buffer, sparse: bytes) -> None:
 class CoarseCounts:
     """A small, immutable histogram of latencies in nanoseconds.
 
-    Each of its counters is 3 to 6 % wide, and percentiles are interpolated. The total, the sum and the maximum are
-    exact. ``+`` merges two histograms without loss of precision. ``LatencyCounts.coarse`` creates one from latencies;
-    without arguments it is empty.
+    Each bucket spans 3 to 6 % of its value, and percentiles are interpolated. The count, the sum and the maximum are
+    exact. ``+`` merges two histograms without loss of precision. The constructor creates an empty histogram;
+    ``LatencyCounts.coarse`` converts a full-resolution one.
     """
 
     def __init__(self) -> None: ...
@@ -87,8 +87,7 @@ class CoarseCounts:
     @property
     def max_ns(self) -> int: ...
     def value_at_percentile(self, percentile: float) -> int:
-        """Return the latency at a percentile from 0 to 100, interpolated within its counter; 0 if the histogram is
-        empty."""
+        """Return the latency at a percentile from 0 to 100, interpolated within its bucket; 0 if there is no data."""
 
     def at_or_below(self, value_ns: int) -> int:
         """Count the latencies up to ``value_ns``, interpolating within its bucket."""
@@ -158,15 +157,20 @@ class Recorder:
         ``samples`` is full, releases the GIL and waits briefly for the writer."""
 
     def record_dropped(self, kind: int, intended_ns: int, now_ns: int) -> None:
-        """Record how long an operation that was never sent has waited, as a response time without a service time.
-        Raises ``ValueError`` if the kind is unknown or the recorder has no response times."""
+        """Record an operation that was scheduled but never sent.
+
+        Its wait since the scheduled start counts as its response time, and no service time is recorded. Raises
+        ``ValueError`` if the operation type is unknown or the recorder does not record response times.
+        """
 
     def flush_samples(self) -> None:
-        """Move the remaining samples to the queue. Full blocks of a few thousand samples are moved automatically."""
+        """Pass the buffered per-operation samples to the CSV writer. This also happens every few thousand samples."""
 
     def take(self) -> dict[tuple[int, int, bool], LatencyCounts]:
-        """Return what was recorded since the last call, as (kind, outcome, is_response) → counts, and start from zero.
-        Empty histograms are omitted."""
+        """Return the non-empty latency histograms, and reset the recorder.
+
+        Each key is (operation type, outcome, whether the histogram holds response times instead of service times).
+        """
 
     @property
     def recorded(self) -> int:

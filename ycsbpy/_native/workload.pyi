@@ -51,7 +51,7 @@ class Operation:
     scan_length: int
 
 ABSENT: Final[int]
-"""A flag in `key_number` for a read that deliberately requests a nonexistent key next to that record."""
+"""A bit in ``Operation.key_number`` that marks a deliberate miss: a read of a nonexistent key next to the record's."""
 DOMAIN_LOAD: Final[int]
 DOMAIN_RUN: Final[int]
 DOMAIN_WARMUP: Final[int]
@@ -114,15 +114,18 @@ class OperationSource:
         """
 
     def draw_as(self, kind: int, domain: int, number: int) -> Operation:
-        """Generate operation `number` with the given kind instead of a random one.
+        """Generate operation `number` with a fixed type, such as read or update, instead of a random one.
 
-        Used for batches, where all rows have the kind of the first. Raises ``ValueError`` if the kind is unknown or a
-        scan.
+        A batch needs this, because all its rows must have the same type. Raises ``ValueError`` if `kind` is unknown or
+        a scan.
         """
 
     def acknowledge(self, key_number: int, ok: bool) -> None:
-        """Report whether the insert of record `key_number` in the run or the warm-up has succeeded. Records are read
-        only when their own insert and all earlier ones have been reported. Ignores records that were not inserted."""
+        """Report whether the insert of record `key_number` in the run or the warm-up has succeeded.
+
+        Later operations choose a new record only once its insert and all earlier inserts have been reported. Ignores
+        records that this generator did not insert.
+        """
 
     def acknowledge_loaded(self, number: int, ok: bool) -> None:
         """Report whether the insert `number` of the load has succeeded."""
@@ -136,9 +139,9 @@ class OperationSource:
         """The number of load inserts that have finished, successfully or not, up to the first pending one."""
 
     def failed_load_inserts(self, start: int, stop: int) -> list[range]:
-        """Return the ranges of failed load inserts within [`start`, `stop`).
+        """Return the sequence numbers of the load's failed inserts within [`start`, `stop`), as ranges.
 
-        This shard's inserts are numbered from 0. Below `finished_load_inserts`, the result is final.
+        Each shard numbers its inserts from 0. Inserts from `finished_load_inserts` on may still fail later.
         """
 
     @property
@@ -149,12 +152,17 @@ class OperationSource:
         """Return the ranges of this shard's failed run and warm-up inserts within [`start`, `stop`)."""
 
     def records_of_inserts(self, start: int, stop: int) -> list[range]:
-        """Return the record numbers that this shard's inserts [`start`, `stop`) write, including future inserts."""
+        """Map this shard's insert sequence numbers [`start`, `stop`) to the record numbers that they write.
+
+        Future inserts may be included.
+        """
 
     @property
     def failed_insert_hits(self) -> int:
-        """The number of operations that targeted a record whose insert had failed, because no other record was
-        found."""
+        """The number of operations that accessed a record whose insert had failed.
+
+        This happens only if repeated sampling finds no existing record.
+        """
 
     @property
     def oldest(self) -> int:
@@ -162,9 +170,10 @@ class OperationSource:
 
     @property
     def limit(self) -> int:
-        """The number of loaded records plus `finished_inserts`. Operations choose record positions below this bound.
+        """The exclusive upper bound of the record indexes that operations can choose.
 
-        See ``ext/common/generators/drawing.md``, section 4.
+        It starts at the number of loaded records, and grows as inserts finish. See
+        ``ext/common/generators/drawing.md``, section 4.
         """
 
     @property
@@ -181,11 +190,11 @@ class OperationSource:
         """Return the key of a record, without the table's prefix."""
 
     def digest(self, domain: int, first: int, count: int, row: bool = False) -> int:
-        """Generate `count` operations natively, and return a 64-bit digest of their bytes.
+        """Generate `count` operations, and return a 64-bit hash of their bytes to check reproducibility.
 
-        With `row`, values are encoded as rows, as in the native driver. Inserts are acknowledged immediately. Releases
-        the GIL. The digests of subranges add up, modulo 2^64, to the digest of the whole range. For the definition, see
-        ``ext/common/generators/digest.hpp``.
+        With `row`, values are hashed in go-ycsb's row encoding. Each insert is treated as successful at once. The
+        digests of subranges add up, modulo 2^64, to the digest of the whole range. Releases the GIL. For the
+        definition, see ``ext/common/generators/digest.hpp``.
         """
 
 @final
@@ -301,14 +310,17 @@ class Schedule:
         """Return the number of operations that are scheduled before ``offset_ns``."""
 
     def gap_before(self, number: int) -> int:
-        """Return the scheduled time between an operation and the previous one. Call ``due_ns(number)`` just before."""
+        """Return the nanoseconds between the scheduled starts of an operation and the previous one.
+
+        Call ``due_ns(number)`` immediately before, because it caches the Poisson arrival times that this method reads.
+        """
 
     def rate_at(self, offset_ns: int) -> float:
         """Return the target rate at ``offset_ns`` in operations per second, or 0 after the last stage."""
 
     @property
     def end_ns(self) -> int:
-        """The end of the last stage; ``NEVER_NS`` for a constant rate."""
+        """The time at which the schedule ends, relative to its start; ``NEVER_NS`` for a constant rate."""
 
 STAMP_SIZE: Final[int]
 """The bytes of write id and checksum that ``dataintegrity=strict`` embeds in each row. The row's first field must be at
@@ -325,8 +337,10 @@ class StrictData:
 
     def __init__(self, *, writer: int, first_record: int, origin_ns: int) -> None: ...
     def save_log(self, path: bytes, *, began_ns: int, ended_ns: int) -> None:
-        """Write the log of acknowledged writes into a file. The times are those of the command, in nanoseconds since
-        1970. Raises ``RuntimeError`` with the reason if that fails."""
+        """Save the log of acknowledged writes to a file. Raises ``RuntimeError`` if that fails.
+
+        ``began_ns`` and ``ended_ns`` are the Unix times at which the load or run began and ended.
+        """
 
     def expect(self, path: bytes) -> None:
         """Load an earlier command's write log, and verify later reads against it.
@@ -339,20 +353,21 @@ class StrictData:
         """One more than the highest record number in the loaded write logs."""
 
     def allow_missing_from(self, record: int) -> None:
-        """Allow records from this number on to be missing, unless a write log contains them."""
+        """Make verification accept missing records from this number on, unless a write log shows a write to them."""
 
     def findings(self) -> list[tuple[bytes, int, int, str, str]]:
-        """Return the wrong or ambiguous records, as (key, Region id, store id, expected value, actual value).
+        """Return the records that verification reports, as (key, Region id, store id, expected, found).
 
-        Both values are empty if the record is correct but several writes could have been the last one.
+        For a wrong record, the last two strings describe the mismatch. They are empty if the value is valid, but
+        several writes could have been the last one.
         """
 
 @final
 class ReadResultDecoder(Generic[_Item]):
-    """Decodes stored values into the results of reads.
+    """Converts a key-value store's encoded rows to a driver's read results.
 
-    A result is a copy of ``found`` with the decoded row. ``bad_row`` receives the error if a value cannot be decoded.
-    Fields can have any names.
+    ``found`` is the template for a successful result, into which the decoded row is copied. ``missing`` is the result
+    for an absent key. ``bad_row`` builds the result for a decoding error. Rows may have fields beyond ``names``.
     """
 
     def __new__(
@@ -423,14 +438,14 @@ class DirectResumeCoroutine(Coroutine[Any, Any, None]):
 class ClientLoop:
     """The loop in which each coroutine client takes, executes and records operations.
 
-    ``shared`` is the ``PhaseState``. ``not_started`` is the result of an operation that was generated but never sent. A
-    subclass provides ``_validate_result`` to convert return values of other types, and ``_result_of_error`` to convert
-    exceptions.
+    ``shared`` is the ``PhaseState`` of all clients. ``not_started`` is the result to report for an operation that was
+    never sent. The Python subclass handles misbehaving drivers: ``_validate_result`` is called if a driver returns an
+    unexpected type, and ``_result_of_error`` if it raises.
     """
 
     ended_ns: Final[int]
     waiting: Final[set[Task[None]]]
-    """Clients that wait until their next operation is due. They end if they are cancelled."""
+    """The tasks of the clients that sleep until their next operation is due. Cancelling such a task ends its client."""
 
     def __init__(
         self,
@@ -441,22 +456,25 @@ class ClientLoop:
         not_started: object,
     ) -> None: ...
     async def run(self, key_order_slot: object) -> None:
-        """Run one client until the phase ends. ``key_order_slot`` is the client's slot in a ``KeyOrder``, if there is
-        one.
+        """Run one client until the phase ends.
 
-        A client yields to the event loop when no other client has run for a millisecond. Otherwise, a driver that never
-        waits (``memory``) would block the progress display and Ctrl-C.
+        ``key_order_slot``, unless ``None``, makes the client wait for earlier operations on the same key. A client
+        yields to the event loop when no other client has run for a millisecond. Otherwise, a driver that never waits
+        (``memory``) would block the progress display and Ctrl-C.
         """
 
 class OperationChooser:
-    """Chooses a scenario's operations at random by their ``weights``. Their kinds are numbered from ``first_kind``."""
+    """Chooses which of a scenario's functions each operation runs, at random by ``weights``.
+
+    Function i is reported as ``Operation.kind`` = ``first_kind`` + i.
+    """
 
     def __init__(self, seed: int, weights: Iterable[float], first_kind: int) -> None: ...
     def draw(self, phase: int, number: int) -> Operation: ...
 
 @final
 class CallCounters:
-    """Counters for the database calls of one scenario operation. ``measure.call_counts`` explains the sums."""
+    """Counts the database calls, keys, bytes and retries of one scenario function. See ``measure.call_counts``."""
 
     sums: Final[dict[str, int]]
     events: Final[dict[str, int]]
@@ -470,16 +488,17 @@ class CallCounters:
 
 @final
 class ClientContext:
-    """Holds the ``db`` of the operation that a client is running. Tasks that the client starts share this object."""
+    """Holds the database handle of a client's current operation. Tasks that the client starts share this object."""
 
     db: DbCalls | None
 
 class OperationCaller:
-    """Runs the function of a scenario operation, with a new ``db_type`` object and a ``Draw`` each time.
+    """Calls a scenario's operation function, each time with a new database handle and random generator.
 
-    ``mode`` has the arguments of ``begin``, or is ``None`` to run without a transaction. During the call, the context
-    variable ``client`` holds the ``db``. The result is ``done``, or the subclass's ``_result_of_error(db, error)``
-    after an exception.
+    - ``db_type``: the class of the database handle.
+    - ``mode``: the options of the transaction around each call; ``None``: no transaction.
+    - ``client``: a context variable through which other code finds the handle during the call.
+    - ``done``: the result of a successful call. After an exception, the subclass's ``_result_of_error`` builds one.
     """
 
     tally: Final[CallCounters]
@@ -499,9 +518,10 @@ class OperationCaller:
 
 @final
 class RecordLoadLoop:
-    """Calls a scenario's load function for each record of a non-empty batch, within the batch's transaction.
+    """Calls a scenario's load function for each of the ``records`` (at least one), all in one transaction.
 
-    It stops early after ``blocks.max_transaction_records`` records. Awaiting it returns the number of records loaded.
+    ``blocks`` is the batch loader, whose ``max_transaction_records`` can end the loop early. Awaiting this object
+    returns the number of records loaded.
     """
 
     def __init__(self, db: DbCalls, function: object, source: DrawSource, records: range, blocks: object) -> None: ...
@@ -555,7 +575,10 @@ class DbCalls:
     def _track_command(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _track_scan(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _track_composite(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
-        """Track a call that consists of several database calls, each of which is counted separately."""
+        """Wrap a helper that makes several database calls, so that a failure or a missing ``await`` is detected.
+
+        Only the inner calls count in the statistics.
+        """
 
     async def _run_transaction(
         self, work: Callable[..., Awaitable[_Item]], arguments: tuple[object, ...], mode: dict[str, object]
