@@ -17,11 +17,10 @@ __all__ = ["TraceSchedule"]
 
 
 class TraceSchedule:
-    """A schedule that follows a trace's timestamps and repeats after the last one. It has the native ``Schedule``'s
-    interface.
+    """Schedules operations at the times recorded in a trace, starting over after the last one.
 
-    ``seconds`` are the recorded times, in order, and at least two of them differ. ``speed`` divides the time between
-    two operations.
+    ``seconds`` are the sorted timestamps, of which at least two must differ. A ``speed`` of 2 replays twice as fast.
+    The methods match those of the native ``Schedule``.
     """
 
     end_ns = NEVER_NS

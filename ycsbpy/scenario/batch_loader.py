@@ -37,16 +37,18 @@ _MAX_BATCH_RECORDS = 1000
 _MIN_BATCHES_PER_LOAD = 256
 _TXN_SIZE_DIVISOR_ON_CONFLICT = 8
 _CLEAN_TXNS_BEFORE_DOUBLING = 100
-"""After this many transactions without a conflict, the transaction size doubles again."""
+"""A load shrinks its transactions after a conflict. It doubles their size again after this many conflict-free
+transactions."""
 _MAX_TXN_SIZE_HALVINGS = 4
-"""How often retries may halve a batch's transaction size. Smaller transactions help if the failure was a timeout."""
+"""Each retry of a failed batch halves the records per transaction, up to this many times. Smaller transactions are less
+likely to time out."""
 
 
 def batch_size_for(recordcount: int) -> int:
-    """Return the default number of records per batch.
+    """Return the default number of records per batch for a load of ``recordcount`` records.
 
-    A load of few records gets small batches, because each record may be large, such as a whole warehouse, and all
-    clients need work.
+    Small loads get small batches, so that every client has work. Also, each of their records may be large, such as a
+    whole TPC-C warehouse.
     """
     return max(1, min(_MAX_BATCH_RECORDS, recordcount // _MIN_BATCHES_PER_LOAD))
 
@@ -85,14 +87,15 @@ class _BatchAttempts:
 
 @dataclass(slots=True)
 class BatchLoader:
-    """Loads the records of one load step in batches. Each batch is an operation, numbered by its first record."""
+    """Writes the records of one of a scenario's load steps in batches. Each batch is measured as one operation, and is
+    identified by its first record number."""
 
     records: range
     batch_size: int
     seed: int
     step_first_record: int
-    """The number of this step's first record within the whole load. The log of committed batches uses load-wide
-    numbers."""
+    """The number of records in all earlier load steps. Adding it to a record number of this step gives the number used
+    in the log of committed batches."""
     log: LoadLog | None
     before_batch: Callable[[], Awaitable[None]]
     _attempts_by_batch: dict[int, _BatchAttempts] = field(default_factory=dict)

@@ -17,12 +17,12 @@ _GOLDEN_RATIO = 0.618
 
 
 class StripedOrder:
-    """A permutation of ``count`` batches that visits contiguous key ranges (stripes) round-robin, to spread a load's
-    writes.
+    """Reorders a load's ``count`` batches to spread the writes over the key space, by visiting contiguous key ranges
+    (stripes) round-robin.
 
-    ``shards`` is the number of load generators. With ``keeps_shards``, each one loads the same batches as it would in
-    key order. Otherwise each gets whole stripes, so that a slow load generator leaves no gaps in the stripes of the
-    others.
+    ``shards`` is the number of load generators. If ``keeps_shards`` is true, reordering does not change which load
+    generator writes a batch. Otherwise each load generator gets whole stripes, so that a slow one leaves no holes in
+    the others' stripes.
     """
 
     def __init__(self, count: int, shards: int, *, keeps_shards: bool) -> None:
@@ -36,7 +36,7 @@ class StripedOrder:
         self._step = next(step for step in steps if math.gcd(step, self._stripes) == 1)
 
     def batch_at(self, position: int) -> int:
-        """Return the index in key order of the batch that is sent at this position."""
+        """Map a position in the sending order to the batch to send, given as its index in key order."""
         group, index_in_group = divmod(position, self._group)
         index_in_stripe, turn = divmod(group, self._stripes)
         if index_in_stripe < self._stripe_length:  # the few batches after the last stripe keep their positions

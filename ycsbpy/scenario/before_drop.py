@@ -54,7 +54,8 @@ class _BeforeDropDb(Db):
     is missing."""
 
     def __init__(self, table: object, calls: object) -> None:
-        """Initialize the Python attributes. The Cython base class has already stored the arguments."""
+        """Start with no deferred or skipped statements. The Cython base class has already stored ``table`` and
+        ``calls``."""
         self.blocked: list[_BlockedStatement] = []
         self.skipped: list[str] = []
         self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None
@@ -157,9 +158,10 @@ async def drop_with_hooks(
 async def _drop_with_retries(
     drop_tables: Callable[[], Awaitable[None]], retry_blocked: Callable[[], Awaitable[bool]]
 ) -> None:
-    """Alternate between dropping the tables and retrying blocked statements, as long as that makes progress.
+    """Drop the tables, and retry the ``before_drop`` statements that failed because of dependent objects.
 
-    Dependencies can form a chain: a view on a function on a table on a type.
+    The two alternate as long as they make progress, because dependencies can form a chain: a view uses a function,
+    which uses a table, which uses a type.
     """
     while True:
         try:

@@ -46,8 +46,8 @@ class BuiltinIdentity(NamedTuple):
     legacy_values: tuple[tuple[str, str], ...] = ()
     """The ``(parameter, value)`` pairs that reproduce the load of earlier releases, which lacked these parameters."""
     legacy_checksum_0_6: str = ""
-    """The scenario's checksum in version 0.6.0, if it sent different statements then. Sweeps begun with 0.6.0 can be
-    resumed, with a warning."""
+    """The checksum under which ycsbpy 0.6.0 stored this scenario's results, if its SQL has changed since. It lets a
+    sweep from 0.6.0 be resumed, with a warning."""
 
 
 BUILTIN_IDENTITIES = {
@@ -73,8 +73,8 @@ BUILTIN_IDENTITIES = {
 
 
 def find_builtin_identity(source: Script | Scenario) -> BuiltinIdentity | None:
-    """Return a built-in scenario's checksum record, or ``None`` for any other scenario, including a copy of a built-in
-    file."""
+    """Return the ``BuiltinIdentity`` of a built-in scenario. Return ``None`` for a user's scenario, even if it is a
+    copy of a built-in file."""
     path = Path(getattr(source, "path", ""))
     if path.stem in BUILTIN_IDENTITIES and builtin_scenario_paths().get(path.stem) == path:
         return BUILTIN_IDENTITIES[path.stem]

@@ -12,7 +12,8 @@ __all__ = ["fail_on_inner_cancellation"]
 
 
 class CancelledError(Exception):
-    """Raised in place of ``asyncio.CancelledError``, which is not an ``Exception`` and would end the caller's task."""
+    """Raised when a scenario's function awaits a cancelled task. Unlike ``asyncio.CancelledError``, it fails only the
+    current operation, and the client keeps running."""
 
 
 def fail_on_inner_cancellation(function: Function) -> Function:

@@ -47,7 +47,8 @@ _SUPPORTED_PROPERTIES = {
     "workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
     "recordcount", "insertstart", "insertcount", "allowmisses", "batch.size",
 }  # fmt: skip
-"""The record and operation properties that apply to scenarios as well as to the core workload."""
+"""The YCSB workload properties that also apply to scenarios. Setting another one causes a warning, unless the scenario
+uses it."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -63,8 +64,8 @@ class ScenarioConfig(LoadConfig):
         return load_scenario(self.source) if isinstance(self.source, Script) else self.source
 
     def _for_each_functions(self) -> list[Step]:
-        """Return the ``for_each=`` functions of all declared ``after_load`` hooks, even of hooks that this load
-        skips."""
+        """Return the functions that list the items (such as table names) for the scenario's ``after_load(for_each=…)``
+        hooks. Hooks that this configuration skips are included."""
         return [step._for_each for step in self._declared_scenario._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
 
     def adapt_scenario(self, scenario: Scenario) -> Scenario:
@@ -197,10 +198,10 @@ def load_config_with_scenario(
 
 
 def upgrade_legacy_settings(settings: Mapping[str, str]) -> dict[str, str]:
-    """Update a stored result's settings so that they are comparable with this version's.
+    """Update the settings of a result from an earlier release, so that it can be compared with new results.
 
-    If a built-in scenario still does the same work, the settings get its current checksum. Parameters and weights that
-    were added since get the values that match the earlier run.
+    This affects only built-in scenarios whose requests have not changed. Their old checksum is replaced by the current
+    one, and newer parameters and weights are filled in with values that reproduce the old behaviour.
     """
     if (builtin := find_builtin_by_checksum(settings.get(CHECKSUM_PROPERTY, ""))) is None:
         return dict(settings)

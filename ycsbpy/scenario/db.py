@@ -57,10 +57,11 @@ class MissingAwaitError(UsageError):
 
 @dataclass(frozen=True, slots=True)
 class TableHandle:
-    """A scenario's handle to its table, with the transaction settings.
+    """The database access object and the transaction settings behind a scenario's ``db``.
 
-    A transaction is retried up to ``retries`` times, for at most ``seconds``. ``access`` is a
-    ``drivers.sessions.Sessions`` if ``has_sessions`` is true, and otherwise an ``Access``.
+    A transaction is retried up to ``retries`` times, within the time limit ``seconds``. ``access`` is a
+    ``SessionFactory`` if the database uses per-client sessions (``has_sessions``), and otherwise a key-value
+    ``Access``.
     """
 
     access: Any
@@ -216,8 +217,10 @@ class Db(DbCalls):
     # -- called by the native part
 
     def _record_call_site(self, locations: set[str], count: int) -> bool:
-        """Add the scenario's current source line to ``locations``. Return whether to keep sampling after ``count``
-        calls."""
+        """Add the scenario's source line that made this database call to ``locations``, for the report.
+
+        Only the first calls are inspected: return False once the call ``count`` reaches the sampling limit.
+        """
         record_call_site(locations)
         return count < MAX_CALL_SITE_SAMPLES
 
@@ -280,8 +283,11 @@ class Db(DbCalls):
 
 
 async def _back_off(table: TableHandle, error: AccessError, conflicts: int, seconds: float) -> bool:
-    """Sleep before a retry and return True, or return False if no retry is allowed. ``conflicts`` and ``seconds`` are
-    totals so far."""
+    """Sleep for a random backoff before retrying a conflict, and return True.
+
+    Return False at once if the error is not a conflict, or if the retry count or the elapsed time has reached its
+    limit.
+    """
     if not error.is_conflict or conflicts == table.retries or seconds > table.seconds:
         return False
     max_ms = MAX_BACKOFFS_MS[min(conflicts, len(MAX_BACKOFFS_MS) - 1)]
@@ -317,8 +323,8 @@ def _is_intended_rollback(db: Db, error: BaseException) -> bool:
 
 
 async def _roll_back_and_verify(db: Db, error: BaseException) -> None:
-    """Roll back an SQL transaction, and raise ``UsageError`` if some changes remain. The operation fails even if it
-    catches that error."""
+    """Roll back an SQL transaction, and raise ``UsageError`` if the server could not undo all changes. The operation
+    then fails even if the scenario's code catches the exception."""
     if reason := await db._calls.checked_rollback():
         failure = UsageError(f"the transaction was not rolled back: {reason}").with_traceback(error.__traceback__)
         (db._outer or db)._unawaited_error = failure
@@ -349,9 +355,10 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
 
 
 async def _forbid_rollback(work: Awaitable[ResultT]) -> ResultT:
-    """Await the body of a ``db.transaction`` that cannot be rolled back, as in raw mode or within a load's batch.
+    """Run a ``db.transaction`` body without a transaction of its own, and raise ``UsageError`` if it requests a
+    ``Rollback``.
 
-    Raises ``UsageError`` if the body raises ``Rollback``.
+    This is used in non-transactional (raw) mode, and in a load whose whole batch is already one transaction.
     """
     try:
         return await work
@@ -360,9 +367,10 @@ async def _forbid_rollback(work: Awaitable[ResultT]) -> ResultT:
 
 
 def database_failure(db: Db, error: AccessError | None = None) -> Result | None:
-    """Return an operation's failure result if a database call or its transaction (``error``) failed, or else ``None``.
+    """Return the result to record for an operation whose database call failed, or ``None`` if no call failed.
 
-    The outcome is ``UNKNOWN`` if some writes may have been applied.
+    ``error`` is the transaction's error, if any. The outcome is ``UNKNOWN`` if some of the operation's writes may have
+    been applied.
     """
     failure = error or db._failure
     if failure is None:

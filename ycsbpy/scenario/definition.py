@@ -182,8 +182,8 @@ class Scenario:
         return next(iter(self.load_steps), None)
 
     def _step_seed(self, step: Step, seed: int) -> int:
-        """Return a step's random seed. Each load step gets a different one, so that equal record numbers yield
-        different values."""
+        """Derive a separate random seed for each load step, so that record N of two steps does not get the same random
+        values."""
         index = self.load_steps.index(step) if step in self.load_steps else 0
         return (seed + index * _SEED_STRIDE) % 2**64 if index else seed
 
@@ -263,8 +263,8 @@ class Scenario:
                 raise UsageError(f"{name} is a parameter or a function of before_run, so it cannot also be derived")
 
     def _argument_names(self, steps: Iterable[Step]) -> list[str]:
-        """Return the argument names of the given scenario functions, including the inputs of any ``derive`` values
-        among them."""
+        """Return the names of all arguments that the given scenario functions take. For an argument computed by
+        ``Scenario.derive``, the parameters it is computed from are included too."""
         names = [argument.name for step in steps for argument in step.arguments]
         if derived := [self._derived[name] for name in names if name in self._derived]:
             names += self._argument_names(derived)
@@ -395,7 +395,8 @@ class Scenario:
         return add if function is None else add(function)
 
     def schema(self, function: Decorated, /) -> Decorated:
-        """Create the scenario's ``tables``. Decorate ``async def NAME(db)``, which a load calls first."""
+        """Declare a function that creates the scenario's tables. Decorate ``async def NAME(db)``; a load calls it
+        before writing any records."""
         _add_step(self.schema_steps, _make_step(function, ("db",), "", transaction=False))
         return function
 

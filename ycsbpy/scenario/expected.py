@@ -42,8 +42,11 @@ _NON_SERVER_ERRORS = frozenset(
         *("cancelled", "interrupted", "transaction_ended"),
     }
 )
-"""Client-side errors, such as timeouts, which ``expect=`` may not list. They are listed by name because a read that
-times out has the same outcome, ``FAILED``, as a read that the server rejects."""
+"""The names of client-side errors, such as timeouts, which a scenario may not declare as expected.
+
+An explicit list is needed because the outcome does not identify them: a timed-out read and a read that the server
+rejected are both ``FAILED``.
+"""
 
 
 class Rollback(Exception):  # noqa: N818  it is no error

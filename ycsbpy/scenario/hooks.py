@@ -106,8 +106,11 @@ async def connect_clients(scenario: Scenario, config: Config, table: TableHandle
 
 @dataclass(frozen=True, slots=True)
 class _OnConnect:
-    """Runs the ``on_connect`` hooks on a session. Instances compare equal across a job's phases, so that connections
-    are reused."""
+    """Runs a scenario's ``on_connect`` hooks on a new database session.
+
+    Instances with the same hooks and configuration compare equal. This lets a later phase reuse connections that are
+    already set up.
+    """
 
     steps: tuple[Step, ...]
     scenario: Scenario

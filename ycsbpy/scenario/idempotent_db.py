@@ -1,7 +1,6 @@
-"""The ``db`` for a resumed load, whose records may already be in the database.
+"""Keeps a resumed load from applying a write twice, by rejecting database calls that are not idempotent.
 
-A resumed load may send only idempotent calls. Every call is checked before it is sent, because sampling could miss what
-a rare record does.
+Every call is checked before it is sent. Checking only a sample of the records could miss a call that few records make.
 """
 
 from __future__ import annotations
@@ -38,16 +37,16 @@ class IdempotentTable(TableHandle):
 
 
 class IdempotentDb(Db):
-    """A ``Db`` that rejects calls which are unsafe to send twice.
+    """A ``Db`` for resumed or retried loads, which rejects calls that are unsafe to send twice.
 
-    These are statements and commands that fail the table's ``is_idempotent``, and writes that change a value read
-    earlier for the same record, such as a counter.
+    It rejects non-idempotent statements and commands. It also rejects changing a key that was read while loading the
+    same record, as in incrementing a counter.
     """
 
     _table: IdempotentTable
 
     def __init__(self, table: object, calls: object) -> None:
-        """Initialize the Python attributes. The Cython base class has already stored the arguments."""
+        """Start with no values read. The Cython base class has already stored ``table`` and ``calls``."""
         self._reads: dict[bytes, bytes] = {}
 
     @property
@@ -109,7 +108,8 @@ class IdempotentDb(Db):
             )
 
     def _reject(self, error: str, reason: str) -> NoReturn:
-        """Reject a non-idempotent call. The record fails even if the load step catches the exception."""
+        """Raise ``StatementError`` for a non-idempotent call. Loading the current record fails even if the scenario's
+        code catches the exception."""
         rejection = StatementError(Outcome.FAILED, error, reason, is_script_error=True)
         self._failure = self._failure or rejection
         raise rejection

@@ -47,7 +47,7 @@ class _LoadStepTask:
     step: Step
     kind: int
     step_first_record: int
-    """The position of the step's first record in the numbering of the whole load."""
+    """The number of records in all earlier load steps, which is this step's offset within the whole load."""
     records: range
     batch_size: int
     operations: range
@@ -59,7 +59,10 @@ class _LoadStepTask:
 
 
 class _RecordLoader(StepExecutor):
-    """Loads one record per operation. A retry after an unknown outcome may make only idempotent key-value calls."""
+    """Runs a load step without batching, one record per operation.
+
+    If a failed attempt may have written the record, its retry is restricted to idempotent key-value calls.
+    """
 
     def __init__(self, step: Step, function: Function, table: TableHandle, seed: int) -> None:
         super().__init__(step, function, table, seed, Phase.LOAD)
@@ -203,7 +206,8 @@ class ScenarioLoad(ScenarioWorkload):
         return self._contiguous_successes() * self.config.integer("batch.size")
 
     def loaded_until(self) -> int:
-        """Return the load-wide record number below which this shard has written all its records."""
+        """Return the record number, counted across all load steps, below which this shard has written all of its
+        records."""
         return self.records.start + operations_to_records(
             self.sizes, self._checkpointable_operations(self._first_unfinished_operation() - self._shard.index)
         )
@@ -216,10 +220,11 @@ class ScenarioLoad(ScenarioWorkload):
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
     def _checkpointable_operations(self, operations: int) -> int:
-        """Return how many of the first ``operations`` load operations can be checkpointed as complete in key order.
+        """Return how many load operations a resume checkpoint may cover, given that the first ``operations`` have
+        succeeded.
 
-        A step that sends its batches out of key order counts only once it has finished. Until then, only the log of
-        committed batches shows its progress.
+        A checkpoint means that all records before it exist. A load step that sends its batches out of key order is
+        therefore excluded until it has finished; meanwhile, the log of committed batches tracks its progress.
         """
         striped = (task.operations for task in self._tasks if task.batch_order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)

@@ -29,8 +29,11 @@ batches would time out.
 
 @dataclass(frozen=True, kw_only=True)
 class LoadConfig(ConfigWithWorkload):
-    """The base class of ``ScenarioConfig``, with the load settings that workloads and tables need. Importing it loads
-    no other scenario code."""
+    """The part of a scenario's configuration that describes its load: steps, record counts and batch sizes.
+
+    It is separate from its subclass ``ScenarioConfig`` so that it can be imported without the rest of the scenario
+    package.
+    """
 
     source: Script | Scenario
     is_load: bool = False
@@ -41,7 +44,8 @@ class LoadConfig(ConfigWithWorkload):
 
     @abstractmethod
     def adapt_scenario(self, scenario: Scenario) -> Scenario:
-        """Return the scenario with its steps adjusted to this configuration's parameters."""
+        """Return the scenario as this configuration runs it: without unneeded load steps and hooks, and with its
+        transaction modes resolved."""
 
     def numbered_steps(self) -> list[NumberedStep]:
         """Return the load steps in order, with their record ranges. Raises ``UsageError`` if a ``count`` function
@@ -97,10 +101,10 @@ class LoadConfig(ConfigWithWorkload):
         return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.record_numbers))
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
-        """Return the batch size that the scenario declares for each load step.
+        """Return the batch size that the scenario declares for each load step, by step name.
 
-        Empty for a sharded or otherwise partial load, which must divide the records into the same batches as earlier
-        releases.
+        A load of only some records, such as one shard, ignores these sizes and gets an empty mapping. Its batch
+        boundaries must stay the same as in earlier releases.
         """
         return {} if self.partial_load_property() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 

@@ -22,13 +22,14 @@ __all__ = ["NumberedStep", "numbered_steps"]
 
 
 class NumberedStep(NamedTuple):
-    """A load step, and the ``record_numbers`` of its records in the whole load."""
+    """A load step with its range of record numbers. Records are numbered consecutively across all steps of a load."""
 
     step: Step
     record_numbers: range
 
     def relative_range(self, wanted: range) -> range:
-        """Return the part of a load-wide record range that belongs to this step, as step-relative numbers."""
+        """Intersect ``wanted`` with this load step's records, and renumber the result so that the step's first record
+        is 0."""
         first = self.record_numbers.start
         return range(len(self.record_numbers))[max(0, wanted.start - first) : max(0, wanted.stop - first)]
 

@@ -32,7 +32,8 @@ _WARNING_HOOK_NAME = "_warn_unawaited_coroutine"
 
 
 class _UnawaitedCoroutineHook:
-    """Replaces CPython's handler for unawaited coroutines, as long as any task on any thread needs it."""
+    """Intercepts CPython's "coroutine was never awaited" warning. The hook is reference-counted, so it stays installed
+    until its last user, on any thread, is done."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -63,7 +64,8 @@ _hook = _UnawaitedCoroutineHook()
 
 @contextmanager
 def detect_missing_awaits() -> Iterator[ClientContext]:
-    """Detect missing ``await``s within the ``with`` block. The task must run one operation at a time."""
+    """Detect coroutines that are never awaited within the ``with`` block. Each is blamed on the current operation, so
+    the calling task must run one operation at a time."""
     client = ClientContext()
     token = CURRENT_CLIENT.set(client)
     _hook.acquire()

@@ -90,8 +90,8 @@ _is_loading = ContextVar("is_loading", default=False)
 
 
 def check_no_script_is_loading() -> None:
-    """Raise ``UsageError`` if a scenario's file starts a scenario while it is loaded. That command would load the file
-    again, or wait for the command that is loading it."""
+    """Raise ``UsageError`` if a scenario file tries to start a benchmark from its top-level code while ycsbpy is
+    importing it. That would import the file recursively, or deadlock."""
     if _is_loading.get():
         raise UsageError(
             'this line starts a scenario whenever ycsbpy reads the file; put it under if __name__ == "__main__":'

@@ -64,7 +64,8 @@ def scenario_warnings(scenario: Scenario, config: Config, database: str, capabil
 
 
 def unused_tikv_defaults(scenario: Scenario, config: Config, capabilities: Capabilities) -> list[str]:
-    """Return the scenario's TiKV defaults that have no effect on this database. Reports omit them."""
+    """Return the names of TiKV properties that the scenario sets by default but the chosen database ignores, so that
+    reports can omit them."""
     if capabilities.needs_tikv:
         return []
     unused = _ignored_tikv_properties(scenario, config, capabilities) if capabilities.has_server else ()

@@ -20,7 +20,8 @@ __all__ = ["check_signature"]
 
 _POSITIONAL_ARGUMENTS = ("db", "draw")
 _DB_ARGUMENT_ALIASES = ("table", "target")
-"""Argument names that are accepted for ``db``, although they are also property names."""
+"""Other names that a scenario function may give its first argument, ``db``. They are also property names, so they would
+otherwise be reported as misplaced parameters."""
 
 
 def check_signature(step: Step, scenario: Scenario) -> None:

@@ -96,8 +96,8 @@ class DryRun:
         calls: Collection[str] = ALL_APIS,
         check_command: CommandCheck | None = None,
     ) -> None:
-        """Create the in-memory table. ``calls`` names the APIs that the database supports, as in
-        ``Capabilities.scenario_apis``."""
+        """Set up a dry run on an empty in-memory table. ``calls`` lists the APIs that the real database supports:
+        ``keys``, ``sql`` or ``command``."""
         self._scenario, self._config, self._seed = scenario, config, seed
         self._calls: list[RecordedCall] = []
         table = make_table_handle(scenario, config, MemoryDriver())
@@ -176,8 +176,8 @@ class _RecordingAccess:
     check_command: CommandCheck | None
     is_pessimistic: bool = False
     is_batch: bool = False
-    """Whether the simulated calls belong to a batch of a load. If so, this object exposes ``end_record``, by which
-    ``Db`` recognises a batch's transaction."""
+    """Whether the simulated calls are part of a batched load. If so, this object has an ``end_record`` attribute, so
+    that ``Db.transaction`` joins the batch's transaction instead of starting one."""
 
     def begin(self, *, pessimistic: bool) -> _RecordingAccess:
         self.calls.append(RecordedCall("begin", (), {"pessimistic": pessimistic}))

@@ -33,8 +33,11 @@ _STATEMENT_PATTERN = re.compile(r"\b(create|alter|rename|insert|replace|update|d
 _TOKEN_OR_COMMENT_PATTERN = re.compile(
     r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL
 )
-"""Splits SQL into tokens, which it captures. Comments and pg_dump's ``restrict`` lines, which hold a random key, match
-without a capture. ``/*! … */`` is not a comment, because MySQL executes it."""
+"""Matches one SQL token (captured) or one comment (not captured), so that checksums can ignore comments.
+
+pg_dump's ``restrict`` lines count as comments, because they hold a random key. ``/*! … */`` does not, because MySQL
+executes it.
+"""
 
 
 def collect_literals(steps: Iterable[Step]) -> list[str]:
@@ -127,9 +130,10 @@ class _LiteralCollector:
             yield from self._visit_node(child, variables)
 
     def _visit_variable(self, name: str, value: object) -> list[str]:
-        """Return the literals in a variable, if it has an upper-case name, is callable, or contains an SQL statement.
+        """Return the literals in a variable that a scenario function refers to.
 
-        Other variables are skipped, because they may hold changing state such as a counter.
+        Only upper-case constants, functions and variables that contain SQL are included. Other variables may hold
+        changing state, such as a counter.
         """
         texts = list(self.visit_value(value))
         if name.isupper() or callable(value) or any(map(_STATEMENT_PATTERN.search, texts)):

@@ -29,8 +29,8 @@ ROW_COUNT_ONLY_SCENARIOS = (BUILTIN_IDENTITIES["oltp"], BUILTIN_IDENTITIES["tpcb
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
 _MAX_REPEAT_CALLS_PER_STATEMENT = 40
-"""The search for a scenario's SQL statements ends once the calls since the last new statement reach this multiple of
-the number of statements found."""
+"""Controls when the search for an operation's SQL statements stops. With N statements found, it stops after N times
+this many consecutive calls reveal no new statement."""
 _MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
 """Hard limits for statement discovery: consecutive calls without a new statement, and statements found."""
 _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
@@ -39,13 +39,15 @@ _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
     "SUM(ol_amount)": (Decimal("1.00"),),
     **{f"s_dist_{district:02}": ("text",) for district in range(1, 11)},
 }
-"""Values for the made-up result rows with which ``tpcc``'s statements are discovered. These columns decide which
-statement or parameter type comes next; all other columns get 1."""
+"""The column values that the fake database returns while discovering TPC-C's SQL statements. TPC-C's next statement or
+parameter type depends on these columns; all other columns are returned as 1."""
 
 
 async def find_statements(operations: Iterable[Function]) -> list[ExampleStatement]:
-    """Return an example of each SQL statement that the operations send, per combination of parameter types and list
-    lengths."""
+    """Discover the SQL statements to prepare, by running the operations against a fake database.
+
+    Returns one example of each statement for each combination of bind value types and list lengths.
+    """
     examples: dict[object, ExampleStatement] = {}
     source = DrawSource(0, Phase.RUN)
     for operation in operations:

@@ -134,8 +134,8 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
 
 
 class StepExecutor(OperationCaller):
-    """Executes the operations of one scenario step and counts their database calls. ``function`` has its parameters
-    bound."""
+    """Calls one scenario function for each of its operations, and counts the function's database calls. The scenario's
+    parameters must already be bound to ``function``."""
 
     def __init__(self, step: Step, function: Function, table: TableHandle, seed: int, phase: Phase) -> None:
         self._step = step

@@ -1,7 +1,7 @@
-"""Makes the clients of a load wait at the start of each step until the job releases that step.
+"""Runs a scenario's load steps one after another, although many clients load concurrently.
 
-All steps form one phase, whose operations are handed out in order. A client with an operation of a later step waits
-here, before timing starts. The runner uses the same mechanism for the per-key order of a trace.
+All steps belong to one phase, so a client can receive an operation of the next step early. That client waits, untimed,
+until the job starts the step. The waiting reuses the ``KeyOrder`` interface of trace replays.
 """
 
 from __future__ import annotations
@@ -23,8 +23,8 @@ class StepOrder(KeyOrder):
     """A barrier that holds back the operations of each load step until the job starts that step."""
 
     def __init__(self, operations: Mapping[int, int]) -> None:
-        """Start with all steps blocked. ``operations`` is this shard's operation count per step, keyed by operation
-        kind."""
+        """Start with all load steps blocked. ``operations`` maps each step's ``Operation.kind`` to the number of
+        operations that this shard runs in the step."""
         super().__init__()
         self._remaining = dict(operations)
         self._has_failure = False

@@ -39,7 +39,8 @@ def external_tables_parameter(scenario: Scenario, config: Config) -> str:
 
 
 def table_selection_advice(scenario: Scenario) -> str:
-    """Return advice on how to select other tables for a scenario that declares ``tables=``."""
+    """Return a hint for a user who wants a scenario to use different tables. It names the ``-p`` parameters that select
+    them, if there are any."""
     parameters = (scenario.parameters[name] for name in scenario._traits.external)
     flags = " or ".join(f"-p {each.name}={each.choices[-1] if each.choices else '…'}" for each in parameters)
     return f"for another tool's tables, write {flags}" if flags else "the scenario's statements name its tables"
@@ -84,10 +85,11 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
 
 
 def adjust_for_partial_load(config: LoadConfig) -> Config:
-    """Adjust the parameters of a load that is split over several commands, for example with ``--shard``.
+    """Apply the scenario's ``partial_load`` parameter values if this command loads only some of the records, as with
+    ``--shard``.
 
-    Such commands cannot wait for each other, so the scenario's ``partial_load`` values are applied, with which no
-    ``after_load`` hook is needed.
+    Separate load commands cannot wait for each other, so none of them can run the ``after_load`` hooks. The values make
+    those hooks unnecessary, for example by creating indexes first.
     """
     if not config.partial_load_property() or not config.has_sequential_steps or config.is_resumed_load():
         return config

@@ -70,8 +70,8 @@ def _lines_without_await(definition: _FunctionNode) -> Iterator[int]:
 
 
 def _consumes_coroutine(function: ast.expr, awaited: set[str]) -> bool:
-    """Whether a coroutine passed to ``function`` gets run: the function creates a task, or adds it to a list that is
-    awaited."""
+    """Whether passing a coroutine to ``function`` counts as awaiting it. Examples are ``asyncio.create_task``, and
+    ``calls.append`` if the variable ``calls`` is in ``awaited``."""
     makes_task = isinstance(function, ast.Attribute) and function.attr in ("create_task", "ensure_future", "gather")
     return makes_task or bool(_referenced_names(function) & awaited)
 

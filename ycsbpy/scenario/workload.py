@@ -45,10 +45,10 @@ _SIZE_SAMPLE_RECORDS = 200
 
 
 class ScenarioWorkload(OperationChooser, Workload):
-    """Adapts a scenario to the ``Workload`` interface.
+    """Adapts a scenario to the ``Workload`` interface, so that the runner can execute its operations.
 
-    Each step is an operation kind. The load steps are the last kinds, and only the subclass ``ScenarioLoad`` executes
-    them.
+    Each operation, and then each load step, gets its own ``Operation.kind`` number. Only the subclass ``ScenarioLoad``
+    executes load steps.
     """
 
     describes_table = True
@@ -200,8 +200,8 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     @property
     def load_uses_key_value_api(self) -> bool:
-        """Whether a sample of the load writes through the key-value API. Always false for a scenario that is not from a
-        file."""
+        """Whether the scenario's load writes through the key-value API, judging by a dry run of a few records. False
+        for a scenario without a source file, which is not dry-run."""
         return any(operation.written_pairs for operation in self._small_load_sample)
 
     def load_keys(self) -> Sequence[bytes]:
@@ -231,11 +231,11 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     @cached_property
     def _scenario_for_simulation(self) -> Scenario:
-        """A fresh import of the scenario for simulating its load, so that the simulation does not disturb state such as
-        an open file.
+        """A separately imported copy of the scenario, so that a dry run cannot disturb the original's state, such as an
+        open file.
 
-        A scenario that has no file cannot be imported again and is returned itself. It is therefore simulated only for
-        ``--pre-split``.
+        A scenario without a source file cannot be copied, so the original is returned. Such a scenario is dry-run only
+        if ``--pre-split`` needs its keys.
         """
         return self.config.adapt_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
 

@@ -98,7 +98,8 @@ class Session:
         return self.at_once([(OpKind.READ_MODIFY_WRITE, table, key, fields, values)])[0]
 
     def at_once(self, calls: Sequence[tuple[Any, ...]]) -> list[Result]:
-        """Make all calls (kind and arguments) in parallel, and return the results in the order of the calls."""
+        """Run several driver calls concurrently, and return their results in order. Each call is a tuple ``(OpKind,
+        *arguments)``."""
         methods = [getattr(self.driver, OpKind(kind).name.lower()) for kind, *_ in calls]
         if self._runner is None:
             with ThreadPoolExecutor(max_workers=len(calls)) as threads:

@@ -38,7 +38,7 @@ class Workload(ABC):
     warnings: tuple[str, ...] = ()
     """Warning messages about settings that are valid but probably unintended."""
     batches: bool = False
-    """Whether ``draw_as`` is implemented, which ``batch.size`` needs."""
+    """Whether the workload supports a ``batch.size`` above 1. If so, it must implement ``draw_as``."""
     checks: bool = False
     """Whether ``check`` verifies the data that the database returns."""
     seed: int | None = None
@@ -53,21 +53,24 @@ class Workload(ABC):
     """Whether to reject a run on a table that was never loaded. Set this if the run's operations would appear to
     succeed on an empty table."""
     absent_share: float = 0.0
-    """The fraction of reads that deliberately request a nonexistent key (see ``asks_for_absent``).
+    """The fraction of reads that deliberately request a nonexistent key; ``asks_for_absent`` identifies them.
 
-    These reads succeed without a record, and are reported under the last of ``kind_names``.
+    For these reads, "not found" counts as a success. They are reported separately, under the last name in
+    ``kind_names``.
     """
     blind_updates: bool = False
     """Whether an update replaces the record without reading it, like an insert."""
     appends_from: int = 0
-    """The number of the first record that a run inserts after the loaded ones, or 0 if it inserts none.
+    """The record number at which a run starts inserting new records, or 0 if it inserts none.
 
-    With ``key`` and ``with_inserts_from``, this lets a run insert after the records of earlier runs.
+    If you set this, also implement ``key`` and ``with_inserts_from``. ycsbpy uses them to skip the records that earlier
+    runs inserted.
     """
     describes_table: bool = False
-    """Whether a load stores a manifest and its progress in the database, for later commands and ``--resume``.
+    """Whether a load stores metadata in the database: the record count and format for later runs, and its progress for
+    ``--resume``.
 
-    If so, operation 0 of the load must write record ``insertstart``, and ``loaded_operations`` must be implemented.
+    If so, the load's first operation must write record ``insertstart``, and ``loaded_operations`` must be implemented.
     """
     checks_table: bool = False
     """Whether ``check_table`` is implemented, which ``verify data`` and ``chaos`` then call."""
@@ -77,8 +80,8 @@ class Workload(ABC):
     """An optional native generator of operations. The native engine can use it without calling the workload's
     methods."""
     strict_data: StrictData | None = None
-    """The verifier for ``dataintegrity=strict``, which stamps and logs the native engine's writes and checks its
-    reads."""
+    """The verifier for ``dataintegrity=strict``. It tags and logs each value that the native engine writes, and checks
+    reads against that log."""
     _ycsbpy_load_steps: tuple[LoadStepSize, ...] | None = None
     """The size of each load step, if the workload batches its records itself, as a scenario does."""
     _ycsbpy_sql_scenario: str = ""
@@ -86,8 +89,8 @@ class Workload(ABC):
     _ycsbpy_tpmc_operation: str = ""
     """The operation whose rate per minute is reported as tpmC."""
     _ycsbpy_generates_on_demand: bool = False
-    """Whether clients in Python generate each operation just as it starts, rather than before waiting for its due time.
-    Incompatible with ``key_order``."""
+    """Whether each operation must be generated only at its scheduled start, so that none is generated but left unsent.
+    By default, a client generates its operation first and then waits. Cannot be combined with ``key_order``."""
 
     @classmethod
     def from_config(cls, config: Config, seed: int) -> Self:
@@ -101,16 +104,20 @@ class Workload(ABC):
 
     @abstractmethod
     def draw(self, phase: Phase, number: int) -> Operation:
-        """Return operation ``number`` (from 0) of a phase. It must depend only on the seed, the phase and the number.
-        Only the keys of inserts are assigned in the order of the calls."""
+        """Generate operation ``number`` (from 0) of a phase.
+
+        For reproducible runs, the operation must depend only on the seed, the phase and the number. The exception is
+        the key of an insert, which may be assigned in call order.
+        """
 
     def draw_as(self, kind: OpKind, phase: Phase, number: int) -> Operation:
-        """Return operation ``number`` with the given kind. All operations of a batch have the kind of the first one."""
+        """Generate operation ``number``, forcing its type to ``kind``. This is used to fill a batch, whose operations
+        must all have the same type."""
         raise NotSupportedError(f"batch.size: {type(self).__name__} generates no batches; write 1")
 
     def completed(self, phase: Phase, operation: Operation, result: Result) -> None:  # noqa: B027  optional
-        """Handle the result of a finished operation. After a successful insert, later operations may read the
-        record."""
+        """Called when an operation has finished. A workload can use this to learn which inserted records are ready to
+        be read."""
 
     def check(self, operation: Operation, result: Result) -> str:
         """Check the data of a result that is ``OK`` or ``NOT_FOUND``. Return one line that describes the error, or an
@@ -132,9 +139,10 @@ class Workload(ABC):
         return self.kind_names
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
-        """Return custom implementations by operation kind, which replace or extend the driver's methods.
+        """Return async functions that execute operations in place of the driver's standard methods, keyed by
+        ``Operation.kind``. New kinds can be added too.
 
-        Raises ``NotSupportedError`` if the driver lacks a feature that they need.
+        Raises ``NotSupportedError`` if the driver lacks a feature that the functions need.
         """
         return {}
 
@@ -198,11 +206,12 @@ class Workload(ABC):
         return False
 
     def _ycsbpy_seed_values(self, seed: int) -> None:  # noqa: B027  optional
-        """Reseed the contents of generated values, without affecting anything else. The initial seed is 0."""
+        """Set the random seed for the bytes of written values, so that each job writes different data. Keys and
+        operation types are unaffected. The initial seed is 0."""
 
     def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
-        """Return SQL statements that the native engine can send instead of running ``own_calls``, if any. The driver
-        need not be open."""
+        """If the phase's only operation is a single SQL statement, return it in a form that the native engine can run;
+        otherwise ``None``. The driver need not be open."""
         return None
 
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:  # noqa: B027  optional
@@ -210,7 +219,8 @@ class Workload(ABC):
         Python."""
 
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
-        """Prepare for a phase before timing starts. Return whether this method has connected the clients."""
+        """Called before a phase is timed, so that the workload can connect its own clients. Return True if it did, or
+        False to leave connecting to the driver."""
         return False
 
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:  # noqa: B027  optional

@@ -134,8 +134,8 @@ class ZipfianKeys(_ZipfKeys):
 
 @dataclass(frozen=True, slots=True)
 class ExactZipfianKeys(_ZipfKeys):
-    """An exact Zipfian key distribution, with the hot records scattered over the table. Unlike in YCSB, ranks map to
-    records one to one."""
+    """A key distribution that follows Zipf's law exactly, with the hot records scattered over the table. Unlike in
+    YCSB, no two popularity ranks map to the same record."""
 
     law: ClassVar[str] = "zipfian-exact"
 
@@ -157,8 +157,8 @@ class SequentialKeys(Keys):
 
 @dataclass(frozen=True, slots=True)
 class HotspotKeys(Keys):
-    """A key distribution with a hot set. ``data`` is the set's fraction of the records, and ``operations`` its fraction
-    of the operations."""
+    """A key distribution with a hot set of records. For example, ``data=0.2, operations=0.8`` sends 80% of the
+    operations to 20% of the records."""
 
     law: ClassVar[str] = "hotspot"
     data: float = 0.2

@@ -30,8 +30,8 @@ _LOAD, _INSERT, _OK = Phase.LOAD, OpKind.INSERT, Outcome.OK
 _WRITER_ID_BITS = 32
 _READ_ABSENT_KIND_NAME = "READ_ABSENT"
 _METHODS_BYPASSED_BY_ENGINE = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")
-"""The methods that the native engine never calls. If a subclass overrides one, the engine cannot generate its
-operations from the settings."""
+"""The ``Workload`` methods that are bypassed when the native engine generates operations itself. If a subclass
+overrides one, its operations must be generated in Python."""
 _PRESPLIT_SAMPLE_KEYS = 100_000
 _MAX_SIZE_SAMPLE_ROWS = 1000
 _MAX_SIZE_SAMPLE_BYTES = 1 << 24
@@ -119,8 +119,10 @@ class CoreWorkload(Workload):
         return self._source.key(number)
 
     def with_inserts_from(self, number: int) -> Self:
-        """Return this workload with ``number`` as the first record that a run inserts. The run does not read the
-        records that earlier runs inserted, so each run reads the same records."""
+        """Return a copy of this workload whose inserts start at record ``number``.
+
+        Records that earlier runs inserted are not read, so that repeated runs read the same records.
+        """
         return self._ycsbpy_copy(self.seed, number)
 
     def with_seed(self, seed: int) -> Self:
@@ -223,7 +225,8 @@ def reset_insert_tracking(workload: CoreWorkload, gaps: RecordGaps, end: int) ->
 
 
 def with_record_range(workload: CoreWorkload, records: range, skipped: RecordGaps) -> CoreWorkload:
-    """Return a copy of the workload that runs on ``records``, skips ``skipped``, and inserts after the range."""
+    """Return a copy of the workload that accesses only the record numbers in ``records``, except those in ``skipped``.
+    New records are inserted after that range."""
     other = copy(workload)
     other._ycsbpy_skipped_records = skipped.within(records)  # noqa: SLF001
     end = max(records.stop, workload.settings.recordcount)

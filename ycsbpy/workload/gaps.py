@@ -17,8 +17,8 @@ __all__ = ["RecordGap", "RecordGaps"]
 class RecordGap(NamedTuple):
     """A range ``[start, stop)`` of record numbers, of which up to ``max_missing`` may be missing from the table.
 
-    If ``is_exact``, no insert in the range was acknowledged. Otherwise the records must be read to find the missing
-    ones.
+    ``is_exact`` means that every insert in the range went unacknowledged. Otherwise the range may also contain
+    acknowledged records, and only reading them shows which are missing.
     """
 
     start: int
@@ -94,7 +94,8 @@ class RecordGaps:
         return len(records) - self.within(records).size
 
     def advance_skipping_gaps(self, start: int, count: int) -> int:
-        """Advance ``count`` records from ``start``, skipping all gaps, and return that record's number."""
+        """Return the record number that lies ``count`` records after ``start``, not counting records inside the
+        gaps."""
         record = start + count
         for gap in self:
             if gap.start > record:
@@ -120,5 +121,6 @@ class RecordGaps:
 
 
 def _should_merge(gap: RecordGap, later: RecordGap) -> bool:
-    """Whether two gaps should be merged: they overlap, or they are adjacent and both exact."""
+    """Whether two ranges of possibly missing records should be merged. They must overlap, or be adjacent and contain
+    only unacknowledged inserts."""
     return later.start < gap.stop or (later.start == gap.stop and gap.is_exact and later.is_exact)

@@ -54,7 +54,8 @@ class InsertTracker:
         self._failed = RecordGaps()
 
     def switch_source(self, source: OperationSource, numbering: InsertNumbering) -> None:
-        """Switch to a new operation source, keeping the insert results of the current one."""
+        """Start tracking the inserts of a new operation generator, such as a reseeded copy. The previous generator's
+        unacknowledged inserts are remembered."""
         self.fetch_insert_results()
         self._previous_source_gaps = (self.current_job_gaps() | self._in_flight_gaps()).merge_down_to(MAX_GAPS)
         self.earlier_gaps = self.exclude_reinserted(self.earlier_gaps)
@@ -98,8 +99,8 @@ class InsertTracker:
         return self.source.records_of_inserts(insert, insert + 1)[0].start
 
     def exclude_reinserted(self, gaps: RecordGaps) -> RecordGaps:
-        """Return ``gaps`` without the records that have since been inserted again, whatever the outcome of those
-        inserts."""
+        """Remove from ``gaps``, older ranges of possibly missing records, the records whose inserts were attempted
+        again. The new attempts' failures are tracked separately."""
         return gaps.without(self._finished_records)
 
     def current_job_gaps(self) -> RecordGaps:

@@ -56,7 +56,8 @@ class KeyOrderSlot:
         self._entry: _KeyQueueEntry | None = None
 
     def take(self, operation: Operation) -> None:
-        """Release the client's previous operation, and enqueue the next one. Must be called in operation order."""
+        """Queue the client's next operation behind earlier operations on its key, and dequeue the client's previous
+        operation. Calls must be made in the order of the operation numbers."""
         self.leave()
         key, reads, last = operation.key, operation.kind in _READ_KINDS, self._order.last
         before = last.get(key)

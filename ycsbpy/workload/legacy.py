@@ -50,8 +50,11 @@ _METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
     "operation_names": ((Phase.RUN,), Collection),
     "load_bytes": ((), Real),
 }
-"""Trial arguments and the expected return type for each ``Workload`` method that every job calls. A plugin's method
-that returns another type is a name collision, not an override."""
+"""Maps the ``Workload`` methods that every job calls to (test arguments, expected return type).
+
+A plugin's method of that name is called with the test arguments. If it returns another type, it shares the name by
+accident and is ignored.
+"""
 _COPY_METHODS = ("for_thread", "with_seed", "with_inserts_from")
 _WORKLOAD_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}
 

@@ -25,8 +25,8 @@ SCATTER_TIMEOUT_S = 60.0
 DEFAULT_STORE_COUNT = 3
 """The store count to assume when the cluster cannot be queried."""
 _MIN_REGIONS_PER_STORE = 4
-"""The minimum number of Regions per store when pre-splitting, so that one Region more or less barely unbalances a
-store."""
+"""The minimum number of Regions per TiKV store when pre-splitting a table. With fewer, a single extra Region would
+noticeably skew a store's load."""
 
 
 def check_supports_presplit(workload: Workload) -> None:
@@ -48,10 +48,10 @@ def regions_for_size(table_bytes: int, stores: int) -> int:
 
 
 def region_boundaries(workload: Workload, regions: int) -> list[bytes]:
-    """Return the first keys of all Regions except the first one, without the table's name.
+    """Return the split keys that divide a table into ``regions`` equal TiKV Regions, without the table prefix.
 
-    Keys are decimal numbers without leading zeros by default, and the database sorts them as text. So the boundaries
-    are taken from sorted keys, not computed from the range of the numbers.
+    The split keys come from a sorted sample of the keys. They cannot be computed from record numbers, because keys sort
+    as text: ``user10`` comes before ``user2``.
     """
     keys = sorted(workload.load_keys())
     return sorted({keys[part * len(keys) // regions] for part in range(1, regions)} - set(keys[:1])) if keys else []

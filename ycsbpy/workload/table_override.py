@@ -1,7 +1,7 @@
-"""Applies the table name from ``--table``, ``-p`` or an argument to a custom workload.
+"""Points a custom workload at the table that the user chose, by overwriting its ``table`` attribute.
 
-The workload's ``table`` attribute is overwritten, because its methods read it too. A property file overrides the table
-only if the workload declares none: such files are shared by many workloads, and a program must keep finding its data.
+``--table``, ``-p`` and API arguments always override the workload's table. A property file does so only if the workload
+declares no table, because many workloads may share one file and must still find their own data.
 """
 
 from __future__ import annotations
@@ -84,9 +84,10 @@ def copy_table_override(original: Workload, copy: Workload) -> Workload:
 
 
 def with_default_table(config: Config, table: str, origin: str) -> Config:
-    """Return the configuration with its ``table`` property set to ``table``.
+    """Return the configuration with ``table`` as its table name.
 
-    A workload that declares its own table keeps that table, unless the user had set one explicitly.
+    The new name overrides a workload's own ``table`` attribute only if the user had already chosen a table explicitly,
+    as with ``--table``.
     """
     changed = config.with_value("table", table, origin)
     if _is_table_explicit(config):

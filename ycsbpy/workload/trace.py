@@ -74,10 +74,11 @@ def generate_trace_lines(
 
 
 class ReplayWorkload(Workload):
-    """Replays the operations of a trace, starting again at its end.
+    """A workload that replays a recorded trace, starting over when it reaches the end.
 
-    If the trace records a value's size but not its content, random bytes are written to the first field. If ``stream``
-    is given, operations are read from it, and ``store`` holds only the start of the trace.
+    If the trace records a value's size but not its content, random bytes are written to the first field. Operations
+    come from ``store``, or directly from the files if ``stream`` is given; ``store`` then holds only the first
+    operations.
     """
 
     key_order: KeyOrder

@@ -95,10 +95,11 @@ class TraceStore:
         return self._times
 
     def keys_to_preload(self, *, keep_misses: bool) -> tuple[DiskList, int, int]:
-        """Find the keys to preload, which the trace uses before inserting them.
+        """Find the keys that must be loaded before a replay, because the trace accesses them without inserting them
+        first.
 
-        Returns ``(key, value size or None)`` rows in order of first use, the total bytes of those keys and values, and
-        the number of keys without a size. ``keep_misses`` excludes keys whose first read was a miss.
+        Returns three values: the ``(key, value size or None)`` pairs in order of first use, their total bytes, and the
+        number of unknown sizes. With ``keep_misses``, a key whose first read was a miss is not loaded.
         """
         with self._table_of_operations(with_details=False):
             self._file.query(
@@ -197,7 +198,8 @@ class DiskList:
 
 
 class _TemporaryDatabase:
-    """A thread-safe temporary SQLite database. Use ``?`` placeholders: early CPython 3.12 warns about ``?1``."""
+    """A thread-safe temporary SQLite database. Write placeholders as ``?``, because early CPython 3.12 releases warn
+    about numbered ones such as ``?1``."""
 
     def __init__(self) -> None:
         self._database = sqlite3.connect("", check_same_thread=False)

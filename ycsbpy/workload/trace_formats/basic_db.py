@@ -97,11 +97,11 @@ def _parse_values(kind: str, text: str) -> dict[str, bytes]:
 
 @lru_cache(maxsize=256)
 def _field_start_pattern(first_field: str) -> re.Pattern[str] | None:
-    """Return a regex that matches the start of each ``name=value`` pair, or ``None`` if ``first_field`` is not a valid
-    name.
+    """Return a regex that finds the start of each ``name=value`` pair in YCSB's output; ``None`` if ``first_field`` is
+    not a valid name.
 
-    YCSB's values contain spaces, brackets and equals signs. So if the first field's name ends in a number, only that
-    same prefix with a number starts a new field.
+    Values can themselves contain spaces and equals signs. So if the first field has a name like ``field0``, only
+    ``field<number>=`` starts a new pair.
     """
     if not first_field or (first := _FIELD_NAME_PATTERN.fullmatch(first_field)) is None:
         return None

@@ -165,9 +165,10 @@ class _TraceFile:
 
 
 class TraceStream:
-    """Streams the operations of trace files during a replay, restarting at the end.
+    """Reads operations directly from trace files during a replay, starting over after the last one.
 
-    An invalid line is treated as the end, so that the run keeps its measurements. ``error`` then has the message.
+    An invalid line is treated as the end of the trace, so that the run is not aborted. Its message is stored in
+    ``error``.
     """
 
     def __init__(self, paths: Sequence[FilePath], table: str) -> None:
