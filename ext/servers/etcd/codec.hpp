@@ -73,8 +73,8 @@ class Session final : public servers::Session {
         }
     }
 
-    /// Copy pending HTTP/2 frames to the output buffer. After the copy, a stream's request can be reused safely, even
-    /// if the stream is reset.
+    /// Copy pending HTTP/2 frames to the output buffer. The frames point into their streams' request buffers, so only
+    /// after this copy can those buffers be reused safely, even if a stream is reset.
     void before_sending() override {
         std::array<iovec, 64> places;
         while (const std::size_t count = _http.gather(places)) {

@@ -25,7 +25,7 @@ using servers::Row;
 using servers::Rows;
 using servers::Verb;
 
-/// The table settings and scratch buffers that all calls of one thread share.
+/// The benchmark table's key range, etcd's request limits, and scratch buffers. Each engine thread has one instance.
 struct Table {
     explicit Table(servers::Context& context) : json(context.source().field_names()) {
         const servers::CodecArgs settings = context.query_python({"settings"});
@@ -57,7 +57,7 @@ class CallExchange {
 
     [[nodiscard]] Call& call() const noexcept { return *_call; }
 
-    /// Encode a request for each row that has no final outcome yet.
+    /// Start a driver call: encode an etcd request for each of its records that has no final outcome yet.
     void begin(Call& call) {
         _call = &call;
         _first = _end = 0;
@@ -90,7 +90,8 @@ class CallExchange {
 
     [[nodiscard]] Method method() const noexcept { return _requests.size() == 1 ? _requests.method : Method::txn; }
 
-    /// Encode the selected requests as one gRPC message. Rows that are written count as unknown until the response.
+    /// Encode the requests chosen by `select_next_requests` as one gRPC message. Each write gets the outcome "unknown"
+    /// until its response arrives, in case the connection is lost.
     void write(std::string& out) {
         if (_requests.method != Method::range) {
             each_row([](Row& row) { Call::mark_write_sent({&row, 1}); });
@@ -119,7 +120,8 @@ class CallExchange {
                       [&](std::string_view one) { on_row_response(_requests.items[at++].row_index, one); });
     }
 
-    /// Apply a server error to the current message's rows. `error` is the gRPC status name followed by `message`.
+    /// Called when etcd rejects the gRPC message in flight, to set the outcome of each record in that message. `error`
+    /// is the gRPC status name followed by `message`.
     void on_error(std::string_view error, std::string_view message) {
         if (_call->verb == Verb::update && method() == Method::put && message == _table.no_such_key) {
             return _call->missing(_call->rows[0]);
@@ -144,7 +146,7 @@ class CallExchange {
             bodies.clear();
             items.clear();
         }
-        /// Register the request that was just appended to `bodies`.
+        /// Record where the newest request ends in the buffer `bodies`, and which row of the batch it belongs to.
         void register_request(std::uint32_t row_index) { items.push_back({row_index, bodies.size()}); }
         [[nodiscard]] std::size_t size() const noexcept { return items.size(); }
         [[nodiscard]] std::string_view body(std::size_t at) const noexcept {
@@ -164,8 +166,8 @@ class CallExchange {
         return _call->verb == Verb::remove ? Method::delete_range : Method::range;
     }
 
-    /// Return the indexes of all rows that are sent in the same request as this row. Writes to one key are merged,
-    /// because an etcd transaction may put a key only once. The span may point to the argument.
+    /// Return the indexes of all batch rows that share one etcd request with this row. Writes to one key are merged,
+    /// because an etcd transaction may put a key only once. The result may point to `row_index`, which must outlive it.
     [[nodiscard]] std::span<const std::uint32_t> rows_sharing_request(const std::uint32_t& row_index) const {
         if (_call->rows.size() > 1 && (_call->verb == Verb::insert || _call->verb == Verb::update)) {
             return _call->rows_with_key(_call->rows[row_index].key);
@@ -180,7 +182,7 @@ class CallExchange {
         }
     }
 
-    /// Call `use` for each row of the current message.
+    /// Call `use(row)` for each record that the current gRPC message reads or writes.
     template <class Use>
     void each_row(Use&& use) {
         for (std::size_t at = _first; at < _end; ++at) {

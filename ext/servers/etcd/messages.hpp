@@ -52,8 +52,8 @@ inline void append_delete(std::string& out, std::string_view key) {
     append_bytes(out, 1, key);
 }
 
-/// Append a transaction that puts the value only if the key exists. The put is in the failure branch, so "succeeded" in
-/// the response means that the key is missing.
+/// Append an etcd transaction that puts the value only if the key exists. Its condition is "the key is missing", and
+/// the put is in the else branch. So `succeeded` in the response means that nothing was written.
 inline void append_put_unless_missing(std::string& out, std::string_view key, std::string_view value) {
     const std::size_t put = kvproto::bytes_field_size(1, key.size()) + kvproto::bytes_field_size(2, value.size());
     append_field_header(out, 1, kvproto::bytes_field_size(3, key.size()));
@@ -117,7 +117,7 @@ void each_record(std::string_view response, Use&& use) {
     return read_varint_field(txn_response, 2) != 0;
 }
 
-/// Calls `use(response)` for each response in a `TxnResponse`. All must be of this method.
+/// Call `use(response)` for each response in a `TxnResponse`. Throws `BadReply` if one is not a response to `method`.
 template <class Use>
 void each_response(std::string_view txn_response, Method method, Use&& use) {
     each_field(txn_response, 3, kvproto::WireType::bytes, [&](const kvproto::Field& each) {

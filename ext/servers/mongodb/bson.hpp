@@ -78,7 +78,7 @@ class Elements {
         _remaining = servers::Reader(outer.value.substr(0, outer.value.size() - 1));
     }
 
-    /// Take a whole document from the front of a message.
+    /// Consume one BSON document from the front of a message, and return a reader for its elements.
     [[nodiscard]] static Elements of(servers::Reader& message) {
         return Elements({Type::document, {}, value(Type::document, message)});
     }
@@ -139,7 +139,8 @@ class Writer {
   public:
     explicit Writer(servers::Output& out) noexcept : _out(out) {}
 
-    /// Reserve a length prefix, and return its offset.
+    /// Start a document or message by reserving its 4-byte length. Returns the offset at which to fill the length in
+    /// later.
     [[nodiscard]] std::size_t begin() {
         _out.little_endian(0, 4);
         return _out.size() - 4;

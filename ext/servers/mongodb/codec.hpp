@@ -76,7 +76,8 @@ class Session final : public servers::Session {
         _call = nullptr;
     }
 
-    /// Call `work` for each unfinished row that has the same key as one of `records`.
+    /// Call `work(row)` for each batch row that still lacks an outcome and has the key of one of `records`. A batch can
+    /// contain a key several times.
     template <class Work>
     void each_row(RowIndexes records, Work work) {
         for (const std::uint32_t record : records) {
@@ -96,7 +97,8 @@ class Session final : public servers::Session {
         each_row(records, [this](Row& row) { _call->missing(row); });
     }
 
-    /// Apply a server error to these records. `native.py` parses the error code that is built here.
+    /// Set the outcome of these records from a MongoDB error. The Python driver (`native.py`) classifies the error by
+    /// the text "KIND CODE NAME", where `kind` is "error", or "concern" for a write concern error.
     void on_error(RowIndexes records, std::string_view kind, const Error& error) {
         const std::string code = std::string(kind) + ' ' + std::to_string(error.code) + ' ' + std::string(error.name);
         each_row(records, [&](Row& row) { _call->on_error({&row, 1}, code, error.message); });

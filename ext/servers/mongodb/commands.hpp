@@ -18,12 +18,13 @@ namespace ycsbpy::mongodb {
 using servers::Call;
 using servers::Row;
 
-/// Indexes into a call's rows, one per distinct key. If a key repeats, only its first row is listed.
+/// The records of a batch, as indexes into `Call::rows`. If a key repeats, only its first occurrence is listed.
 using RowIndexes = std::span<const std::uint32_t>;
 
 enum class Write : std::uint8_t { insert, replace, update, remove };
 
-/// The collection and command options from Python's login. Options, such as the write concern, are encoded as BSON.
+/// The collection and the options for each MongoDB command, which Python supplies with a new connection. Options, such
+/// as the write concern, are already encoded as BSON.
 struct CommandOptions {
     explicit CommandOptions(const servers::CodecArgs& login)
         : table(login.at(0)),
@@ -154,7 +155,8 @@ class Commands {
         _bson.set_length(_message);
     }
 
-    /// Finish a find command. The batch size exceeds the limit, because a full batch would leave the cursor open.
+    /// Finish a find command that returns at most `count` documents. It asks for a `batchSize` of `count + 1`, because
+    /// the server leaves the cursor open after a full batch.
     void end_query(std::uint64_t count) {
         _bson.int64("limit", count);
         _bson.int64("batchSize", count + 1);
@@ -184,7 +186,8 @@ class Commands {
         _bson.close(position);
     }
 
-    /// Write a projection of all fields that any row reads.
+    /// Write a find command's projection: the union of the fields that the batch reads. It is omitted if all are
+    /// needed.
     void write_projection(const Call& call) {
         if (std::ranges::any_of(call.rows, [](const Row& row) { return row.op->fields_to_read().empty(); })) {
             return;
@@ -202,8 +205,8 @@ class Commands {
         _bson.close(position);
     }
 
-    /// Collect the values to write for a key. Commands are unordered, so duplicates are resolved here: the last insert
-    /// wins, and updates are merged.
+    /// Collect the field values that a batch writes to one key. MongoDB may apply a batch in any order, so repeated
+    /// writes to the key are combined here: the last insert wins, and updates are merged.
     void collect_values(Write kind, Call& call, std::string_view key) {
         _values.clear();
         for (const std::uint32_t position : call.rows_with_key(key)) {

@@ -14,7 +14,7 @@ namespace ycsbpy::mongodb {
 
 inline constexpr std::uint32_t kOpMsg = 2013;
 
-/// An error of a command, of one of its statements, or of its write concern.
+/// An error in a MongoDB reply: a failed command, one failed write of a batch, or an unmet write concern.
 struct Error {
     std::int64_t code = 0;
     std::int64_t statement = -1;

@@ -27,9 +27,12 @@ inline void write_quoted(servers::Output& out, std::string_view text) {
     out.byte('\'');
 }
 
-/// Write a string literal that means the same in every SQL mode. Text with backslashes is split at them, and rejoined
-/// by CONCAT_WS. LEFT('\\',1) is one backslash with and without escapes, and SPACE(0) is empty even with
-/// EMPTY_STRING_IS_NULL. A hexadecimal string would have another collation.
+/// Write a string literal that means the same in every SQL mode.
+///
+/// The mode decides whether a backslash is an escape. So the text is split at backslashes, and the server rejoins the
+/// pieces with CONCAT_WS. The separator LEFT('\\',1) is one backslash in every mode. An empty piece is written as
+/// SPACE(0), because '' is NULL with EMPTY_STRING_IS_NULL. A hexadecimal literal would be simpler, but has another
+/// collation.
 inline void write_string(servers::Output& out, std::string_view text) {
     if (text.find('\\') == text.npos) {
         return write_quoted(out, text);
@@ -44,7 +47,8 @@ inline void write_string(servers::Output& out, std::string_view text) {
     out.byte(')');
 }
 
-/// Write binary data as UNHEX('…'). TiDB would store X'37' in an integer column as 55, even after _binary.
+/// Write binary data as the SQL expression UNHEX('…'). The literal X'…' is avoided, because TiDB treats it as a number
+/// in an integer column, even after _binary: X'37', the text "7", would be stored as 55.
 inline void write_binary(servers::Output& out, std::string_view data) {
     static constexpr char kDigits[] = "0123456789ABCDEF";
     out.bytes("UNHEX('");
@@ -85,7 +89,8 @@ inline void write_binary(servers::Output& out, std::string_view data) {
     }
 }
 
-/// Append `text` with a literal for each placeholder. If this returns false, the output must not be sent.
+/// Append SQL text with each placeholder replaced by its value as a literal. Returns false if a value has no literal
+/// (NaN, infinity) or no placeholder. The output is then incomplete and must not be sent.
 [[nodiscard]] inline bool write_with_literals(servers::Output& out, std::string_view text,
                                               const std::vector<sql::Parameter>& values) {
     for (const sql::Parameter& value : values) {

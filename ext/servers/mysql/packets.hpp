@@ -31,7 +31,8 @@ class Packets {
         return start;
     }
 
-    /// Finish a request by splitting it into packets in place, from the last to the first.
+    /// Finish the request that begins at offset `start` by writing its packet header. A request of 16 MiB or more is
+    /// split into several packets in place, last packet first, so that no data is overwritten.
     void end_request(Output& out, std::size_t start) {
         const std::size_t size = out.size() - start - kHeaderBytes;
         const std::size_t last = size / kMaxPayloadBytes;

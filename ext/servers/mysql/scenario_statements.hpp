@@ -23,7 +23,8 @@ namespace ycsbpy::mysql {
 
 class ScenarioStatementCodec final : public sql::StatementCodec {
   public:
-    /// With `max_prepared` 0, each statement is sent as text, with its values as literals.
+    /// Create a codec that caches up to `max_prepared` prepared statements. With 0, each statement is sent as text,
+    /// with its values as literals.
     explicit ScenarioStatementCodec(std::size_t max_prepared) : _prepared(max_prepared) {}
 
     void send(std::uint64_t id, std::string_view text) override {
@@ -74,8 +75,9 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     // ---- requests
 
-    /// Find the prepared statement for the current parameter types. Each combination needs its own, because once a
-    /// parameter was a number, MySQL converts its later values to numbers. NULL matches any type.
+    /// Find the cached prepared statement that matches the current parameter types; NULL matches any type. A statement
+    /// is prepared once per combination of types, because after a parameter has been bound to a number, MySQL converts
+    /// all its later values to numbers.
     [[nodiscard]] const sql::PreparedStatements::Entry* find_prepared_by_types() {
         static constexpr char kNull = static_cast<char>(sql::Type::null);
         sql::PreparedStatements::Entry* const first = _prepared.find(_key);

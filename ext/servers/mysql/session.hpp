@@ -146,7 +146,8 @@ class Session final : public sql::SqlSession {
         on_statement_committed(matched);
     }
 
-    /// Check the type in a column definition, which ends with the type, flags, decimals and two zero bytes.
+    /// Handle a column definition packet, and reject a result column that is neither text nor binary. The packet ends
+    /// with the type, flags, decimals and two zero bytes.
     void on_column_definition(Reader reader) {
         expect(reader.rest().size() >= 19, "a column's definition is too short");
         const auto type = static_cast<std::uint8_t>(reader.rest()[reader.rest().size() - 6]);

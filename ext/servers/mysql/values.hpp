@@ -65,7 +65,7 @@ class Column {
         }
     }
 
-    /// Decode a value of the text protocol. The result equals that of `add_binary`.
+    /// Decode a value of MySQL's text protocol, and add it to the reply with the same type as in the binary protocol.
     void add_text(std::string_view text, sql::Reply& reply) const {
         if (_is_boolean && (text == "0" || text == "1")) {
             return reply.add_integer(sql::Type::boolean, text == "1");
@@ -107,7 +107,8 @@ class Column {
         reply.add_integer(is_boolean ? sql::Type::boolean : sql::Type::integer, value);
     }
 
-    /// Add a FLOAT as its shortest decimal text, so that 0.1 stays 0.1.
+    /// Add a 32-bit FLOAT to the reply as its shortest decimal text. Widening it to a double would turn 0.1 into
+    /// 0.10000000149.
     static void add_float(float value, sql::Reply& reply) {
         char digits[32];
         reply.add_data(sql::Type::real_text, sql::number_text(value, digits));

@@ -69,7 +69,8 @@ inline void close_statement(Output& out, std::string_view prefix, std::uint32_t 
     end_message(out, start);
 }
 
-/// Run the unnamed portal to its end, and commit unless a transaction is open.
+/// Write the Execute and Sync messages. The server then runs the bound statement to completion, and commits unless a
+/// transaction is open.
 inline void execute_and_sync(Output& out) {
     const std::size_t start = begin_message(out, 'E');
     out.text("");

@@ -23,11 +23,13 @@ namespace ycsbpy::postgres {
 
 class ScenarioStatementCodec final : public sql::StatementCodec {
   public:
-    /// `prefix` starts each statement name. If `max_prepared` is 0, the SQL text is sent with every call.
+    /// Create a codec that caches up to `max_prepared` prepared statements, whose names begin with `prefix`. With 0,
+    /// the SQL text is sent for every execution.
     ScenarioStatementCodec(std::string prefix, std::size_t max_prepared)
         : _prefix(std::move(prefix)), _prepared(max_prepared) {}
 
-    /// Write the request for a statement. `id` 0 selects a simple query, whose only parameter, if any, is COPY data.
+    /// Write the messages that execute a statement. `id` identifies the SQL text in the prepared statement cache. With
+    /// `id` 0, the simple query protocol is used; a single parameter is then the data for COPY FROM STDIN.
     void send(std::uint64_t id, std::string_view text) override {
         begin_statement();
         if (id == 0) {
@@ -303,7 +305,8 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         }
     }
 
-    /// Handle a message of the response to `describe`. Returns false for any other message.
+    /// Handle a server message while waiting for a statement's parameter and column types. Returns false if the message
+    /// is not part of that description.
     [[nodiscard]] bool on_describe_message(std::uint8_t type, Reader reader) {
         if (type == '1') {
             transition(ExpectedMessage::parsed_to_describe, ExpectedMessage::parameter_types);

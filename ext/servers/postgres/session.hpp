@@ -17,8 +17,8 @@ namespace ycsbpy::postgres {
 
 class Session final : public sql::SqlSession {
   public:
-    /// `login` holds the name prefix for prepared statements. Each session has its own prefix, so that names do not
-    /// collide behind a connection pooler.
+    /// Create the protocol state of a new connection. `login[0]` is the name prefix for its prepared statements. Each
+    /// connection has its own prefix, so that names do not collide behind a connection pooler.
     Session(sql::Statements& statements, const servers::CodecArgs& login)
         : SqlSession(statements), _prefix(login.at(0)) {}
 

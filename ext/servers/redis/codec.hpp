@@ -14,7 +14,8 @@ class Codec final : public servers::Codec {
     explicit Codec(servers::Context& context)
         : _common(context, context.query_python({"settings"})), _json(context.source().field_names()) {}
 
-    /// Create a session for the configured record layout. `login` holds the pool's index.
+    /// Create the session of a new connection, for records stored as hashes or as JSON strings. `login[0]` is the index
+    /// of the connection's pool; each Redis node has one pool.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         const auto pool = static_cast<std::uint32_t>(servers::number(login.at(0)));
         if (_common.is_hash) {

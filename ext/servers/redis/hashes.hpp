@@ -16,7 +16,8 @@
 
 namespace ycsbpy::redis {
 
-/// Observations from one thread's recent writes, used to decide whether a write needs an extra HKEYS or HLEN check.
+/// What one thread's recent writes have shown about the table. The hints decide whether an insert also looks for
+/// leftover fields (HKEYS), and whether an update first checks that its record exists (HLEN).
 struct HashTableHints {
     bool expects_existing = true;
     bool has_partial_records = false;
@@ -225,8 +226,8 @@ class HashSession final : public Session {
         send_step(sent, RowStep::undo);
     }
 
-    /// Whether an earlier, unfinished row of the batch updates the same key and field. That row's HSET may have created
-    /// the field, so finding the field does not prove that the record exists.
+    /// Whether an earlier update of the same key and field in this batch is still in progress. Normally, an HSET that
+    /// overwrites a field proves that the record exists. Here, the earlier HSET may have just created the field.
     [[nodiscard]] static bool has_earlier_pending_update(Call& call, const Row& row) {
         if (call.rows.data() + call.finished_rows() >= &row) {
             return false;

@@ -101,7 +101,8 @@ class Reply {
         return true;
     }
 
-    /// Parse a line with a type byte and an integer of at least -1.
+    /// Parse a RESP line that holds an integer or a length, such as `:5` or `$-1` (nil). Returns false if the line is
+    /// incomplete. Numbers below -1 are rejected.
     bool take_number() {
         const bool is_negative = _remaining.size() > 1 && _remaining[1] == '-';
         const std::size_t first = is_negative ? 2 : 1;

@@ -18,10 +18,10 @@ namespace ycsbpy::redis {
 class ScenarioReplyParser {
   public:
     static constexpr std::size_t kMaxDepth = 64;
-    /// The approximate memory overhead of one value in Python.
+    /// The approximate overhead of one reply value as a Python object, which counts towards the result size limit.
     static constexpr std::size_t kValueOverheadBytes = 32;
 
-    /// The size limit for all values between two calls of `begin_result`.
+    /// The maximum total size of the replies that make up one result. `begin_result` restarts the count.
     std::size_t max_bytes = 0;
 
     // -- the most recently parsed value

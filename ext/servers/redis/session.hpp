@@ -107,13 +107,14 @@ class Session : public servers::Session {
     }
 
   protected:
-    /// Choose the first command for a row. Returns `none` if another row with the same key sends the command for both.
+    /// Choose the first Redis command of an operation on one record. Returns `none` if another row of the batch has the
+    /// same key, and its command serves both.
     [[nodiscard]] virtual RowStep first_step(Call& call, const Row& row) = 0;
-    /// Send the Redis command for a row's current step.
+    /// Send the Redis command that `sent` describes. An operation on one record can need several commands in sequence.
     virtual void send(PendingCommand sent) = 0;
-    /// Handle a successful reply: finish the row, or send its next step.
+    /// Called for each reply that is not an error, to set the record's outcome or send its follow-up command.
     virtual void on_reply(PendingCommand sent, const Reply& reply, std::int64_t now_ns) = 0;
-    /// Choose the command with which a row resumes on another node after a MOVED or ASK redirection.
+    /// Choose the command with which an operation resumes on another node after a MOVED or ASK redirection.
     [[nodiscard]] virtual RowStep step_after_redirect(const PendingCommand& sent) = 0;
     virtual void on_error_reply(const PendingCommand& sent, std::string_view code, std::string_view message) = 0;
 
@@ -131,7 +132,8 @@ class Session : public servers::Session {
         _sent.push_back(sent);
     }
 
-    /// Start a command that modifies the record, and mark the row's outcome as unknown until the reply.
+    /// Write the name and key of a command that modifies a record. The write's outcome is "unknown" until the reply
+    /// arrives, in case the connection is lost.
     void begin_write_command(const PendingCommand& sent, std::string_view name, std::size_t more = 0) {
         Call::mark_write_sent({sent.row, 1});
         begin_command(sent, name, more);
@@ -187,7 +189,8 @@ class Session : public servers::Session {
         end_call_if_finished(call);
     }
 
-    /// Discard the next expected reply that belongs to a row, such as that of an HKEYS pipelined after a failed HSET.
+    /// Arrange to discard the reply to the next pending record command. This is used when an HSET fails, which makes
+    /// the HKEYS pipelined behind it pointless.
     void ignore_next_reply() noexcept {
         for (PendingCommand& sent : _sent) {
             if (sent.call != nullptr) {

@@ -31,7 +31,8 @@ class Slots {
         return crc % kCount;
     }
 
-    /// Update the map from triples that start at index `first`: first slot, end slot (exclusive) and pool.
+    /// Assign ranges of hash slots to connection pools. From index `first` on, `args` holds three numbers per range:
+    /// first slot, end slot (exclusive) and pool.
     void set(const servers::CodecArgs& args, std::size_t first) {
         for (std::size_t at = first; at + 3 <= args.size(); at += 3) {
             for (std::size_t slot = servers::number(args[at]), end = servers::number(args[at + 1]); slot < end;
@@ -67,7 +68,7 @@ class Slots {
     }
 
   private:
-    /// CRC-16/XMODEM
+    /// The lookup table for CRC-16/XMODEM, with which Redis Cluster hashes keys to slots.
     static constexpr std::array<std::uint16_t, 256> kCrc = [] {
         std::array<std::uint16_t, 256> table{};
         for (unsigned byte = 0; byte < table.size(); ++byte) {

@@ -17,8 +17,8 @@
 
 namespace ycsbpy::sql {
 
-/// The value types common to all SQL servers. `decimal` and `real_text` are stored as text; only replies use
-/// `real_text`.
+/// The types of SQL parameters and result values, common to all servers. A `decimal` is held as text. `real_text` is a
+/// floating-point number held as text, and occurs only in results.
 enum class Type : std::uint8_t { null, boolean, integer, real, decimal, text, bytes, real_text };
 
 /// The value for one placeholder. The caller must keep `data` alive until the reply arrives.
@@ -33,7 +33,7 @@ struct Parameter {
     std::uint8_t kind = 0;            ///< the value's category, from which the bindings choose `oid`
 };
 
-/// Whether an integer of 64 bits can hold this number.
+/// Whether the number has no fractional part and fits in a signed 64-bit integer.
 [[nodiscard]] inline bool is_whole(double number) noexcept {
     return std::abs(number) < 0x1p63 && number == std::trunc(number);
 }
@@ -83,7 +83,7 @@ class Reply {
     [[nodiscard]] std::string_view data_of(const Cell& cell) const noexcept {
         return {_data.data() + cell.start, cell.size};
     }
-    /// The total size of all values. A number counts as eight bytes.
+    /// The total size of the values in the result set, for the count of bytes read. A number counts as eight bytes.
     [[nodiscard]] std::size_t value_bytes() const noexcept { return _value_bytes; }
 
     void begin_row() {
@@ -166,7 +166,7 @@ class PreparedStatements {
         }
     }
 
-    /// Reduce the capacity to half the current number of statements.
+    /// Limit the cache to half the statements that it holds now. Used when the server has too many prepared statements.
     void halve_capacity() noexcept { _capacity = std::max<std::size_t>(_by_key.size() / 2, 1); }
 
     void add(const std::string& key, Entry entry) {
@@ -204,12 +204,15 @@ class StatementCodec {
   public:
     virtual ~StatementCodec() = default;
 
-    /// Write the request for a statement with the current `parameters` to `out`. `id` is the same for the same text,
-    /// and 0 for a statement without parameters that is not to be prepared. The caller keeps `text` until the reply.
+    /// Encode a request that executes the SQL `text` with the current `parameters`, and append it to `out`. `text` must
+    /// stay valid until the reply.
+    ///
+    /// `id` identifies the text in the prepared statement cache. Pass 0 to run a statement without parameters
+    /// unprepared.
     virtual void send(std::uint64_t id, std::string_view text) = 0;
 
-    /// Request a statement's placeholder and column types without executing it, given the `oid` of the current
-    /// `parameters`. The reply has one row: the placeholder types, then the column types.
+    /// Ask the server for a statement's placeholder and column types, without executing it. The type OIDs of the
+    /// current `parameters` are sent along. The reply has one row: the placeholder types, then the column types.
     virtual void describe(std::string_view /*text*/) { throw std::logic_error("this server describes no types"); }
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. May write further requests. Throws

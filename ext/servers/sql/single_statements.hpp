@@ -42,7 +42,8 @@ class SingleStatements final : public servers::Codec {
         }
     }
 
-    /// Create a session. The last item of `login` selects whether it prepares all statements before its first call.
+    /// Create the session of a new connection. If the last item of `login` is not 0, the session prepares all the
+    /// scenario's statements before it accepts operations.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         const bool prepares_ahead = servers::number(login.back()) != 0;
         return std::make_unique<Session>(*this, _make_protocol(login, _settings.max_prepared), prepares_ahead);
@@ -118,8 +119,8 @@ class SingleStatements final : public servers::Codec {
 
         [[nodiscard]] bool is_preparing() const noexcept override { return _statement != nullptr && _call == nullptr; }
 
-        /// Send a call's statement. If no response arrives, the outcome is unknown even for a SELECT, as it is for
-        /// clients that run in Python.
+        /// Send the SQL statement of one operation. If no response arrives, the operation's outcome is "unknown", even
+        /// for a SELECT. This matches how clients that run in Python count a lost response.
         void begin(servers::Call& call) override {
             _call = &call;
             _statement = &_codec.find(call.rows.front().key);
@@ -149,8 +150,9 @@ class SingleStatements final : public servers::Codec {
         void leave() override { _protocol->leave(); }
 
       private:
-        /// Prepare the next statement ahead of its use. PostgreSQL needs the parameter types, which are the same for
-        /// all statements of a phase.
+        /// Prepare the scenario's next statement before any operation needs it. PostgreSQL requires the parameter
+        /// types. They are taken from a sample operation, because all statements of a benchmark phase have the same
+        /// ones.
         void prepare_next() {
             const std::vector<Operation>& examples = _codec._context.source().external_info()->examples;
             if (_prepared == _codec._to_prepare.size() || examples.empty()) {

@@ -21,7 +21,7 @@ using servers::Call;
 using servers::expect;
 using servers::Row;
 
-/// A value of a row, or NULL.
+/// One column value of a result row; empty for SQL NULL.
 using Column = std::optional<std::string_view>;
 
 /// Fail the call and close the connection, because the server left a transaction open instead of autocommitting. A
@@ -44,7 +44,8 @@ class SqlSession : public servers::Session {
         execute_next_chunk();
     }
 
-    /// Prepare the next statement that the phase is expected to use, if any is left.
+    /// Prepare the next statement that the workload will need, if any is left. A new connection does this before it
+    /// accepts operations.
     void prepare_next() {
         const auto& to_prepare = _statements.to_prepare();
         _statement = nullptr;
@@ -62,7 +63,8 @@ class SqlSession : public servers::Session {
 
     explicit SqlSession(Statements& statements) : _statements(statements) {}
 
-    /// Write a request that only prepares `statement()`. On the reply, call `prepare_next` or `on_error`.
+    /// Write a request that prepares the current statement without executing it. When the reply arrives, the subclass
+    /// must call `prepare_next` or `on_error`.
     virtual void prepare() = 0;
     /// Write a request that executes `statement()`. On the reply, call `on_statement_committed` or `on_error`.
     virtual void execute() = 0;
@@ -158,7 +160,8 @@ class SqlSession : public servers::Session {
         }
     }
 
-    /// Set the row outcomes after a statement has committed. `matched` is the row count of a write.
+    /// Called when a statement has committed, to mark each of its records as successful or not found. `matched` is the
+    /// number of rows that the server reports for a write.
     void on_statement_committed(std::uint64_t matched) {
         std::uint64_t found = matched;
         if (_call->verb == Verb::insert) {

@@ -18,7 +18,8 @@ namespace ycsbpy::sql {
 
 using servers::Verb;
 
-/// Field indexes, in ascending order for a query. An empty list means all configured fields.
+/// The record fields that a statement reads or writes, as indexes; ascending for a SELECT. Empty means all configured
+/// fields.
 using Fields = std::span<const std::uint32_t>;
 
 struct Statement {
@@ -64,12 +65,14 @@ class Statements {
     [[nodiscard]] const Settings& settings() const noexcept { return _settings; }
     [[nodiscard]] std::size_t field_count() const noexcept { return _context.fields().size(); }
 
-    /// The statements to prepare before the phase starts: the ones it will use, unless there are too many.
+    /// The statements that each new connection prepares in advance: those that the workload will use, unless there are
+    /// too many.
     [[nodiscard]] const std::vector<std::shared_ptr<const Statement>>& to_prepare() const noexcept {
         return _to_prepare;
     }
 
-    /// Set `fields` to the fields that a read, scan or update of these rows uses. An update has one row.
+    /// Set `fields` to the columns that the SELECT or UPDATE for these records must name; empty means all. For an
+    /// update, `rows` must have one element.
     void choose_fields(Verb verb, std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (verb == Verb::read || verb == Verb::scan) {
@@ -81,8 +84,8 @@ class Statements {
         }
     }
 
-    /// Set `fields` for an insert. An insert replaces whole records, so it lists all configured fields, followed by the
-    /// extra fields of any row.
+    /// Set `fields` to the columns of an INSERT. An insert replaces whole records, so it names all configured fields,
+    /// followed by any others that a custom workload writes. Without others, `fields` is left empty, which means all.
     void choose_insert_fields(std::span<const servers::Row* const> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (!rows.front()->op->is_external) {

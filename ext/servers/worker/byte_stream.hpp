@@ -6,8 +6,8 @@
 
 namespace ycsbpy::servers {
 
-/// A non-blocking byte stream. Errors are return values, because each module of a wheel has its own copy of the C++
-/// library, so exceptions must not cross modules.
+/// A non-blocking byte stream that is shared between Python extension modules. Errors are return values, not
+/// exceptions: each module has its own copy of the C++ runtime, so an exception must not cross from one to another.
 class ByteStream {
   public:
     virtual ~ByteStream() = default;
@@ -16,9 +16,9 @@ class ByteStream {
     [[nodiscard]] virtual std::ptrdiff_t read_into(char* room, std::size_t size) = 0;
     /// Write data. Returns the number of bytes accepted, or -1 if the connection is lost.
     [[nodiscard]] virtual std::ptrdiff_t write_from(std::string_view bytes) = 0;
-    /// Whether accepted bytes are still buffered.
+    /// Whether bytes that `write_from` accepted are still waiting to be sent to the socket.
     [[nodiscard]] virtual bool has_unsent() const noexcept = 0;
-    /// Why the connection is lost.
+    /// The error message after a read or write has reported a lost connection.
     [[nodiscard]] virtual const char* problem() const noexcept = 0;
 };
 

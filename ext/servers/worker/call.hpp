@@ -18,7 +18,8 @@
 
 namespace ycsbpy::servers {
 
-/// The kinds of driver calls. A read-modify-write is a read followed by an update. A blind update is an insert.
+/// The driver method that a call performs. A read-modify-write is a `read` followed by an `update`. An update that
+/// overwrites the record without reading it (`blindupdates`) is an `insert`.
 enum class Verb : std::uint8_t { read, scan, insert, update, remove };
 
 struct Row {
@@ -63,7 +64,8 @@ class Call {
 
     // ---- sending
 
-    /// Write the bytes of a value, exactly `plan.length`, and return their end.
+    /// Generate one field value of a record into `out`. Writes exactly `plan.length` bytes, and returns a pointer past
+    /// them.
     [[gnu::always_inline]] char* write_value(const Row& row, const ValuePlan& plan, char* out) const noexcept {
         return _context->source().write_value(*row.op, plan, row.key, out);
     }
@@ -75,7 +77,8 @@ class Call {
         }
     }
 
-    /// Reset rows to failed before a retry, because the server has certainly not applied their write.
+    /// Change the provisional outcome of these writes from "unknown" back to "failed". Used before a retry, when the
+    /// server has certainly not applied them.
     static void mark_not_written(Rows some) noexcept {
         for (Row& row : some) {
             row.outcome = Outcome::failed;
@@ -99,10 +102,11 @@ class Call {
         done(row);
     }
 
-    /// Mark a row as successful: its write was acknowledged, or its scan returned a record.
+    /// Mark the operation on one record as successful, for example when its write is acknowledged.
     void done(Row& row) noexcept { set_final_outcome(row, Outcome::ok); }
 
-    /// Finish a row whose record does not exist, or whose scan was empty.
+    /// Set the outcome of an operation that found no record. The outcome is normally "not found", but a deliberate read
+    /// of an absent key succeeds, and a `dataintegrity` read may fail.
     void missing(Row& row) {
         if (is_absent(row.op->record)) {
             return done(row);
@@ -113,8 +117,8 @@ class Call {
         set_final_outcome(row, Outcome::not_found);
     }
 
-    /// Apply a server error, as classified by `Context::error_class`. Only rows with a write in flight can become
-    /// unknown.
+    /// Set the outcome of these records from a server error, as classified by `Context::error_class`. The outcome
+    /// "unknown" (possibly applied) is only given to writes that were already sent.
     void on_error(Rows some, std::string_view code, std::string_view message) {
         const ErrorClass& error_class = _context->error_class(code, message);
         _after = std::max(_after, error_class.after);
@@ -158,7 +162,8 @@ class Call {
     }
     void clear_error() noexcept { _error_outcome = Outcome::ok; }
 
-    /// Abort the call because no more responses will arrive. A read with an incomplete reply fails for all its rows.
+    /// End the call with an error, because no more responses will arrive. A batch read fails as a whole, including the
+    /// records that were already received.
     void abort_call(std::string_view name, std::string_view detail) {
         for (Row& row : rows) {
             if (!writes() && row.outcome < Outcome::failed) {
@@ -176,10 +181,11 @@ class Call {
         }
     }
 
-    /// The number of rows with a final outcome.
+    /// The number of this call's records whose outcome is final.
     [[nodiscard]] std::size_t finished_rows() const noexcept { return _finished_rows; }
     [[nodiscard]] ConnectionAction after() const noexcept { return _after; }
-    /// The error name of the row with the most severe outcome (unknown, then failed) since `clear_error`.
+    /// The name of the most severe error since `clear_error`. An error that leaves a write's outcome unknown outranks a
+    /// definite failure.
     [[nodiscard]] const std::string& error() const noexcept { return _error; }
     [[nodiscard]] const std::string& detail() const noexcept { return _detail; }
 

@@ -22,8 +22,8 @@ namespace ycsbpy::servers {
 
 inline constexpr std::uint32_t kNoPool = 0xFFFFFFFF;
 
-/// The protocol state of one connection. It is unusable after `BadReply` or `ConnectionLost`. Its destructor must not
-/// access calls.
+/// The protocol state of one connection: encodes driver calls as requests, and decodes the replies. It is unusable
+/// after throwing `BadReply` or `ConnectionLost`. Its destructor must not access any `Call` object.
 class Session {
   public:
     struct Ended {
@@ -36,15 +36,16 @@ class Session {
     /// Whether the connection can take another call now.
     [[nodiscard]] virtual bool accepts_call() const noexcept = 0;
 
-    /// Write the first request of a call to `out`. The call stays valid until `end`, and may send further requests.
+    /// Start a driver call by writing its first request to the output buffer. The session may send further requests,
+    /// and may use `call` until it passes it to `end`.
     virtual void begin(Call& call) = 0;
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. The remainder is passed again with the
     /// next data. The worker closes the connection if the remainder exceeds a limit.
     [[nodiscard]] virtual std::size_t receive(std::string_view bytes, std::int64_t now_ns) = 0;
 
-    /// Whether a statement is being prepared ahead of any call. That request has its own timeout, and is cancelled on
-    /// the server if the connection is closed.
+    /// Whether the connection is preparing an SQL statement in advance, outside any operation. The prepare request has
+    /// its own timeout, and is cancelled on the server if the connection is closed.
     [[nodiscard]] virtual bool is_preparing() const noexcept { return false; }
 
     /// Check the session's own timeouts. Called four times a second.
@@ -60,32 +61,36 @@ class Session {
     std::vector<Ended> ended;  ///< finished calls, which the worker collects after each method above
 
   protected:
-    /// Return a call to the worker once all its rows have a final outcome.
+    /// Hand a finished call back to the engine thread. Each of its records must have a final outcome.
     void end(Call& call) { ended.push_back({&call, kNoPool}); }
 
     /// Retry a call that the server has not applied, on a connection of `pool`.
     void retry_in_pool(Call& call, std::uint32_t pool) { ended.push_back({&call, pool}); }
 };
 
-/// Creates the sessions of one thread, and holds their shared state.
+/// One database protocol on one engine thread. It creates a `Session` per connection, and holds the sessions' shared
+/// state.
 class Codec {
   public:
     virtual ~Codec() = default;
 
-    /// Create the session for a new connection. `login` is the result of Python's login.
+    /// Create the session for a connection that Python has opened and authenticated. `login` holds protocol-specific
+    /// values from that step, such as an auth token.
     [[nodiscard]] virtual std::unique_ptr<Session> open(const CodecArgs& login) = 0;
 
     /// Return the index of the connection pool for the server that must handle this call.
     [[nodiscard]] virtual std::uint32_t pool_of(const Call&) { return 0; }
 
-    /// Apply an update from Python, such as a new slot map. The worker then reroutes waiting calls with `pool_of`.
+    /// Called when Python sends new routing information, such as a Redis Cluster slot map. Calls that are waiting for a
+    /// connection are then routed again with `pool_of`.
     virtual void on_update(const CodecArgs&) {}
 
     // ---- for a codec that counts a scenario's statements
 
-    /// Called when an attempt has ended, with or without a reply, with the attempt's duration.
+    /// Called after each attempt of a call, even one without a reply, so that the codec can record its duration.
     virtual void call_ended(const Call&, std::int64_t /*elapsed_ns*/) {}
-    /// Decide whether an ended call is retried, and return the backoff. `total_ns` is the time of all its attempts.
+    /// Return the delay in nanoseconds before a failed call is retried, or nothing to give up. `total_ns` is the time
+    /// spent on all attempts so far.
     [[nodiscard]] virtual std::optional<std::int64_t> plan_retry(const Call&, std::size_t /*retries*/,
                                                                  std::int64_t /*total_ns*/) {
         return std::nullopt;

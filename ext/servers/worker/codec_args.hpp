@@ -10,7 +10,8 @@ namespace ycsbpy::servers {
 
 using CodecArgs = std::vector<std::string>;
 
-/// A callback into Python, usable from any thread. The first string is the query's topic. Throws if Python raises.
+/// A callback with which a codec requests information from its Python driver. The first string names the request, such
+/// as "settings". Any thread may call it. Throws if Python raises.
 using QueryCallback = std::function<CodecArgs(const CodecArgs&)>;
 
 /// Parse an integer or boolean that Python has sent as a string.

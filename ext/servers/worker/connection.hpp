@@ -30,12 +30,13 @@ class Connection {
     [[nodiscard]] int fd() const noexcept { return _wire.fd(); }
     [[nodiscard]] Session& session() noexcept { return *_session; }
 
-    /// Allow blocking reads with this timeout (see `prefetch`), unless the connection uses TLS.
+    /// Let `prefetch` block on this socket for up to `timeout_us`. Does nothing on a TLS connection.
     void allow_prefetch(int timeout_us) noexcept {
         _can_prefetch = _wire.is_plain() && loop::allow_blocking_reads(fd(), timeout_us);
     }
 
-    /// Wait for a response in a blocking read. If this returns true, call `receive` next, with the same buffer.
+    /// Wait for a response with a blocking read, which saves the system call for polling. Returns true if the read has
+    /// a result; the caller must then pass the same buffer to `receive`.
     [[nodiscard]] bool prefetch(std::span<std::byte> buffer) noexcept {
         if (_can_prefetch && calls != 0 && !is_blocked) {
             _prefetched = loop::read_blocking(fd(), buffer);

@@ -46,8 +46,9 @@ class Context {
     /// Send a query to the Python driver. This blocks on the GIL, so call it rarely and cache the result.
     [[nodiscard]] CodecArgs query_python(const CodecArgs& query) const { return _query_python(query); }
 
-    /// Classify a server error. Python's result is cached by `code`, so it must depend on nothing else. The reference
-    /// is valid until the next call.
+    /// Ask the Python driver what a server error means for the operation and its connection. The result is cached by
+    /// `code`, so the classification must not depend on `message`. The reference is valid until this method is called
+    /// again.
     [[nodiscard]] const ErrorClass& error_class(std::string_view code, std::string_view message) {
         code = code.substr(0, kMaxErrorTextBytes);
         if (const auto known = _error_classes.find(code); known != _error_classes.end()) {
@@ -63,7 +64,8 @@ class Context {
                                                     static_cast<ConnectionAction>(number(response.at(3)))};
     }
 
-    /// Whether a field has the value that `dataintegrity` writes.
+    /// Whether a value that was read equals the deterministic value that `dataintegrity=true` writes for this key and
+    /// field.
     [[nodiscard]] bool is_expected(std::string_view key, std::size_t field, std::string_view value) {
         _expected.resize(spec().fieldlength);
         return values::is_deterministic(value, key, fields()[field], _expected, spec().go_ycsb_values);

@@ -14,7 +14,8 @@
 
 namespace ycsbpy::servers {
 
-/// Encodes and decodes JSON records for one thread. A returned view is valid until the next call that returns one.
+/// Encodes and decodes JSON records for one thread. Returned string views point into internal buffers, which the next
+/// encoding or decoding overwrites.
 class JsonRecord {
   public:
     explicit JsonRecord(const std::vector<std::string>& names) : _names(names) {}
@@ -25,7 +26,8 @@ class JsonRecord {
         return changed(call, row);
     }
 
-    /// Parse a stored value; returns false if it is not a record. `stored` must outlive calls of `value` and `changed`.
+    /// Parse a stored JSON value; returns false if it is not a record. `stored` is not copied, so it must stay valid
+    /// while the record is read or updated.
     [[nodiscard]] bool parse(std::string_view stored) {
         _members.clear();
         _remaining = stored;
@@ -67,7 +69,8 @@ class JsonRecord {
         return _plain;
     }
 
-    /// Encode the parsed record, updated with this row's values. To update the result again, parse a copy of it.
+    /// Apply the row's new field values to the record last parsed, and return the JSON. The result points into an
+    /// internal buffer, so copy it before parsing it for another update.
     [[nodiscard]] std::string_view changed(const Call& call, const Row& row) {
         const bool was_empty = _members.empty();
         for (const ValuePlan& plan : row.op->values) {

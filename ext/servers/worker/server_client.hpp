@@ -45,12 +45,14 @@ class Client : public engine::PhaseClient {
         return true;
     }
 
-    /// The outcome of the whole operation. Valid once `begin_second_call` has returned false.
+    /// The outcome of the finished operation, combined over all records of a batch. Valid once no driver call is left,
+    /// that is, after `begin_second_call` has returned false.
     [[nodiscard]] Outcome outcome() const noexcept {
         return batch == nullptr ? call.rows.front().outcome : batch->outcome(op.kind != OpKind::read);
     }
 
-    /// Whether more rows have finished since the last check. A batch that makes progress gets a new timeout.
+    /// Whether more records of the batch have finished since this method was last called. If so, the caller restarts
+    /// the timeout instead of failing the batch.
     [[nodiscard]] bool has_progressed() noexcept {
         return std::exchange(_finished_rows, call.finished_rows()) != call.finished_rows();
     }
@@ -72,7 +74,8 @@ class Client : public engine::PhaseClient {
         }
     }
 
-    /// Copy the outcomes of the call to the rows of the batch. Returns whether one is `ok`.
+    /// Copy each record's outcome from the finished driver call to the client's batch. Returns whether any record
+    /// succeeded.
     bool copy_outcomes_to_batch() noexcept {
         if (batch == nullptr) {
             return call.rows.front().outcome == Outcome::ok;

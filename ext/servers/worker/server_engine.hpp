@@ -33,8 +33,9 @@ struct ServerPlan : engine::PhasePlan {
 /// Create a TLS context. Throws std::runtime_error if a file is invalid, or if the engine was built without TLS.
 [[nodiscard]] std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsOptions& rules);
 
-/// A non-blocking connection that Python uses for a login or a scenario. If the connection is lost, all methods except
-/// those of `ByteStream` throw std::runtime_error.
+/// A non-blocking socket, optionally with TLS, through which Python authenticates or sends a scenario's requests. If
+/// the connection is lost, the methods inherited from `ByteStream` return an error, and the others throw
+/// std::runtime_error.
 class Wire final : public ByteStream {
   public:
     /// Take ownership of a connected, non-blocking socket.
@@ -42,7 +43,7 @@ class Wire final : public ByteStream {
     ~Wire() override;
 
     void start_tls(const loop::TlsContext& tls, const std::string& host);
-    /// Continue the handshake, and return whether it is done.
+    /// Continue the TLS handshake, and return whether it is complete.
     [[nodiscard]] bool handshake();
     /// Read up to `count` bytes. The result is empty if no data is available.
     [[nodiscard]] std::string read(std::size_t count);
@@ -66,24 +67,29 @@ class Wire final : public ByteStream {
 
 class ServerEngine final : public engine::PhaseEngine {
   public:
-    /// Throws std::invalid_argument if the plan is inconsistent or does not fit the workload.
+    /// Create the engine for one benchmark phase. Throws std::invalid_argument if the plan is inconsistent or does not
+    /// fit the workload.
     ServerEngine(const ServerPlan& plan, const OperationSource& source, QueryCallback query_python);
     ~ServerEngine() override;
 
-    /// Hand a logged-in connection to a thread. `slot_id` identifies the connection in `take_lost`.
+    /// Hand an authenticated connection to an engine thread. If the connection is lost later, `take_lost` reports its
+    /// `slot_id`, so that Python can reconnect.
     void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id, Wire& wire, const CodecArgs& login);
 
     /// A descriptor that becomes readable when a connection is lost.
     [[nodiscard]] int lost_fd() const noexcept;
     [[nodiscard]] std::vector<std::uint64_t> take_lost();
-    /// Return the ID and socket (or -1) of each connection that was closed with a call in flight. The caller must close
-    /// the socket. A connection appears here before it does in `take_lost`, and also after a forced stop.
+    /// Return the connections that were closed with a request in flight, so that Python can cancel the requests on the
+    /// server. Each item is an ID and a socket (or -1), which the caller must close.
+    ///
+    /// A connection is reported here before `take_lost` reports it. Those closed by a forced stop are included.
     [[nodiscard]] std::vector<std::pair<std::uint64_t, int>> take_unanswered();
 
-    /// Set the connect error to report for calls that time out waiting for this pool. An empty string clears it.
+    /// Record why Python cannot connect to a pool's server. Operations that time out waiting for a connection report
+    /// this message. An empty string clears it.
     void set_connect_error(std::uint32_t pool, const std::string& problem);
 
-    /// Broadcast an update to the codec of each thread.
+    /// Send new routing information, such as a Redis Cluster slot map, to the codec of each engine thread.
     void broadcast(const CodecArgs& update);
 
     /// Return each thread's counters for each scenario statement, since the start of the phase.

@@ -48,7 +48,7 @@ class Mailbox {
     std::atomic<bool> _has_mail{false};
 };
 
-/// A connection on which Python has logged in.
+/// A connection that Python has opened and authenticated, on its way to an engine thread.
 struct NewConnection {
     loop::Wire wire;
     std::uint32_t pool = 0;

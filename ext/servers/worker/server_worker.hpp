@@ -36,8 +36,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _reactor.add(_shared.mailboxes[_number].fd(), loop::kReadable, kMailboxEventId);
     }
 
-    /// Adopt new connections, and wait until their sessions accept calls. If the phase starts later, call this again
-    /// every few seconds.
+    /// Take over the connections that Python has opened, and wait until they are ready for operations, or until the
+    /// time `until`. While the start of the benchmark is delayed, call this again every few seconds.
     void connect(std::int64_t until) override {
         const auto is_opening = [](const auto& connection) { return connection != nullptr && !connection->is_free; };
         for (std::int64_t wait_until = 0;; wait_until = std::min(until, _next_tick_ns)) {
@@ -94,9 +94,11 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     // ---- the loop
 
-    /// Wait for events. A thread with one client and one connection blocks in `recv`, which saves one of three system
-    /// calls. It falls back to the reactor if the response is slow or a deadline is near. So timeouts stay exact, and a
-    /// stop is noticed within `kMaxBlockedNs`.
+    /// Wait for socket events until the time `until`.
+    ///
+    /// A thread with one client and one connection blocks in `recv` instead of polling, which saves one of the three
+    /// system calls per operation. It polls as usual if the response is slow or a deadline is near. Timeouts therefore
+    /// stay exact, and a stop request is noticed within `kMaxBlockedNs`.
     [[nodiscard]] std::span<const loop::Event> wait_for_events(std::int64_t until) {
         static constexpr std::array<loop::Event, 1> kFirstIsReadable{{{loop::kReadable, {.u64 = 0}}}};
         const bool may_block =
@@ -154,7 +156,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
-    /// Send the requests that shared connections have buffered in this pass, and destroy closed connections.
+    /// Send the requests that were buffered during this event loop iteration, and destroy closed connections.
     void flush_all(std::int64_t) {
         assign_connections();
         while (!_to_flush.empty()) {
@@ -375,8 +377,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
-    /// Assign free connections to waiting calls. Does nothing inside `with_connection` or `close`, whose callers run it
-    /// afterwards.
+    /// Assign free connections to the calls that are waiting for one. To avoid reentrancy, this does nothing while a
+    /// connection is being processed or closed; the event loop calls it again afterwards.
     void assign_connections() {
         for (std::size_t steps = 0; !_is_busy && !_matchable.empty() && steps < kMaxMatchesPerPass; ++steps) {
             Pool& pool = _pools[_matchable.back()];
