@@ -38,9 +38,10 @@ __all__ = ["execute_load", "execute_run", "run_and_report"]
 
 _CLOSED_OUTPUT_ERRNOS = (errno.EPIPE, errno.EIO)
 _LONG_RUN_THRESHOLD_WINDOWS = 10_000
-"""The run length, in time-series windows, above which the summary is printed before the reports are saved.
+"""The number of time-series samples above which a run's summary is printed before its reports are saved.
 
-Saving a longer run takes seconds. If the process dies meanwhile, the result can be recovered from the journal file.
+Saving so many samples takes seconds, and the user should not have to wait. If the process dies while saving, ``ycsbpy
+report`` can recover the result from the run's journal file.
 """
 
 
@@ -70,9 +71,9 @@ def execute_run(arguments: BenchArguments, workers: str | None, baseline: Baseli
 
 @contextmanager
 def _print_warnings_on_failure(warnings: Sequence[str], notify: Callable[[str], None]) -> Iterator[None]:
-    """Print the warnings if the block raises ``ClusterError``.
+    """Print the configuration's warnings if the ``with`` block raises ``ClusterError``.
 
-    A warning may explain the failure, such as an unset variable in a password.
+    A warning may explain why connecting failed, for example that the password refers to an unset variable.
     """
     try:
         yield
@@ -105,9 +106,9 @@ def _announce_written_files(job: Job, document: Document, notify: Callable[[str]
 
 
 def _close_journal(job: Job, document: Document, *, was_printed: bool) -> None:
-    """Keep the recovery journal for ``ycsbpy report`` if the result could not be printed; otherwise remove it.
+    """Remove the run's crash-recovery file, or store the final result in it if printing failed.
 
-    If a report was written, the journal has already been removed.
+    ``ycsbpy report`` can then recover the result. If a report file was written, the recovery file is already gone.
     """
     if not was_printed:
         with ignore_first_interrupt():

@@ -61,7 +61,11 @@ STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
 @dataclass
 class ParentProcess:
-    """The pipes to the parent process that started this host. Both are None for a foreground playground."""
+    """The link from a background playground to the process that started it.
+
+    The pipe ``owner_fd`` closes when the parent exits. The pipe ``ready_fd`` carries startup messages to the parent.
+    Both are None for a foreground playground.
+    """
 
     owner_fd: int | None = None
     ready_fd: int | None = None
@@ -378,9 +382,9 @@ class Host:
     # ---- internals ----
 
     def _cancel_data_cleanup(self) -> None:
-        """Stop treating the data files as temporary, if the playground has a tag or its own data folder.
+        """Cancel the deletion of the data files at exit, if the playground is persistent (``--tag`` or ``--data-dir``).
 
-        Until this call, new files are deleted at exit, so that a failed start leaves nothing behind.
+        New files are first scheduled for deletion, so that a failed start leaves nothing behind.
         """
         if self._keeps_data:
             self._supervisor.keep_files()

@@ -56,7 +56,8 @@ def write_marker(folder: Path, topology: Topology) -> None:
 def add_store(folder: Path, store: Instance) -> None:
     """Add a new store to a data folder's ``playground.json`` before the store starts.
 
-    A restart then includes the store even if this start is cancelled. Does nothing if the cluster has never been ready.
+    If the scale-out is interrupted, the next start of the playground still includes the store. Does nothing during the
+    playground's first start, when the file does not exist yet.
     """
     topology = read_marker(folder)
     if topology is not None:

@@ -45,12 +45,15 @@ class Phase(enum.StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Spec:
-    """The settings for a new playground. Ports that are ``None`` are chosen automatically.
+    """The settings for a new playground (a local TiKV cluster). Ports that are ``None`` are chosen automatically.
 
-    ``backend`` is ``auto``, ``tiup``, ``binaries`` or ``minicluster``. ``tag`` names the playground and keeps its data
-    for the next start. ``data_dir`` keeps them in a folder of the user's choice. Without either, the data are deleted
-    when the playground stops. ``region_split_size`` is in bytes; 0 keeps the store's default. ``version`` is the TiKV
-    version for TiUP. ``wait_s`` limits how long the start may take.
+    ``kv`` is the number of TiKV stores. ``backend`` is ``auto``, ``tiup``, ``binaries`` or ``minicluster``. ``tag``
+    names the playground and keeps its data for the next start. ``data_dir`` keeps the data in a folder of the user's
+    choice. Without either, the data are deleted when the playground stops.
+
+    ``region_split_size`` is in bytes; 0 keeps the store's default. ``monitor`` enables the dashboard and the Prometheus
+    files. ``tiup`` is the path of TiUP, and ``version`` is the TiKV version that it runs. ``wait_s`` is the startup
+    timeout.
     """
 
     backend: str = "auto"
@@ -117,9 +120,9 @@ class Instance:
 
     @classmethod
     def from_json(cls, value: Mapping[str, Any]) -> Self:
-        """Parse the result of ``to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for anything else.
+        """Parse the result of ``to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid input.
 
-        Names are checked strictly because folders are named after processes.
+        The process name must look like ``tikv-3``, because it is also used as a folder name.
         """
         parsed = _from_json_with_role(cls, value)
         _check_types(parsed)
@@ -185,7 +188,10 @@ class Topology:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One process in the output of ``playground display``. For a store, ``state`` is PD's ``state_name``."""
+    """One process in the output of ``playground display``.
+
+    ``state`` is a store's state in PD, such as ``Up``. ``ended`` is the exit status, and empty while the process runs.
+    """
 
     name: str
     role: Role
@@ -211,7 +217,7 @@ class Row:
 
 @dataclass(frozen=True, slots=True)
 class Display:
-    """The current state of a playground. ``problem`` is set if PD did not respond."""
+    """The result of ``playground display``: one row per process. ``problem`` is the error if PD did not respond."""
 
     topology: Topology
     rows: tuple[Row, ...]

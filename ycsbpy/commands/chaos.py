@@ -94,10 +94,10 @@ def inject_faults(
     notify: Notify,
     keys: Sequence[bytes] = (),
 ) -> Iterator[FaultInjector]:
-    """Inject the faults from a background thread while the block runs. Paused stores are always resumed.
+    """Inject the faults from a background thread during the ``with`` block. Paused stores are always resumed.
 
-    ``codec`` encodes the tables' keys. ``keys`` are the candidate split points in the first table; the default suits
-    the core workload.
+    ``codec`` encodes the tables' keys for PD. A "split" fault splits a Region of the first table at one of ``keys``, by
+    default ``user10`` to ``user99``.
     """
     injector = FaultInjector(playground, tables, codec, notify, keys)
     thread = threading.Thread(target=injector.run, args=(faults,), name="ycsbpy-chaos")
@@ -115,8 +115,10 @@ async def run_jobs_under_faults(
     job: Job,
     **job_options: Any,
 ) -> Document:
-    """Run ``job`` and ``other_jobs`` concurrently while injecting faults. Return the report of ``job``, with the
-    faults."""
+    """Run ``job`` and ``other_jobs`` concurrently while injecting faults.
+
+    Return the report of ``job``, with the injected faults added to its events.
+    """
     with inject(job_options["notify"]) as injector:
         document, *_ = await asyncio.gather(
             run_job_async(job, **job_options), *(run_job_async(other, stop=job_options["stop"]) for other in other_jobs)

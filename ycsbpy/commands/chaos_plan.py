@@ -47,7 +47,7 @@ _TRANSACTION_PROPERTIES = {"tikv.type": "txn", "txn.retries": "1000"}
 
 
 class ChaosRun(NamedTuple):
-    """A prepared chaos run: the measured job, a function that runs it under faults, and one that adds check results."""
+    """A prepared chaos test. ``executor`` runs ``job`` under faults, and ``add_checks`` then verifies the data."""
 
     job: Job
     executor: JobExecutor
@@ -122,9 +122,9 @@ class ChaosPlan:
 
     @contextmanager
     def prepare_scenario(self, config: Config, notify: Notify) -> Iterator[ChaosRun]:
-        """Start a playground, load a scenario, and yield the prepared run.
+        """Start a local cluster, load a scenario's data, and yield the chaos test, ready to run.
 
-        Raises ``UsageError`` if the scenario has no checks.
+        Raises ``UsageError`` if the scenario defines no function that checks its data.
         """
         require_checks(_with_properties(config, **self._error_tolerant_properties))
         with Playground(self._spec, notify=notify) as playground:

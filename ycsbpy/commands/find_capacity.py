@@ -1,7 +1,8 @@
 """Finds the highest rate at which a cluster meets the SLOs: ``ycsbpy capacity``.
 
-``statistics.capacity_search`` chooses the rates. This module runs each rate as one phase (a *step*) on the open driver,
-and counts the *late* operations: those that miss an SLO.
+The search is a series of *trials* (also called steps), each a short run at one target rate.
+``statistics.capacity_search`` chooses the rates. This module runs the trials on one open driver, and counts the *late*
+operations: those that miss an SLO.
 """
 
 from __future__ import annotations
@@ -68,15 +69,16 @@ __all__ = ["RateSearch", "build_search_job", "capacity_job", "capacity_search", 
 
 _PEAK_RATE_PROBE_S = 2
 _CLIENT_HEADROOM_FACTOR = 4
-"""How many times more clients to start than the target rate would need at low-load latency.
+"""The safety factor for the number of clients in a capacity search.
 
-Latency grows with load, and spare clients are cheap.
+The clients needed for a target rate are estimated from the latency at low load, then multiplied by this factor. Latency
+grows with load, and spare clients are cheap.
 """
 _MIN_CLIENTS, _MAX_CLIENTS, _MAX_THREADS = 64, 4096, 256
 _SATURATED_UTILIZATION, _MAX_SLOWDOWN_RATIO = 0.95, 1.2
 _MAX_MERGED_RATE_RATIO = 1.005
 _WIDE_CONFIDENCE_INTERVAL_RATIO = 1.12
-"""The high/low ratio of the result's confidence interval above which a warning is issued."""
+"""A capacity estimate gets a warning if its upper confidence bound exceeds the lower one by more than this factor."""
 _MAX_SLO_LATENCY_NS = NS_PER_SECOND
 """The largest latency SLO that a capacity search accepts.
 
@@ -100,7 +102,8 @@ def capacity_job(
     driver: DriverBase | None = None,
     workload: Workload | None = None,
 ) -> Job:
-    """Build a capacity search job. Properties that the user did not set are read from the table's manifest."""
+    """Build a capacity search job. Unset properties, such as ``recordcount``, come from the metadata that the load
+    stored."""
     make = partial(build_search_job, database, minutes=minutes, driver=driver, workload=workload)
     return build_run_job(make, database, config, driver) if workload is None else make(config)
 
@@ -108,7 +111,7 @@ def capacity_job(
 def build_search_job(
     database: str, config: Config, minutes: float, *, driver: DriverBase | None = None, workload: Workload | None = None
 ) -> Job:
-    """Build a capacity search job from the configuration alone. Raises ``UsageError`` for invalid settings."""
+    """Build a capacity search job without reading the table's metadata. Raises ``UsageError`` for invalid settings."""
     if not 0 < minutes < math.inf:
         raise UsageError(f"minutes: {minutes} is not a valid duration for a search; write for example 3")
     for name, advice in _OVERRIDDEN_PROPERTIES.items():
@@ -126,10 +129,10 @@ def build_search_job(
 def capacity_search(
     minutes: float = 3.0, executor: JobExecutor | None = None, max_rate: float | None = None
 ) -> JobExecutor:
-    """Return a job executor that searches for the capacity for about ``minutes``.
+    """Return a job executor that spends about ``minutes`` searching for the highest rate that meets the SLOs.
 
-    ``executor`` is the underlying executor, by default ``run_job_async``. No step's target rate exceeds ``max_rate``.
-    The report has the result in ``capacity``, and its phase is the step that ran at the rate found.
+    It wraps ``executor`` (default: ``run_job_async``), and tries no rate above ``max_rate``. Its report has the result
+    in ``capacity``, and the metrics of the trial run closest to that rate.
     """
     if max_rate is not None and not 1 <= max_rate <= MAX_RATE:
         raise UsageError(f"--max-rate: a rate is from 1 to {MAX_RATE:,.0f} operations per second")
@@ -162,7 +165,7 @@ def _report_without_capacity(document: Document) -> Document:
 def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
     """Return the latency and error SLOs. Raises ``UsageError`` if they are unsuitable for a capacity search.
 
-    A throughput SLO is redundant, because the target rate is reached whenever no operations are late.
+    Throughput SLOs are dropped as redundant: a run that falls behind its target rate also misses its latency SLO.
     """
     limits = tuple(slo for slo in slos if slo.figure != "rate")
     for slo in limits:
@@ -179,10 +182,10 @@ def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
 
 @dataclass(slots=True, eq=False)
 class _StepMeasurements:
-    """The measurements of one capacity search step: a short run at one target rate.
+    """The measurements of one trial of a capacity search: a short run at one target rate.
 
-    ``violations`` counts the violations of each SLO. The step's first seconds are a warm-up and are excluded;
-    ``warmup_counts`` has the counts at the end of the warm-up.
+    ``violations`` counts the violations of each SLO. The trial's first seconds are a warm-up and are excluded;
+    ``warmup_counts`` has the operation counts at the end of the warm-up.
     """
 
     rate: float
@@ -212,14 +215,15 @@ class _StepMeasurements:
         return self.percentiles(slo.kind, [rank])[rank]
 
     def missed_slos(self, slos: Sequence[Objective]) -> dict[Objective, SloMissCount]:
-        """Return the SLOs that this step missed, with their violation counts."""
+        """Return the SLOs that were missed at this target rate, with their violation counts."""
         pairs = zip(slos, self.violations, strict=True)
         return {slo: late for slo, late in pairs if late.late > (slo.allowed or 0) * late.total}
 
     def miss_reason(self, slos: Sequence[Objective], displayed_slo: Objective) -> str:
-        """Explain which SLO was missed at this rate, for the progress line.
+        """Explain which SLO was missed at this target rate, for the progress line.
 
-        Return "" if all SLOs were met, or if the latency already shown for ``displayed_slo`` exceeds its limit.
+        Return "" if no explanation is needed: either all SLOs were met, or the line already shows a latency above the
+        limit of ``displayed_slo``.
         """
         reasons = []
         for slo, (late, total) in self.missed_slos(slos).items():
@@ -246,7 +250,8 @@ def _count_slo_violations(slos: Sequence[Objective], series: Mapping[str, Series
 
 
 class _SloViolationCounter(NullObserver):
-    """Passes per-second SLO violation counts to the capacity search, and ends the step once the data suffice."""
+    """Reports each second's SLO violations to the capacity search, and stops a trial run once its rate can be
+    judged."""
 
     def __init__(self, step: SearchStep, search: CapacitySearch, slos: Sequence[Objective]) -> None:
         self.measurements = _StepMeasurements(step.rate, [SloMissCount(0, 0)] * len(slos))
@@ -258,9 +263,9 @@ class _SloViolationCounter(NullObserver):
         """Do nothing: the counter does not need the phase's start time."""
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
-        """Called after each second of a search step, to count its SLO violations. Warm-up seconds are skipped.
+        """Called after each second of a trial run, to count its SLO violations. Warm-up seconds are skipped.
 
-        A final window shorter than half a second is passed to the search only if it contains violations.
+        The last interval may be shorter. Below half a second, the search ignores it unless it contains violations.
         """
         if (start_ns + end_ns) // 2 < self._begin_ns:
             return
@@ -275,9 +280,9 @@ class _SloViolationCounter(NullObserver):
             self.stop.request("the search")
 
     def progress(self, progress: Progress) -> None:
-        """Save the operation counts during the step's warm-up, so that they can be subtracted from its result.
+        """Save the operation counts of a trial run's warm-up, so that they can be subtracted from its result.
 
-        Called after each ``window``.
+        Called once a second, after the ``window`` callback.
         """
         window = progress.window
         if window is not None and (window.start_ns + window.end_ns) // 2 < self._begin_ns:
@@ -285,7 +290,8 @@ class _SloViolationCounter(NullObserver):
 
 
 class _ProgressOnlyObserver(NullObserver):
-    """An observer that forwards only progress. Problems are dropped, because a search overloads on purpose."""
+    """An observer that forwards progress but drops warnings, because a capacity search overloads the database on
+    purpose."""
 
     def __init__(self, observer: Observer) -> None:
         self._observer = observer
@@ -295,7 +301,7 @@ class _ProgressOnlyObserver(NullObserver):
 
 
 class _StepRunner:
-    """Runs the phases of a capacity search: a short run at full speed, then one step per target rate."""
+    """Runs the workload for a capacity search: briefly at full speed, then once at each target rate to try."""
 
     def __init__(self, run: PhaseRunner, request: PhaseRequest, notify: Notify) -> None:
         plan, driver = request.plan, request.driver
@@ -328,7 +334,8 @@ class _StepRunner:
         return await self._run_phase(replace(self._order, plan=plan))
 
     async def run(self, step: SearchStep, counter: _SloViolationCounter) -> Summary:
-        """Run the workload at a search step's target rate. ``counter`` or the user may stop it early."""
+        """Run the workload at one target rate. ``counter`` ends the run early once it has enough data, and so does
+        Ctrl-C."""
         self._steps_started += 1
         seed = self._plan.arrival_seed
         self.clients = max(
@@ -354,9 +361,10 @@ class _StepRunner:
         return summary if self.stop.reason else replace(summary, stopped_by="")  # stopping early is normal
 
     def is_limited_by_client_count(self, summary: Summary) -> bool:
-        """Return whether the number of clients limited the throughput.
+        """Return whether too few clients, rather than the database, limited the throughput.
 
-        This is the case if the count is at its maximum, all clients were busy, and service times were as at low load.
+        This is the case if no more clients can be added, all were busy, and the database responded about as fast as at
+        low load.
         """
         total = summary.series.get(TOTAL)
         if total is None or self.clients < self._max_clients or not total.service.total:
@@ -384,9 +392,10 @@ class _StepRunner:
         return summary
 
     async def _reseeded_workload(self) -> Workload:
-        """Return the workload with a new seed, so that a step does not benefit from keys cached by the previous one.
+        """Return the workload with a new seed, so that a trial run does not benefit from keys that the previous one
+        cached.
 
-        Inserts continue after all existing records.
+        The returned workload inserts new records after all existing ones.
         """
         workload = self._workload
         fresh = workload
@@ -402,9 +411,9 @@ class _StepRunner:
 
 
 class RateSearch:
-    """Runs a capacity search in place of a job's measured phase.
+    """Searches for the highest rate that meets the SLOs, in place of a job's normal run.
 
-    Calling the object tests a series of target rates, and returns the summary of the one closest to the capacity.
+    Calling the object tries a series of target rates, and returns the summary of the trial closest to the result.
     """
 
     def __init__(
@@ -467,9 +476,9 @@ class RateSearch:
         return result if limiting is None else replace(result, diagnosis=self._diagnose_with_slos(limiting))
 
     def _diagnose_with_slos(self, step: Summary) -> Diagnosis | None:
-        """Redo a search step's bottleneck diagnosis, focusing on the operations that missed their SLOs.
+        """Diagnose a trial run's bottleneck again, focusing on the operations that missed their SLOs.
 
-        The first diagnosis could not do so, because steps run without SLOs.
+        The trial's own diagnosis ignores the SLOs, because the search does not pass them to the runner.
         """
         known = step.diagnosis
         if known is None or not known.breakdowns:
@@ -478,8 +487,10 @@ class RateSearch:
         return diagnose_recorded(judged, known)
 
     def _lowest_rate_failing_step(self, rate: float) -> Summary | None:
-        """Return the step with the lowest target rate, from ``rate`` up, that missed an SLO, to diagnose the
-        bottleneck."""
+        """Return the summary of the lowest-rate trial that missed an SLO, ignoring trials below ``rate``.
+
+        That trial shows which bottleneck limits the capacity.
+        """
         missed = [done for done in self._completed_steps if done[0].rate >= rate and not self._meets_slos(done[0])]
         return min(missed, key=lambda done: done[0].rate)[1] if missed else None
 
@@ -487,7 +498,7 @@ class RateSearch:
         return not step.missed_slos(self._slos)
 
     def _format_step(self, step: _StepMeasurements) -> str:
-        """Format a step's progress line: its rate, its latency, and whether it met the SLOs."""
+        """Format the progress line for one tested rate: the rate, its latency, and whether it met the SLOs."""
         displayed_slo = _displayed_slo(self._slos)
         reason = step.miss_reason(self._slos, displayed_slo)
         result = "met" if self._meets_slos(step) else "missed" + f": {reason}" * bool(reason)
@@ -522,8 +533,8 @@ class RateSearch:
     def _curve_points(self, slo_index: int, nearest: _StepMeasurements) -> tuple[CapacityPoint, ...]:
         """Build the points of the latency-versus-rate curve, sorted by rate.
 
-        Steps with nearly the same rate and the same outcome are merged. ``nearest``, the step closest to the capacity,
-        is never merged, so that its point matches the metrics that the report shows for it.
+        Trials at nearly the same rate are merged if both met or both missed the SLOs. ``nearest``, the trial closest to
+        the capacity, is never merged, so that its point matches the metrics in the report.
         """
         joined: list[_StepMeasurements] = []
         for step, _ in sorted(self._completed_steps, key=lambda done: done[0].rate):
@@ -549,7 +560,8 @@ class RateSearch:
         )
 
     def _summarize_step(self, step: _StepMeasurements, full_summary: Summary, plan: PhasePlan) -> Summary:
-        """Summarize a search step without its warm-up seconds, which ``full_summary`` includes.
+        """Return the summary of one trial run of the capacity search, with the warm-up subtracted from
+        ``full_summary``.
 
         The summary reports a problem if more operations failed than the user's ``plan`` allows.
         """
@@ -576,10 +588,10 @@ def _displayed_slo(slos: Sequence[Objective], limiting_index: int = 0) -> Object
 
 
 def _with_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
-    """Report bugs in the scenario script as fatal problems of the search's initial full-speed run.
+    """Mark a capacity search's initial run (``probe``) as failed if the user's scenario script has bugs.
 
-    That run tolerates all errors, so the error limit of the user's ``plan`` is applied here. If it is exceeded, the
-    script errors replace the run's warnings.
+    The probe runs without an error limit, so the limit in the user's ``plan`` is checked here. If script errors exceed
+    that limit, they replace the warnings in the returned summary.
     """
     if script_errors := find_script_errors(plan, probe):
         return replace(probe, problems=worst_first((*script_errors, *(one for one in probe.problems if one.exit_code))))
@@ -597,7 +609,7 @@ def _no_success_problem(summary: Summary) -> Problem:
 
 
 def _no_result_problem(limit: Limit, last: Summary) -> Problem:
-    """Return the problem that explains why the search completed no step."""
+    """Return the error for a capacity search that ended before it had fully tested any rate."""
     if limit is Limit.CLIENT:
         return replace(_client_limit_problem(last), exit_code=RunError.exit_code)
     return _NO_RATE_TESTED_PROBLEM
@@ -614,7 +626,10 @@ def _client_limit_problem(step: Summary) -> Problem:
 
 
 def _result_problems(capacity: Capacity, estimate: SearchResult, minutes: float, last: Summary) -> Iterator[Problem]:
-    """Yield the warnings and errors that qualify a search's result. ``last`` is the summary of the last step."""
+    """Yield warnings and errors about a capacity estimate, such as a wide confidence interval.
+
+    ``last`` is the summary of the last trial run.
+    """
     longer = f"--minutes {3 * minutes:g}"
     if capacity.limit is Limit.INTERRUPT:
         found = "the result is the best rate found before the interruption"

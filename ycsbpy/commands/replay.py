@@ -47,13 +47,13 @@ if TYPE_CHECKING:
 __all__ = ["replay_job"]
 
 _ASSUMED_MAX_RATE = 300_000
-"""The assumed maximum operations per second, used to decide how much of a trace to read.
+"""The assumed maximum operations per second, used to decide how much of a trace a timed replay must read.
 
-A faster run repeats the operations, with a warning.
+A faster replay runs out of operations, starts again from the first one, and prints a warning.
 """
 _MIN_RATE = 0.001
 _READ_AHEAD_OPERATIONS = 10_000
-"""The number of extra operations to read ahead, because timestamps may be out of order."""
+"""How many trace operations to read beyond the replay's expected end, because timestamps may be out of order."""
 _PREVALIDATED_OPERATIONS = 50_000
 """The number of operations validated up front when a trace is streamed during the run."""
 _MIN_KEY_WAITS_TO_WARN, _KEY_WAIT_WARNING_FRACTION = 100, 0.1
@@ -72,10 +72,11 @@ def replay_job(
     driver: DriverBase | None = None,
     notify: Notify = lambda _: None,
 ) -> Iterator[Job]:
-    """Read a trace from one or more files, and yield the job that replays it.
+    """Read a trace from one or more files, and yield the job that replays it. Raises ``UsageError``.
 
-    ``speed`` is a multiple of the recorded speed. ``preload`` first writes the records that the trace accesses before
-    inserting them; ``keep_misses`` excludes those that were missing during recording. Raises ``UsageError``.
+    ``speed`` is a multiple of the recorded speed. With ``preload``, the job first creates the records that the trace
+    expects to exist. With ``keep_misses``, the preload skips records that were also missing when the trace was
+    recorded.
     """
     files = trace_paths(trace)
     _validate_options(config, speed, keep_misses_without_preload=keep_misses and not preload)
@@ -200,7 +201,10 @@ def _max_operations(limits: RunSettings) -> float:
 
 
 def _recorded_schedule(reader: TraceReader, store: TraceStore, speed: float | None) -> TraceSchedule | None:
-    """Sort the trace's operations and return their schedule, or None without usable timestamps or a ``speed``."""
+    """Sort the trace's operations by time, and return when each is due at ``speed`` times the recorded speed.
+
+    Return None if ``speed`` is None or the trace has no usable timestamps.
+    """
     if reader.first_unordered:
         store.sort()
     if speed is None or store.times()[0] is None:

@@ -106,7 +106,10 @@ def verify_data(
 
 
 def _merge_results(results: Sequence[Verification], expected_records: ExpectedRecords) -> Verification:
-    """Merge the verification results of all record ranges. The text begins with any warning about absent records."""
+    """Merge the verification results of all record ranges into one.
+
+    If some records were expected to be absent, the warning about them comes first in the summary text.
+    """
     texts, error = [result.text for result in results], results[-1].error
     if len(expected_records.range_configs) > 1:
         starts = (part.integer("insertstart") for part in expected_records.range_configs)
@@ -199,7 +202,10 @@ def _verification_error(check: Callable[[Document, int], object], document: Docu
 
 
 def _format_record_counts(document: Document, count: int) -> str:
-    """Summarize how many of ``count`` records were found. If values are verified, missing records count as wrong."""
+    """Summarize how many of ``count`` records were found, missing or unreadable.
+
+    With ``dataintegrity``, missing records and wrong values are reported as one number.
+    """
     phase = document.phases[-1]
     ended, wrong = phase.accounting, phase.integrity_violations
     good = f"{ended.ok:,} of {format_count(count, 'record')} {'is' if count == 1 else 'are'}"

@@ -43,7 +43,7 @@ def check_history(file: Path, show: Callable[[str], None]) -> str:
 
 
 def _format_calls(calls: Sequence[HistoryCall]) -> list[str]:
-    """Format calls in order of start time, with times relative to the first call."""
+    """Format recorded reads and writes, one per line, with start and end times relative to the first one."""
     origin = calls[0].began_ns
     lines = []
     for call in calls:

@@ -64,17 +64,19 @@ REPLICATION_TIMEOUT_S = 120.0
 STOP_GRACE_S = 30.0
 STALL_TIMEOUT_S = 60.0
 MIN_WINDOW_S = 0.5
-"""The minimum length of a measurement window, in seconds. Shorter ones have too few operations to compare."""
+"""The shortest sampling interval included in the scale-out metrics. Shorter ones have too few operations to compare."""
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The settings of a walk. ``spec`` describes the initial cluster.
+    """The settings of ``walk``, which runs TiKV's scale-out tutorial. ``spec`` describes the initial cluster.
 
     ``records`` is the size of the first load. ``more_records`` is the size of the second, which starts again at the
-    first key, as in the tutorial. ``add`` is the number of stores to add, and ``timeout_s`` limits the time for
-    balancing. The workload runs for ``before_s`` seconds before stores are added, to measure the latency for
-    comparison.
+    first key, as in the tutorial. ``add`` is the number of stores to add. The workload first runs for ``before_s``
+    seconds, to measure a baseline latency.
+
+    ``timeout_s`` limits the time for balancing. ``tolerance`` is the allowed difference between the stores' Region
+    counts, as a fraction of their mean. ``keep`` leaves the cluster running at the end.
     """
 
     spec: Spec = field(default_factory=Spec)
@@ -114,7 +116,10 @@ class Step:
 
 @dataclass(slots=True)
 class Proof:
-    """The results of ``walk``. ``error`` is set if a step failed. ``timeline`` has PD's Region counts over time."""
+    """The results of the scale-out tutorial (``walk``).
+
+    ``error`` is set if a step failed. ``timeline`` has PD's Region counts over time.
+    """
 
     plan: Plan
     steps: list[Step] = field(default_factory=list)
@@ -399,8 +404,8 @@ def _snapshot_info(snapshot: Snapshot) -> dict[str, Any]:
 def scale_out_metrics(phase: Summary, timeline_began_at: float, joined_s: float) -> dict[str, Any]:
     """Summarize the workload during scale-out: operation counts and service times, in total and per second.
 
-    Service times are in microseconds, and ``None`` for a second without successes. ``at_s`` and ``joined_s`` are
-    relative to the timeline's start, whose Unix time is ``timeline_began_at``.
+    Service times are in microseconds, and ``None`` for a second without successes. ``joined_s`` is when the new stores
+    were added. Like each ``at_s`` in the result, it counts seconds from the Unix time ``timeline_began_at``.
     """
     ended = phase.accounting
     began_s = phase.started_wall_ns / NS_PER_SECOND - timeline_began_at

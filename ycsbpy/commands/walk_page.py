@@ -1,6 +1,7 @@
-"""The report of a walk as one HTML page: latency while stores joined, the steps, and the distribution of Regions.
+"""Renders the HTML report of ``ycsbpy walk``, TiKV's scale-out tutorial.
 
-The page is a single file, so it can be mailed and archived.
+The page shows the latency while stores joined, each step's result, and the distribution of Regions. It is a single
+file, so it can be mailed and archived.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ COLUMN_TITLE_BY_STEP = {
     "replication again": "After the second load",
     "scale out": "After the scale-out",
 }
-"""The column titles of the tutorial steps after which the Region distribution is shown."""
+"""Maps a tutorial step to its column title in the table of Region replicas per store. Other steps have no column."""
 
 
 def walk_report(result: Proof) -> str:

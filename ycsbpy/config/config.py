@@ -115,7 +115,7 @@ class Config:
     files: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
-    """The unknown properties, except those that serve as variables through a ``${name}`` reference."""
+    """The names of unknown properties that no ``${name}`` reference uses, and so may be typos."""
 
     def value(self, name: str) -> Value | None:
         """Return the value of a property, or None if it is unset."""
@@ -132,6 +132,7 @@ class Config:
         return None if self.value(name) is None else self.integer(name)
 
     def number(self, name: str) -> float:
+        """Return the value of a numeric property as a float."""
         value = self.value(name)
         if type(value) is not int and type(value) is not float:
             raise _wrong_type_error(name, value, "a number")
@@ -160,6 +161,7 @@ class Config:
         return value
 
     def interval(self, name: str = "measurement.interval") -> MeasurementInterval:
+        """Return the parsed value of ``measurement.interval``."""
         value = self.value(name)
         if not isinstance(value, MeasurementInterval):
             raise _wrong_type_error(name, value, "an interval")
@@ -176,6 +178,7 @@ class Config:
         return self.settings[name].where
 
     def rank(self, name: str) -> Rank:
+        """Return the precedence of the source that set a property, such as a file or a flag."""
         return self.settings[name].rank
 
     def was_set(self, name: str) -> bool:
@@ -249,9 +252,9 @@ class Config:
 
 
 class ServerHostProperty(Property):
-    """The host property of a database whose standard clients also read environment variables and option files.
+    """A host property whose default can come from the database client's environment variables or option files.
 
-    A URL may omit the host. The resulting empty value leaves the property unset.
+    If a connection URL omits the host, the property stays unset, so that such a default applies.
     """
 
     def apply_client_defaults(self, config: Config, *, is_url: bool) -> Config:
@@ -270,15 +273,19 @@ def load_config(
     extra: Sequence[Property] = (),
     as_go_ycsb: bool = False,
 ) -> Config:
-    """Build the configuration of a command.
+    """Build the configuration of a command from property files, overrides and flags.
 
-    `files` are the arguments of ``-P``, `overrides` those of ``-p`` (``name=value``), and `flags` the values of other
-    flags by the name of the property that each sets. `arguments` are Python values with the rank of overrides;
-    ``None`` sets nothing. `user_file` has the lowest rank. Strings may be ``Placed``. With `lenient`, unknown
-    properties cause warnings instead of errors. `extra` are properties of the selected driver, or a version of
-    ``tikv.driver`` with more choices. `as_go_ycsb` makes go-ycsb's keys, lines and workload values the defaults.
-    Raises ``UsageError``, or its subclasses ``PropertyError`` and ``NotSupportedError``, for the first invalid input,
-    and ``DriverError`` if `extra` conflicts with known properties.
+    - `files`, `overrides`: the arguments of ``-P``, and those of ``-p`` (``name=value``).
+    - `flags`: the values of other flags, keyed by the property that each sets.
+    - `arguments`: Python values with the same precedence as `overrides`. ``None`` sets nothing.
+    - `user_file`: the user's defaults, which have the lowest precedence.
+    - `lenient`: warn about unknown properties instead of failing.
+    - `extra`: the selected driver's properties, or a version of ``tikv.driver`` with more choices.
+    - `as_go_ycsb`: default to go-ycsb's key format, output format and workload values.
+
+    Pass a string as ``Placed`` to name its origin in error messages. Raises ``UsageError``, or its subclasses
+    ``PropertyError`` and ``NotSupportedError``, for the first invalid input, and ``DriverError`` if `extra` conflicts
+    with known properties.
     """
     warnings: list[str] = []
     hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHostProperty)}
@@ -357,7 +364,10 @@ def _resolve_files(files: Sequence[str]) -> Iterator[tuple[Path, str]]:
 
 
 def _split_file_list(argument: str) -> list[str]:
-    """Split a ``-P`` argument such as ``a,b`` or ``=a`` into file names, unless a file has exactly that name."""
+    """Split a comma-separated ``-P`` argument into file names, and drop the ``=`` of ``-P=file``.
+
+    An argument that names an existing file is left unchanged.
+    """
     if os.access(os.path.expanduser(argument.replace("\0", "")), os.F_OK):  # noqa: PTH111  this one raises nothing
         return [argument]
     names = [Placed(name, _origin_of(argument, "-P")) for name in argument.removeprefix("=").split(",") if name]
@@ -546,16 +556,20 @@ def _build_config(
 
 
 def _instantiate_wildcard(wildcard: Property, item: _RawSetting) -> Property:
-    """Create a concrete property from a wildcard such as ``mysql.session.*``, so that reports and sweeps show it."""
+    """Define a property for one name that matches a wildcard such as ``mysql.session.*``.
+
+    With its own definition, the setting appears in reports and sweeps.
+    """
     member, prefix = copy.copy(wildcard), wildcard.name.removesuffix("*")
     object.__setattr__(member, "name", prefix + item.name[len(prefix) :])  # the driver decides which names are valid
     return member
 
 
 def _has_secret(item: _RawSetting, entry: Property | None) -> bool:
-    """Return whether a property's value holds a secret, so that messages must not quote its ``${name}`` references.
+    """Return whether a property's value contains a secret that messages must not reveal.
 
-    What looks like a reference may be part of a password. A value that is just one reference is safe to quote.
+    A password may happen to contain ``${abc}``, which a warning about unset variables would print. A value that is
+    exactly one ``${name}`` reference does not count as a secret.
     """
     if [item.text] == [f"${{{name}}}" for name in find_references(item.text)]:
         return False
@@ -609,7 +623,8 @@ def _with_implied_recordcount(config: Config) -> Config:
 
 
 def _with_go_ycsb_workload_warning(config: Config) -> Config:
-    """Add a warning, under a go-ycsb profile, if a built-in workload differs from go-ycsb's file of the same name."""
+    """Warn a user who asked for go-ycsb compatibility if a built-in workload differs from go-ycsb's file of that
+    name."""
     if "go-ycsb" not in (config.value("profile"), config.value("outputprofile")):
         return config
     for workload, values in go_ycsb.WORKLOAD_OVERRIDES.items():

@@ -65,7 +65,10 @@ def means_default(entry: Property, text: str) -> bool:
 
 
 def normalize_disabled_value(name: str, text: str) -> str:
-    """Convert a zero or negative number, which means "off" in go-ycsb, to ycsbpy's value. Other text is unchanged."""
+    """Translate go-ycsb's way of disabling a setting, zero or a negative number, to ycsbpy's equivalent.
+
+    For example, ``batch.size=0`` becomes ``1``. Other values are returned unchanged.
+    """
     number = text.strip()
     is_off = number == "0" or (number.startswith("-") and number[1:].isdecimal())
     return _OFF_VALUE_BY_PROPERTY.get(name, text) if is_off else text

@@ -101,9 +101,9 @@ _MIN_SUBSTRING_SECRET_LENGTH = 7
 
 _known_secrets: set[str] = set()
 _known_non_secrets: set[str] = set()
-"""Text that looks like the password in ``user:password@host``, but came from a label or key prefix.
+"""Strings that are exempt from masking although they look like the password in ``user:password@host``.
 
-Messages show such text unmasked.
+They come from harmless properties, such as a run's label or a key prefix.
 """
 
 
@@ -178,9 +178,9 @@ def masked(name: str, text: str) -> str:
 
 
 def legacy_masked(name: str, text: str) -> str:
-    """Mask a value by the broader rule of earlier releases.
+    """Mask a property's value exactly as earlier releases did, which hid more than is hidden now.
 
-    The rule must not change, because values that those releases stored must still be recognised.
+    The result is compared with masked values that those releases stored, so this function must not change.
     """
     if _SECRET_NAME_PATTERN.search(name):
         return MASK if text else ""
@@ -251,7 +251,7 @@ def _mask_known_secrets(text: str) -> str:
 
 
 def _mask_truncated_secrets(text: str) -> str:
-    """Mask the leading part of a secret that remains before the ellipsis of a truncated text."""
+    """Mask a secret that was cut short by truncation, such as ``hunt…`` for ``hunter2``."""
     *parts, last = re.split(r"""(['"]?…)""", text)
     for index in range(0, len(parts), 2):
         part = parts[index]

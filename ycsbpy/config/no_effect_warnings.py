@@ -1,6 +1,7 @@
 """Warnings about settings that have no effect.
 
-Reports store the names of such settings, so that a sweep does not declare one of their values the best.
+Reports store the names of such settings. If ``ycsbpy sweep`` varies one of them, any difference is noise, so no value
+is declared the best.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Identifies where a setting came from, for code whose behaviour depends on the source.
 
-``Config.origin`` returns a label for messages, such as ``workloada:12``. A label that code must recognise is a member
-of ``Origin`` or a ``FileOrigin``. Compare members with ``is`` and read fields, so that any label can be reworded.
+``Config.origin`` returns a label for messages, such as ``workloada:12``. Code must not parse a label, because its
+wording may change. Instead, compare it with a member of ``Origin`` using ``is``, or read the fields of a
+``FileOrigin``.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ class Origin(StrEnum):
     DEFAULT_BATCH_SIZE = "the size of the load"
     """A ``batch.size`` that was chosen automatically."""
     DETECTED_SIZE = "the contents of the tables"
-    """A value that the scenario's ``find_size`` function read from existing tables."""
+    """Marks a size setting that the scenario detected from the tables that are already loaded."""
     PARTIAL_LOAD = "a load in parts"
     """A default that applies because the load is split among several commands."""
     USER_TABLES = "your tables"
@@ -35,7 +36,7 @@ class Origin(StrEnum):
     RESUME = "--resume"
     """A value that a resumed load restored from its checkpoint."""
     RESUME_REWRITE = "--resume, which repeats records"
-    """The ``insertcount`` of a resumed scenario load that rewrites records which may already exist."""
+    """Marks the ``insertcount`` set by ``--resume`` when a scenario's load must write some records a second time."""
 
 
 class FileOrigin(str):

@@ -21,8 +21,12 @@ _MAX_PERCENTILE_DIGITS = 12
 
 @dataclass(frozen=True, slots=True)
 class OutputSettings:
-    """The settings for output. File names are as the user wrote them. An empty name means standard output for tables
-    and raw lines, and no file for everything else."""
+    """The formats and files in which a job's results are written.
+
+    ``raw`` enables one latency line per operation. These lines go to ``raw_file``, and result tables to
+    ``tables_file``; for both, an empty name means standard output. Any other empty name disables its file, such as
+    ``hlog``, the HdrHistogram log. Names are kept as the user wrote them.
+    """
 
     style: str = "plain"
     """The style of tables: ``plain``, ``table`` or ``json``."""

@@ -81,7 +81,8 @@ class Property:
     extensible: bool = False
     """Whether a driver may redefine this property, for example to add choices (``load_config(extra=…)``)."""
     secret: bool = False
-    """Whether the value is always masked. Names such as ``db.password`` imply this."""
+    """Whether the value is always masked in output. A property named like ``db.password`` is masked even without
+    this."""
     affects_result: bool = True
     """Whether the property affects measurements. If so, a comparison points out runs with different values."""
 
@@ -97,8 +98,10 @@ class Property:
                 raise ValueError(f"{self.name}: its default {error}") from None
 
     def parse(self, text: str) -> Value:
-        """Parse `text` as a value of this property. A ``ValueError``'s message is worded to follow the property
-        name."""
+        """Parse `text` as a value of this property.
+
+        Raises ``ValueError`` with a message such as "is empty", to which the caller prepends the property's name.
+        """
         if self.aliases:
             text = current_driver_name(text.strip()) if self.name == "tikv.driver" else text.strip()
             text = next((value for alias, value in self.aliases if alias.lower() == text.lower()), text)

@@ -30,7 +30,7 @@ _PROPERTY_SYNONYMS = {
     "tikv.conncount": ("connections",),
 }
 _MIN_SIMILARITY = 0.7
-"""The minimum similarity for a suggestion. Below it, names share only a few letters, like ``smile`` and ``silence``."""
+"""The minimum difflib ratio for a "did you mean" hint. It rules out pairs such as ``smile`` and ``silence``."""
 _MIN_TYPO_SIMILARITY = 0.85
 _SEPARATOR_PATTERN = re.compile(r"[._-]")
 
@@ -131,7 +131,10 @@ def guess_property(name: str, table: Mapping[str, Property]) -> str:
 
 
 def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
-    """Return a hint if ``name`` is another client's name for one of the driver properties in ``extra``."""
+    """Suggest the driver property for a name from another client, such as JDBC's ``db.passwd``, or return "".
+
+    ``extra`` has the selected driver's properties.
+    """
     if advice := _JAVA_YCSB_PROPERTY_HINTS.get(name):
         return f"; {advice}"
     prefix, _, option = name.partition(".")
@@ -154,7 +157,10 @@ def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence
 
 
 def _option_synonyms(option: str) -> tuple[str, ...]:
-    """Return the names that ycsbpy's drivers may use for another client's option, without the database prefix."""
+    """Return ycsbpy's possible names for another client's connection option, such as ``db`` for ``dbname``.
+
+    The names have no driver prefix such as ``mysql.``.
+    """
     for pattern, options in _TLS_OPTION_SYNONYMS.items():
         if re.fullmatch(pattern, _strip_separators(option)):
             return options

@@ -93,8 +93,8 @@ class WorkloadSettings:
     writeallfields: bool
     dataintegrity: bool
     strict: bool = False
-    """Whether each row carries a stamp that identifies its write (``dataintegrity=strict``). Writes replace whole
-    rows."""
+    """Whether ``dataintegrity=strict`` is set. Each write then replaces the whole record, and embeds its own ID for
+    later verification."""
     compressibility: float = 0.0
     keyprefix: str = "user"
     zeropadding: int = 1
@@ -161,7 +161,8 @@ class WorkloadSettings:
         return len(self.fieldnames) * (self.fieldlength if self.fieldlengths is None else self.fieldlengths.max_length)
 
     def source_arguments(self) -> dict[str, Any]:
-        """Return the keyword arguments for ``OperationSource``, except the seed. They are named like the fields."""
+        """Return these settings as keyword arguments for the native operation generator, ``OperationSource``, without a
+        seed."""
         others = ("table", "fieldlengths", "strict", "go_ycsb_values", "warnings", "has_mix")
         arguments = {field.name: getattr(self, field.name) for field in fields(self) if field.name not in others}
         lengths = self.fieldlengths
@@ -204,7 +205,7 @@ class RunSettings:
     pre_split: int = 1
     """The number of Regions to pre-split the table into before a load; 0 to derive it from the data size."""
     give_up_seconds: float = 60.0
-    """A phase ends after this time without a successful operation; 0 for never."""
+    """How long a load or run continues without any successful operation before it aborts; 0 for no limit."""
     stages: tuple[Stage, ...] = ()
     """The stages that ramp the target rate; empty for a constant rate."""
     arrivals: str = "uniform"
@@ -353,9 +354,9 @@ def _check_transactions(config: Config) -> None:
 
 
 def _key_order(config: Config) -> str:
-    """Return the key order for ``OperationSource``.
+    """Return the ``insertorder`` for the key generator, with go-ycsb's variant of ``hashed`` if that profile is set.
 
-    go-ycsb hashes a number's bytes in big-endian order, and Java YCSB in little-endian order.
+    go-ycsb hashes a record number's bytes in big-endian order, and Java YCSB in little-endian order.
     """
     order = config.text("insertorder")
     return "hashed-big-endian" if order == "hashed" and config.text("profile") == "go-ycsb" else order
@@ -388,7 +389,10 @@ def conflict_error(config: Config, reason: str, *names: str) -> PropertyError:
 
 
 def with_related_properties(names: tuple[str, ...], error: PropertyError) -> PropertyError:
-    """Record in ``error`` that changing one of the properties ``names`` could also fix it, and return the error."""
+    """Attach the names of other properties that contribute to a configuration error, and return the error.
+
+    Changing any of them could fix the error.
+    """
     error._properties += names  # noqa: SLF001  ours
     return error
 
@@ -504,7 +508,10 @@ def _start_at_ns(config: Config) -> int | None:
 
 
 def _proportions(config: Config) -> tuple[float, ...]:
-    """Return the weights of the operation mix. If all are 0, which only a load accepts, use reads as a placeholder."""
+    """Return the weights of the operation mix.
+
+    A load may set all weights to 0, because it ignores them. A read-only mix is then returned as a placeholder.
+    """
     weights = tuple(config.number(name) for name in PROPORTION_PROPERTIES)
     return weights if any(weights) else (1.0, *weights[1:])
 
@@ -579,9 +586,9 @@ def _check_strict_integrity(config: Config) -> None:
 
 
 def _max_key_bytes(config: Config) -> int:
-    """Return the maximum key length that TiKV accepts.
+    """Return the length of the longest key that fits TiKV's size limit after encoding.
 
-    TiKV's limit includes the keyspace prefix and, for transactions, an encoding of 9 bytes per 8 plus a terminator.
+    API V2 adds a 4-byte keyspace prefix. Transactions encode every 8 bytes as 9, and add a terminator.
     """
     max_length = MAX_KEY_BYTES // 9 * 8 - 1 if config.text("tikv.type") == "txn" else MAX_KEY_BYTES
     return max_length - 4 if config.text("tikv.apiversion") == "V2" else max_length

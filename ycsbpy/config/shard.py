@@ -44,8 +44,10 @@ class Shard:
         return (total - self.index + self.count - 1) // self.count
 
     def global_numbers(self, first: int, count: int) -> range:
-        """Map ``count`` of this shard's operations, from its ``first`` on, to their sequence numbers in the whole
-        job."""
+        """Convert ``count`` shard-local operation numbers, starting at ``first``, to their numbers in the whole job.
+
+        For example, operations 0, 1 and 2 of shard 1/4 are operations 1, 5 and 9 of the job.
+        """
         return range(self.index + first * self.count, self.index + (first + count) * self.count, self.count)
 
 

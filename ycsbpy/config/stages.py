@@ -26,7 +26,10 @@ class Stage(NamedTuple):
 
 
 def parse_stages(items: Sequence[str]) -> tuple[Stage, ...]:
-    """Parse ``LENGTH:RATE`` for each stage. Stages of 0 seconds are joined with the next one. Raises ``ValueError``."""
+    """Parse ``LENGTH:RATE`` items, such as ``30s:1000``, into ramps of the target rate. Raises ``ValueError``.
+
+    An item of 0 seconds only sets the rate at which the next ramp starts.
+    """
     stages: list[Stage] = []
     rate = 0.0
     for item in items:

@@ -81,7 +81,8 @@ class AllowedErrors:
     percent: float | None = None
 
     def allows(self, errors: int, started: int) -> bool:
-        """Return whether `errors` failed or unknown operations out of `started` are within the limit."""
+        """Return whether `errors` out of `started` operations are within the limit. Unknown outcomes count as
+        errors."""
         if self.percent is None:
             return errors <= self.count
         return errors * 100 <= self.percent * started
@@ -118,7 +119,10 @@ _MAX_NUMBER_CHARS = 64  # int() has a limit as well
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """The allowed `choices`, or inclusive limits of a number or of the length of a text or list."""
+    """The constraints on a property's value: allowed `choices`, or an inclusive range.
+
+    For a string or list, the range limits its length.
+    """
 
     choices: Sequence[str] = ()
     minimum: float | None = None
@@ -126,9 +130,9 @@ class Bounds:
 
 
 def parse_value(kind: Kind, text: str, bounds: Bounds = Bounds()) -> Value:
-    """Parse `text`. Raises ``ValueError`` with the problem and, if possible, a correct value.
+    """Parse a property's text as the type `kind`. Surrounding white space is removed, except for ``Kind.TEXT``.
 
-    Surrounding white space is removed, except for texts.
+    Raises ``ValueError`` with the reason and, if possible, a suggested correction.
     """
     text = str.__str__(text)  # native code rejects subclasses of str, such as Placed or enum members
     return _PARSERS[kind](text if kind is Kind.TEXT else text.strip(), bounds)

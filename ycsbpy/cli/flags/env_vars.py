@@ -75,7 +75,10 @@ def list_env_vars(command: click.Command) -> list[str]:
 
 
 def with_env_origin(name: str, value: str) -> str:
-    """Return a flag's value, marked with the name of its environment variable if it came from there."""
+    """Return a flag's value, tagged with the environment variable that supplied it, if any.
+
+    An error about the value can then name the variable instead of the flag.
+    """
     ctx = click.get_current_context()
     if ctx.get_parameter_source(name) is not ParameterSource.ENVIRONMENT:
         return value

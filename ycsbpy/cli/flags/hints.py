@@ -56,7 +56,10 @@ _FLAG_SYNONYMS = {
     "--dbname --database --db-driver --url --server "
     "--driver",
 }
-"""Maps ycsbpy's flags to their equivalents in other tools. A short flag is listed only if the tools agree on it."""
+"""Maps ycsbpy's flags to their equivalents in other benchmark tools, for hints after an unknown flag.
+
+A short flag is listed only if it means the same in all those tools.
+"""
 _FLAG_SYNONYMS_BY_SCENARIO = {
     "tpcc": {"--threads": "-T", "-p warehouses=N": "-s --scale --table-size --warehouses", _SUGGEST_URL: "-d -D"},
     "tpcb": {
@@ -66,7 +69,10 @@ _FLAG_SYNONYMS_BY_SCENARIO = {
         "-p test=select_only": "-S --select-only",
     },
 }
-"""Flag equivalents that depend on the scenario: go-tpc's and sysbench-tpcc's for tpcc, and pgbench's for tpcb."""
+"""Maps a built-in scenario to flag synonyms that apply only to it, for hints after an unknown flag.
+
+``tpcc`` has the flags of go-tpc and sysbench-tpcc, and ``tpcb`` those of pgbench.
+"""
 _AMBIGUOUS_SHORT_FLAGS = {
     "-T": {"go-tpc": "--threads", "pgbench": "--duration"},
     "-t": {"pgbench": "-p operationcount=N with the total of all clients"},
@@ -75,7 +81,7 @@ _AMBIGUOUS_SHORT_FLAGS = {
 }
 """Short flags whose meaning differs between benchmark tools, with ycsbpy's equivalent for each tool."""
 _CAPACITY_FLAG_REPLACEMENTS = {"--duration": "--minutes", "--target": "--max-rate", "-p operationcount": "--minutes"}
-"""Maps flags that ``ycsbpy capacity`` lacks, because it sets rate and duration itself, to the flag to suggest."""
+"""Maps flags of ``run`` to the flag to suggest for ``ycsbpy capacity``, which chooses rates and durations itself."""
 _CONNECTION_FLAG_PATTERN = re.compile(r"--(mysql|pgsql|pg|postgres|redis)-(host|port|user|password|db)")
 _OLTP_PARAMETER_PATTERN = re.compile(
     r"rand_(type|spec_(iter|pct|res)|pareto_h|zipfian_exp)|skip_trx|auto_inc|range_size|(point|range)_selects"
@@ -159,7 +165,7 @@ def _translate_foreign_flag(flag: str, arguments: Collection[str]) -> str:
 
 
 def _flag_usage(command: click.Command, equivalent: str) -> str:
-    """Return the usage text of a flag or property for a command, or an empty string if the command lacks the flag."""
+    """Return how to write a suggested flag, such as ``--target OPS``, or "" if the command has no such flag."""
     if command.name == "capacity":
         equivalent = _CAPACITY_FLAG_REPLACEMENTS.get(equivalent.partition("=")[0], equivalent)
     usages = _usage_by_flag(command)

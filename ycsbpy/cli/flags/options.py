@@ -52,7 +52,7 @@ __all__ = [
 MEASUREMENT_FLAGS = ("catchup", "interval", "shard", "start_at", "allow_errors", "slo", "slo_abort", "give_up_after",
              "no_events", "no_diagnosis", "summary",
              "html_file", "metrics_listen", "verbose", "exporter", "hlog", "hgrm", "history")  # fmt: skip
-"""The measurement flags of ``bench_options``. They do not apply to commands that send no operations."""
+"""The shared flags that control measurement and reports. Commands that send no operations remove them."""
 PROPERTY_FILE_HELP = (
     "A file of properties, a built-in workload such as workloada, or a scenario (FILE.py). Can be repeated."
 )
@@ -82,7 +82,11 @@ FILE_TYPE = _FileNameType()
 
 @dataclass(frozen=True, slots=True)
 class BenchArguments:
-    """The arguments of a workload command, from the command line or from environment variables."""
+    """The parsed arguments of a workload command, such as ``load`` or ``run``.
+
+    ``properties`` has the ``-p`` arguments. ``flags`` has the values of other flags, keyed by the property that each
+    sets. ``lenient`` tolerates unknown properties, and ``summary`` forces human-readable output.
+    """
 
     database: str = "tikv"
     property_files: tuple[str, ...] = ()
@@ -99,7 +103,7 @@ class BenchArguments:
     summary: bool = False
 
     def config(self) -> Config:
-        """Read the files and build the configuration. Raises ``UsageError`` for invalid input."""
+        """Read the property files, apply ``-p`` and the flags, and return the configuration. Raises ``UsageError``."""
         from ycsbpy.config import load_config, written_value
         from ycsbpy.config.builtin_workloads import is_script
         from ycsbpy.drivers.registry import driver_properties
@@ -453,7 +457,7 @@ def warmup_option(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def ack_log_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--log``. The command must use ``bench_options``, which converts the flag to a property."""
+    """Add the flag ``--log``, which records acknowledged writes. The command must also use ``bench_options``."""
     return click.option(
         "--log",
         metavar="FILE",

@@ -143,8 +143,8 @@ class ShellDatabase:
 def _record_interrupts() -> Iterator[list[int]]:
     """Yield a list that records each Ctrl-C, instead of raising ``KeyboardInterrupt``.
 
-    An exception while this thread holds the lock of a future would leave it locked, and the loop's thread would wait
-    forever.
+    ``KeyboardInterrupt`` could arrive while this thread holds a future's internal lock. The lock would never be
+    released, and the driver's event loop thread would deadlock.
     """
     interrupts: list[int] = []
     before = signal.getsignal(signal.SIGINT)

@@ -40,9 +40,9 @@ _COUNT_PATTERN = re.compile(r"[0-9]{1,9}")
 
 
 class DriverCommand(NamedTuple):
-    """A shell command that calls a driver method.
+    """A shell command that calls a driver method, such as ``read`` or ``scan``.
 
-    ``arguments`` are passed after the key. The last argument, if any, contains the field names.
+    ``arguments`` follow the key in the call. The last one, if any, has the fields to read or the values to write.
     """
 
     method: str
@@ -147,7 +147,7 @@ def _parse_escape(line: str, position: int) -> tuple[bytes, int]:
 
 
 def _encode_char(char: str) -> bytes:
-    """Encode a character. Lone surrogates stand for input bytes that are not UTF-8 and become those bytes again."""
+    """Encode a character as UTF-8, restoring any raw input byte that Python decoded with ``surrogateescape``."""
     try:
         return char.encode("utf-8", "surrogateescape")
     except UnicodeEncodeError:

@@ -25,7 +25,7 @@ __all__ = ["ceiling"]
 
 OPERATIONS_PER_BATCH = 200_000
 CLIENTS_PER_THREAD = 128
-"""The number of clients per engine thread, enough to fill the request batches."""
+"""The number of simulated clients per native engine thread, enough to fill the batches of TiKV requests."""
 
 
 @dataclass(frozen=True)

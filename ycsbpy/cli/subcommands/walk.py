@@ -161,7 +161,8 @@ def _notify(line: str) -> None:
 
 
 def _print_step_line(columns: str, text: str) -> None:
-    """Print the leading columns followed by ``text``. On a terminal, ``text`` wraps with a hanging indent."""
+    """Print a tutorial step's status ``columns`` and description. On a terminal, ``text`` wraps with a hanging
+    indent."""
     line = columns + text
     if sys.stdout.isatty():
         width = max(shutil.get_terminal_size().columns, len(columns) + 20)

@@ -51,7 +51,7 @@ class CliUsageError(click.UsageError):
 def wrap_for_terminal(text: str, stream: IO[Any]) -> str:
     """Wrap text to the stream's width if the stream is a terminal.
 
-    Continuation lines are indented, past the label columns if there are any.
+    Continuation lines are indented. After a label, as in ``driver   memory``, they align with the value.
     """
     try:
         width = os.get_terminal_size(stream.fileno()).columns
@@ -78,7 +78,7 @@ def notify(text: str) -> None:
 
 
 def print_result(text: str) -> None:
-    """Print a result to standard output. The text may contain database keys and values."""
+    """Print a result to standard output, masking known secrets but not record keys that merely resemble credentials."""
     from ycsbpy.config.masking import safe_data
 
     click.echo(wrap_for_terminal(safe_data(text), sys.stdout))

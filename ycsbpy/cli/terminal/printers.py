@@ -75,7 +75,8 @@ class ResultPrinter(ABC):
         """The warning about too few clients, if one was printed during the run."""
 
     def set_job(self, job: Job) -> None:
-        """Update the printer's job after its unset properties have been read from the table's manifest."""
+        """Replace the printer's job with its final version, which includes the properties that the load stored in the
+        database."""
         self._job = job
 
     @abstractmethod
@@ -143,7 +144,7 @@ class ResultPrinter(ABC):
         return safe_text(str(warning)) in self._printed_messages
 
     def _print_stdout(self, text: str) -> None:
-        """Print to standard output, above the live line if both are on the terminal."""
+        """Print to standard output. On a terminal, the text appears above the live progress line."""
         if self._live_line is not None and sys.stdout.isatty():
             self._live_line.print(text, whole=True)
         else:
@@ -227,7 +228,8 @@ class MachineReadablePrinter(ResultPrinter):
     def print_invalid_result(self, document: Document) -> None:
         """Print the metrics of a job that failed because of a bug in the scenario script.
 
-        Nothing is printed unless the user chose an output format, or the run reached its end with some successes.
+        They are printed in only two cases: the user chose an output format, or the run finished and some operations
+        succeeded.
         """
         has_metrics = document.command == "run" and any(
             phase.accounting.ok and phase.stopped_by != MISTAKE for phase in document.phases

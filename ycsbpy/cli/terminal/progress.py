@@ -57,7 +57,7 @@ class ProgressLine:
         self._started_at = time.monotonic()
 
     def show(self, regions: int, operators: int, verdict: Verdict) -> None:
-        """Show the numbers of Regions and running PD operators, and why the check has not passed yet."""
+        """Show the numbers of Regions and PD operators, and why the replication or balance check has not passed yet."""
         first = verdict.findings[0].text if verdict.findings else "passing; waiting until it is stable"
         self.show_text(f"{format_count(regions, 'Region')}, {format_count(operators, 'operator')}: {first}")
 

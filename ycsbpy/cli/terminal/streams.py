@@ -107,7 +107,7 @@ class _BackgroundWriter(WritingThread):
 def _detect_broken_pipe(output: ErrorHandlingOutput) -> OSError | None:
     """Return a ``BrokenPipeError`` if the output is a pipe whose reader has closed it.
 
-    The pipe is polled, so this works even if nothing is written here, as when another thread prints raw latencies.
+    Polling detects this without a write. That matters when all output bypasses this buffer, as raw latencies do.
     """
     poll = select.poll()
     poll.register(output, 0)

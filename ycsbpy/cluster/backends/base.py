@@ -89,7 +89,8 @@ class BackendContext:
 
 
 class Backend(Protocol):
-    """Runs a cluster. All methods except ``stop`` raise ``ClusterError`` if they fail."""
+    """The interface for running a local TiKV cluster. All methods except ``stop`` raise ``ClusterError`` if they
+    fail."""
 
     name: str
 
@@ -111,10 +112,11 @@ class Backend(Protocol):
         """
 
     def scale_in(self, instance: Instance) -> str:
-        """Start to remove a store. PD first moves its Regions to other stores. Returns the same text as TiUP.
+        """Begin removing a store, and return a status message in TiUP's wording. PD first moves the store's Regions
+        away.
 
-        Raises ``ClusterError`` if PD refuses, for example because too few stores would remain, and
-        ``NotSupportedError`` if the backend could not start the playground again without this store.
+        Raises ``ClusterError`` if PD refuses, for example because too few stores would remain. Raises
+        ``NotSupportedError`` if the backend would be unable to restart the playground after the removal.
         """
 
     def restart_store(self, instance: Instance, down_s: float) -> Instance:
@@ -127,7 +129,8 @@ class Backend(Protocol):
         """Return the cluster's current processes, PD first."""
 
     def check_processes(self) -> None:
-        """Stop stores that are Tombstone and report processes that have ended. Called about once a second."""
+        """Report processes that have exited, and stop stores that PD has removed (Tombstone). Called about once a
+        second."""
 
     def stop(self, grace_s: float) -> None:
         """Stop all processes. Kill those that have not ended after ``grace_s`` seconds. Never raises."""

@@ -68,7 +68,10 @@ class BinariesBackend(ProcessBackend):
 
 
 def find_programs(spec: Spec) -> tuple[Path | None, Path | None]:
-    """Find pd-server and tikv-server: by their flags, else in ``bin_dir`` if it is set, else on PATH."""
+    """Return the paths of pd-server and tikv-server, with None for a missing one.
+
+    ``--pd.binpath`` and ``--kv.binpath`` take priority. Otherwise ``bin_dir`` is searched if it is set, else PATH.
+    """
     return _find_program(PD_PROGRAM, spec.pd_binpath, spec.bin_dir), _find_program(
         TIKV_PROGRAM, spec.kv_binpath, spec.bin_dir
     )

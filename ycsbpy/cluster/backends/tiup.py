@@ -274,7 +274,7 @@ class TiupBackend:
         )
 
     def _store_count(self) -> int:
-        """Return the requested number of stores, or the number of stores that already have data if that is larger."""
+        """Return how many stores to start: the requested number, or more if a previous start left data for more."""
         return max(self._context.spec.kv, len(list(self._folder.glob("tikv-*"))))
 
     def _poll_endpoints(self) -> bool:
@@ -383,7 +383,7 @@ class TiupBackend:
 def _guess_store_addresses(instances: dict[int, Instance], views: Sequence[StoreView]) -> dict[int, Instance]:
     """Guess the addresses of TiKV processes whose command line cannot be read.
 
-    The stores that PD lists and no process has claimed are assigned to these processes in order of store id.
+    PD lists every store's address. Addresses that match no known process are handed out in order of store id.
     """
     taken = {instance.address for instance in instances.values()}
     left = iter(sorted((view for view in views if view.address not in taken), key=lambda view: view.id))
@@ -418,9 +418,9 @@ def _startup_lock() -> Iterator[None]:
 
 
 def _session_id(pid: int) -> int | None:
-    """Return a process's session id, or None if the process has exited.
+    """Return a process's Unix session id, or None if the process has exited.
 
-    In a container, the id is 0 if the session was started outside.
+    Inside a container, a session that was started outside the container has the id 0.
     """
     try:
         return os.getsid(pid)
