@@ -1,7 +1,8 @@
-"""Breaks down the mean latency of each operation type into components. Uses only sums and means, because they add up.
+"""Splits the mean latency of each operation type into components, such as network, queueing and fsync time.
 
-The client measures the total. The stages inside TiKV stores come from the time details in responses, or else from the
-stores' metrics. Metrics that contradict the client are ignored, and their time stays unexplained.
+Only sums and means are used, because percentiles do not add up. The client measures the total latency. The time in each
+processing stage of a TiKV store comes from the time details in TiKV's responses, or else from the store's metrics.
+Metrics that contradict the client's measurements are ignored, and their time is reported as unexplained.
 """
 
 from __future__ import annotations
@@ -28,10 +29,16 @@ __all__ = ["breakdown_of", "compute_breakdowns", "stages_of_request"]
 LatencyParts = dict[str, float]
 
 _MAX_STORE_TO_CLIENT_LATENCY_RATIO = 1.25
-"""The maximum plausible ratio of a store's mean latency to the client's. It is above 1 because the two are measured
-over different periods."""
+"""The factor by which the mean latency in a store's metrics may exceed the latency that the client measured.
+
+Metrics above this limit are ignored as implausible. The limit is above 1 because the store and the client measure over
+different periods.
+"""
 _METRICS_LAG_S = 1.2
-"""The delay before TiKV's metrics include a sample. A busy thread publishes once a second; an idle one does not."""
+"""How long a request may take to appear in TiKV's latency metrics.
+
+TiKV's threads buffer their measurements. A busy thread publishes them once a second, and an idle thread keeps them.
+"""
 _OUTCOME_SUFFIXES = ["" if outcome is Outcome.OK else f"-{outcome.name}" for outcome in Outcome]
 _REQUESTS_BY_OPERATION = {
     "READ": ["get"],
@@ -44,7 +51,10 @@ _REQUESTS_BY_OPERATION = {
 
 
 def compute_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ...]:
-    """Compute a latency breakdown per operation type, or a combined one if requests cannot be attributed to types."""
+    """Split the mean latency of each operation type into components, such as network and fsync time.
+
+    If it is unknown which operation type sent which TiKV requests, return one breakdown for all types together.
+    """
     series = {
         name: _series_of_all_outcomes(summary, name) for name, ended in sorted(summary.by_kind.items()) if ended.done
     }
@@ -80,8 +90,10 @@ def _split_out_network_time(whole: Breakdown, all_round_trips_ns: float) -> Brea
 
 
 def breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]) -> Breakdown:
-    """Return the latency breakdown of one operation type from ``known``. If it is missing, build a coarse one in which
-    all database time is a single component."""
+    """Return the latency breakdown of the operation type ``name``.
+
+    If ``known`` has no breakdown for this type, build a coarse one that reports all database time as one component.
+    """
     if found := next((each for each in known if each.operation == name), None):
         return found
     whole = _compute_breakdown(name, _series_of_all_outcomes(summary, name), {}, {}, _time_outside_calls(summary, name))
@@ -124,7 +136,10 @@ def _compute_breakdown(
 
 
 def _stages_from_responses(kind: str, sums: Mapping[str, float], from_metrics: LatencyParts) -> LatencyParts:
-    """Return the mean time per store stage from the time details in TiKV's responses. Empty without such details."""
+    """Return the mean time that one request type spent in each stage inside TiKV, such as queueing, fsync and apply.
+
+    The source is the time details that TiKV attaches to responses. The result is empty if no response had them.
+    """
     responses = sums.get(f"{kind}.detailed")
     if not responses:
         return {}
@@ -147,7 +162,10 @@ def _stages_from_responses(kind: str, sums: Mapping[str, float], from_metrics: L
 
 
 def stages_of_request(kind: str, stores: Sequence[Store], request_types: Collection[str]) -> LatencyParts:
-    """Return the mean time that one request type spends in each store stage, according to the stores' metrics."""
+    """Return the mean time that one request type spent in each stage inside TiKV, such as queueing, fsync and apply.
+
+    The source is the stores' Prometheus metrics.
+    """
     rate = sum(store.rate(f"{kind}.count") for store in stores)
     return added(
         _scaled(
@@ -167,8 +185,11 @@ def _store_stages(kind: str, store: Store, request_types: Collection[str]) -> La
     )
 
     def mean(timer: str) -> float:
-        """Return the mean duration of a store stage in nanoseconds. Return 0 if the stage seems slower than the whole
-        request, because its metric then includes other request types."""
+        """Return the mean of one of the store's timer metrics, in nanoseconds.
+
+        Return 0 if the mean is well above the latency of a whole request. The timer must then include other request
+        types.
+        """
         return (
             store.mean_ns(timer)
             if store.mean_ns(timer) <= _MAX_STORE_TO_CLIENT_LATENCY_RATIO * store.mean_ns(kind)
@@ -190,8 +211,10 @@ def _store_stages(kind: str, store: Store, request_types: Collection[str]) -> La
 
 
 def _has_fresh_metrics(store: Store, request_types: Collection[str]) -> bool:
-    """Return whether a store's latency metrics cover only this run. If the store timed more requests than it received,
-    some samples come from an earlier run."""
+    """Return whether a store's latency metrics are free of measurements from an earlier run.
+
+    TiKV can publish measurements late. This shows as more latency measurements than received requests.
+    """
     received = store.figures.get("requests", 0.0) + _METRICS_LAG_S * store.rate("requests")
     return not received or sum(map(store.count, request_types)) <= received + 20
 

@@ -33,13 +33,13 @@ _MAX_LABEL_CHARS = 40
 
 
 class CallProfile(NamedTuple):
-    """The aggregated timings of one statement or command within one operation type.
+    """The timings of one SQL statement or command, summed over all operations of one type.
 
-    ``operations`` counts the operations of this type, and ``operation_ns`` is their total time. ``ns`` is the time
-    attributed to the statement, which is less than the sum of its durations if calls overlapped.
+    The fields give the number and total duration of those operations, and how much of that duration is attributed to
+    the statement. If calls ran concurrently, the attributed time is less than the sum of their durations.
 
-    Statements that differ only in a table's number (``sbtest1``, ``sbtest2``) share a profile, and ``texts`` lists
-    them. Outside scenarios, a whole operation counts as one call with an empty text.
+    Statements that differ only in a table's number (``sbtest1``, ``sbtest2``) share one profile. For workloads other
+    than scenarios, a whole operation counts as one call, and the statement text is empty.
     """
 
     operation: str
@@ -73,7 +73,10 @@ class CallProfile(NamedTuple):
         return _MONGODB_COMMAND_PATTERN.match(self.text) is not None
 
     def takes_lock(self, kind: Activity) -> bool:
-        """Return whether the statement's text shows that it takes a table lock or global lock of this kind."""
+        """Return whether the statement explicitly takes the given type of lock, as ``LOCK TABLES`` takes a table lock.
+
+        Only table locks and global locks are recognised.
+        """
         return kind in _LOCKING_PATTERNS and _LOCKING_PATTERNS[kind].match(self.text) is not None
 
     @property
@@ -91,10 +94,11 @@ class CallProfile(NamedTuple):
 
 
 class Cause(NamedTuple):
-    """A diagnosed bottleneck, with the statement that causes it.
+    """A diagnosed bottleneck, and the statement that is responsible for it, if known.
 
-    ``server_time_fraction`` is the statement's fraction of the server's time, if the finding is based on that.
-    ``operation`` is the affected operation type, if the finding concerns only one.
+    ``server_time_fraction`` is the fraction of the server's time that the statement used, or 0 if the diagnosis did not
+    use this value. ``operation`` names the affected operation type, and is empty if the bottleneck is not specific to
+    one type.
     """
 
     finding: Finding

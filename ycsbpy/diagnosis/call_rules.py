@@ -25,9 +25,10 @@ _MIN_REPEATED_CALLS = 20
 """How often one operation must send the same statement before the diagnosis reports too many round trips."""
 _MIN_TOTAL_CALLS = 100
 _CONCURRENT_CALLS_TIME_RATIO = 1.5
-"""Calls count as concurrent if their total time exceeds this multiple of the operation's time."""
+"""The threshold for concluding that an operation made its database calls concurrently: the sum of the calls' durations
+divided by the operation's duration."""
 _LARGE_RESULT_ROWS, LARGE_RESULT_BYTES = 500, 100_000
-"""The row count and size from which one request or response counts as large."""
+"""The minimum rows or bytes per call for which the diagnosis reports large results or values."""
 _MAX_NS_PER_ROW, _MAX_NS_PER_BYTE = 10_000, 50
 """Rough upper bounds for the time to read, send and decode one row and one byte, excluding CPU waits. Used to check
 whether a result's size can explain a call's latency."""
@@ -87,9 +88,9 @@ def _batching_advice(call: CallProfile) -> str:
 
 
 def detect_large_results(run: PhaseMetrics, calls: Sequence[CallProfile], record_bytes: int = 0) -> Cause | None:
-    """Detect requests or responses large enough to explain the time of an operation's most expensive call.
+    """Detect an operation that is slow because its main database call sends or receives a lot of data.
 
-    ``record_bytes`` is the record size of a built-in workload.
+    Built-in workloads do not count transferred bytes, so their record size, ``record_bytes``, is used instead.
     """
     for call in calls:
         record_counts = CallCounts(bytes_read=record_bytes * call.operations)

@@ -1,7 +1,8 @@
-"""Estimates how long responses waited for a client thread, and how long that thread waited for a CPU.
+"""Estimates how much latency the load generator itself adds.
 
-These waits cannot be timed directly, so they are derived from the thread's utilisation. They are taken only from
-latency that is otherwise unexplained.
+A response can wait for a busy client thread, and the thread can wait for a CPU. Neither wait can be timed directly, so
+both are estimated from the thread's utilisation. The estimates never exceed the latency that other measurements leave
+unexplained.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ _SLOW_SCENARIO_CODE_NS = 1_000_000
 
 
 def with_latency_parts(breakdown: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
-    """Return a latency breakdown with these components added or replaced, in the order of ``PARTS``."""
+    """Return a copy of a latency breakdown in which the components in ``parts_ns`` are added or replaced."""
     parts = {**breakdown.parts_ns, **parts_ns}
     return replace(breakdown, parts_ns={part: round(parts[part]) for part in PARTS if parts.get(part, 0) >= 1})
 
@@ -45,14 +46,18 @@ def busiest_thread_load(summary: Summary) -> ClientLoad:
 
 
 def is_builtin_scenario(summary: Summary) -> bool:
-    """Return whether all calls came from a built-in scenario, whose code the user should not be advised to change."""
+    """Return whether the phase ran a built-in scenario, such as ``tpcc``. If so, the diagnosis must not advise the user
+    to change the scenario's code."""
     calls = (call for each in summary.calls.values() for call in (*each.statements.values(), *each.key_calls.values()))
     files = {location.partition(":")[0] for call in calls for location in call.places}
     return bool(files) and files <= {path.name for path in builtin_scenario_paths().values()}
 
 
 def scenario_thread_fraction(summary: Summary) -> float:
-    """Return the fraction of time that scenario code occupied a thread, or 0 if Python delayed no operations."""
+    """Return the fraction of a client thread's time that the scenario's Python code spent computing or blocking.
+
+    Return 0 unless that code was slow enough to delay other operations.
+    """
     load = busiest_thread_load(summary)
     scenario_ns = sum(counts.own_ns for counts in summary.calls.values())
     share = scenario_ns / (max(1, summary.elapsed_ns) * load.threads)
@@ -72,9 +77,10 @@ def scenario_thread_fraction(summary: Summary) -> float:
 def with_client_waits(
     breakdowns: Sequence[Breakdown], summary: Summary, unexplained_part: str
 ) -> tuple[Breakdown, ...]:
-    """Return the latency breakdowns with added components for the estimated waits for a client thread and for a CPU.
+    """Add the load generator's own delays to each latency breakdown, and return the new breakdowns.
 
-    Their time is subtracted from the component for unexplained time, whose name is ``unexplained_part``.
+    Two delays are estimated: responses that wait for a busy client thread, and the thread's wait for a CPU. Their time
+    is moved out of the latency component named by ``unexplained_part``.
     """
     load = busiest_thread_load(summary)
     busy = min(1.0, load.cpu + load.waiting + scenario_thread_fraction(summary))

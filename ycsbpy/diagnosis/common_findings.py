@@ -24,7 +24,8 @@ __all__ = [
 ]
 
 NOTABLE_TIME_FRACTION = 0.25
-"""The minimum fraction of an operation type's time that a cause must explain to be reported."""
+"""The reporting threshold for bottlenecks: a bottleneck must account for at least this fraction of an operation type's
+latency."""
 SPREAD_WRITES_ADVICE = "Spread the writes over more keys, or use fewer clients"
 """The advice for conflicts and locks when the benchmark's clients are known to contend for a few keys."""
 SLOW_ROUND_TRIP_NS = 2_000_000
@@ -33,7 +34,8 @@ _MIN_OTHER_CLIENT_REQUESTS_PER_S = 20
 
 
 def format_possible_causes(*causes: str, test: str) -> str:
-    """Format advice that lists several possible causes. ``test`` explains how to distinguish them."""
+    """Format advice that lists the possible causes of a bottleneck. ``test`` is a final sentence on how the user can
+    find the actual cause."""
     *others, last = causes
     return f"Usual suspects: {', '.join(others)}, or {last}. {test}"
 
@@ -52,9 +54,10 @@ def format_time_fraction(time: LatencyComponent) -> str:
 
 
 def slow_disk_finding(log: str, sync_ns: float, where: str, time: LatencyComponent, setting: str = "") -> Finding:
-    """Build the finding for slow log syncs.
+    """Build the "Slow disk" finding, which reports that fsyncs of the database's log are slow.
 
-    ``where`` is appended to the sync duration. ``setting`` is the server setting for the log's location.
+    ``where`` is text that follows the fsync duration in the message, such as "on store 1". ``setting`` names the server
+    setting that moves the log to another disk.
     """
     takes = f"{format_latency(sync_ns)} {where}".strip()
     evidence = f"syncing the {log} takes {takes}, and explains {format_time_fraction(time)}"
@@ -79,9 +82,10 @@ def cache_miss_finding(
 def other_traffic_finding(
     other_clients_rate: float, total_rate: float, rate_label: str, affected_ns: float
 ) -> Finding | None:
-    """Return a finding if much of the server's request rate comes from other clients.
+    """Build the "Other traffic" finding, or return ``None`` if few of the server's requests come from other programs.
 
-    The finding attributes a proportional part of ``affected_ns`` to those clients.
+    ``affected_ns`` is the latency that depends on the server's load. If other programs send 40 % of the requests, they
+    are blamed for 40 % of that latency.
     """
     if other_clients_rate < max(_MIN_OTHER_CLIENT_REQUESTS_PER_S, NOTABLE_TIME_FRACTION * total_rate):
         return None

@@ -34,9 +34,11 @@ __all__ = ["diagnose", "diagnose_merged", "diagnose_recorded"]
 
 _MIN_OPERATIONS = 30
 _MIN_SLOW_CALLS, _MIN_TOTAL_WAIT_S = 3, 2.0
-"""The minimum call count and total waiting time for diagnosing a phase that completed only a few, slow operations."""
+"""Thresholds for diagnosing a phase with very few operations. Such a phase is diagnosed only if it made this many
+database calls, and the clients waited this many seconds in total."""
 _MIN_SCRAPED_PHASE_S = 2.0
-"""The minimum phase duration for store metrics. A shorter phase may end before the second scrape."""
+"""How long a phase must run to get metrics from the TiKV stores. Rates need two scrapes of ``/metrics``, and a shorter
+phase may end after the first."""
 _MAX_UNSATURATED_CPU = 0.7
 _SESSION_NAME_COLLISION_MESSAGE = "what the clients waited for (sessions of others have the same name)"
 
@@ -49,9 +51,10 @@ def diagnose(
     is_whole: bool = True,
     problem: str = "",
 ) -> Diagnosis:
-    """Diagnose a phase from its summary and the TiKV stores' metrics.
+    """Find the bottlenecks of a benchmark phase on TiKV, from the phase's summary and the stores' metrics.
 
-    ``is_whole`` is false for a single shard of a phase. ``problem`` is the reason why ``stores`` is empty.
+    ``covers_all_shards`` is false if the summary has the results of only one of several workers. ``problem`` is the
+    error message to show if the stores' metrics could not be read.
     """
     parts = with_client_waits(compute_breakdowns(summary, stores), summary, "rest")
     late = _operations_missing_slo(summary)
@@ -73,7 +76,8 @@ def diagnose(
 
 
 def diagnose_recorded(summary: Summary, recorded: Diagnosis, *, is_whole: bool = True) -> Diagnosis:
-    """Diagnose a phase on any database, using the server metrics that a watcher or an earlier diagnosis recorded."""
+    """Find the bottlenecks of a benchmark phase on any database, from its summary and the server metrics in
+    ``recorded``."""
     counters = get_server_counters(recorded)
     if counters is None:
         return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)
@@ -112,9 +116,9 @@ def diagnose_recorded(summary: Summary, recorded: Diagnosis, *, is_whole: bool =
 
 
 def _headline_call(run: PhaseMetrics, causes: Sequence[Cause]) -> DominantCall | None:
-    """Choose the statement that heads the diagnosis.
+    """Choose the statement that the diagnosis names as the main consumer of time.
 
-    Returns ``None`` if the time is spent in the client or network, which delay all statements alike.
+    Return ``None`` if most of the latency arises in the client or the network, which delay all statements alike.
     """
     blame = next((cause for cause in causes if cause.call), None)
     explained = [cause.operation for cause in causes[:1] if cause.operation] or run.focus_operations
@@ -128,9 +132,9 @@ def _headline_call(run: PhaseMetrics, causes: Sequence[Cause]) -> DominantCall |
 def diagnose_merged(
     merged: Summary, shards: Collection[Summary], *, is_wanted: bool, is_whole: bool = True
 ) -> Diagnosis | None:
-    """Diagnose the merged result of all shards, using the server metrics that one shard recorded.
+    """Find the bottlenecks of a run that was split over several workers, from the merged results.
 
-    ``is_whole`` is false if a shard's results are missing.
+    Only one worker records the server's metrics. ``covers_all_shards`` is false if a worker's results are missing.
     """
     first = next((shard for shard in shards if shard.diagnosis), None)
     if first is None or first.diagnosis is None:
@@ -159,7 +163,8 @@ def _is_too_short_to_diagnose(run: PhaseMetrics, *, few_slow_calls_are_enough: b
 
 
 def _operations_missing_slo(summary: Summary) -> list[str]:
-    """Return the operation types that missed a latency or throughput SLO. A throughput SLO applies to ``TOTAL``."""
+    """Return the operation types that missed a latency or throughput SLO. A missed throughput SLO is returned as
+    ``TOTAL``, which stands for all operations."""
     missed = [each.objective for each in summary.objectives if not each.met and each.value is not None]
     kinds = {objective.kind.upper() for objective in missed if objective.figure != "errors"}
     ended = [name for name, accounting in summary.by_kind.items() if accounting.done]
@@ -167,10 +172,10 @@ def _operations_missing_slo(summary: Summary) -> list[str]:
 
 
 def _operations_to_explain(missed: Sequence[Breakdown]) -> list[str]:
-    """Given the operation types that missed an SLO, return those on which the diagnosis should focus. An empty list
-    means all types.
+    """Return the operation types on which the diagnosis should focus, or an empty list for all types.
 
-    If a type mostly waits for a free client, any other type may be keeping the clients busy, so all types are examined.
+    Normally these are the types in ``missed``, which missed an SLO. But if their operations were late mainly because no
+    client was free, any type may have kept the clients busy, so all types are examined.
     """
     if any(each.of("client") > each.service_ns for each in missed):
         return []

@@ -31,7 +31,8 @@ class _HeatmapColumn:
     samples: Sequence[KeySample]
 
     def merge(self, later: _HeatmapColumn) -> _HeatmapColumn:
-        """Merge this heat map column with the next. Each contributes samples in proportion to its requests."""
+        """Merge two adjacent time intervals of the heat map into one. The sampled keys are thinned out, so that each
+        interval is represented in proportion to its request count."""
         both, requests = [one for one in (self, later) if one.samples and one.requests], self.requests + later.requests
         density = min([_MAX_SAMPLES / max(1, requests), *(len(one.samples) / one.requests for one in both)])
         samples = []
@@ -48,8 +49,11 @@ class KeySamples:
         self._columns: list[_HeatmapColumn] = []
 
     def add(self, end_s: float, requests: int, samples: Sequence[KeySample]) -> None:
-        """Add the sampled keys of one time window as a heat map column. If there are too many columns, merge one
-        adjacent pair; more work would delay the event loop."""
+        """Add the keys that were sampled in one time window, as a new column of the heat map.
+
+        If the column limit is exceeded, two adjacent columns are merged. Only one merge is done per call, to avoid
+        blocking the event loop.
+        """
         columns = self._columns
         columns.append(_HeatmapColumn(end_s, 1, max(requests, len(samples)), samples))
         if len(columns) > _MAX_COLUMNS:
@@ -96,10 +100,11 @@ class KeySamples:
 
 
 def _assign_ranges(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
-    """Yield each sorted key with the index of its key range in the heat map.
+    """Distribute sorted keys over the heat map's buckets, and yield each key with its bucket index.
 
-    The keys are grouped by the first byte in which they differ. The groups divide the ``width`` ranges from index
-    ``begin`` equally, and are subdivided recursively. So hot keys get no extra space, and unused byte values get none.
+    ``width`` buckets are available, starting at index ``begin``. The keys are grouped by the first byte in which they
+    differ. Each group gets an equal number of buckets, and is divided again recursively. As a result, hot keys get no
+    extra buckets, and unused key ranges get none.
     """
     if len(keys) == 1 or width < 1 / 16:
         yield from ((key, int(begin + width / 2)) for key in keys)

@@ -27,10 +27,10 @@ if TYPE_CHECKING:
 __all__ = ["detect_conflicts", "detect_frequent_aborts", "may_be_caused_by_slow_calls"]
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
-"""The minimum time that scenario code must spend inside a transaction to be blamed for holding locks while it computes
-or sleeps."""
+"""How long a scenario must compute or sleep inside a transaction before the diagnosis reports that it holds locks
+needlessly."""
 _MAX_NORMAL_LOCKED_ROWS = 100
-"""The number of rows per operation above which the advice is to lock fewer rows."""
+"""The row count per operation above which the diagnosis advises the user to lock fewer rows."""
 _LOCK_LABELS = {
     Activity.ROW_LOCK: "locks on rows",
     Activity.TABLE_LOCK: "a table's lock",
@@ -96,7 +96,10 @@ def detect_frequent_aborts(server: ServerMetrics) -> Cause | None:
 
 
 def may_be_caused_by_slow_calls(server: ServerMetrics, operation: Breakdown) -> bool:
-    """Return whether the lock waits may be a side effect of slow statements. Table and global locks never are."""
+    """Return whether an operation's lock waits could be caused by slow benchmark statements that hold the locks.
+
+    This is considered only for row locks and advisory locks, and not if another program holds them.
+    """
     kind = _main_lock_kind(server, operation)
     return server.lock_holder_activity != Activity.FOREIGN and kind in (Activity.ROW_LOCK, Activity.ADVISORY_LOCK)
 
@@ -150,7 +153,11 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_Conflict | None, list[str]
 
 
 def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
-    """Return an upper bound for the waiting that deadlocks caused. PostgreSQL detects one only after a second."""
+    """Return an upper bound for the total time that clients were blocked by deadlocks.
+
+    PostgreSQL detects a deadlock only after one second, so each deadlock may block every client for that long. Return 0
+    if no operation took a second.
+    """
     summary = server.run.summary
     longest_ns = max(series.service.max_ns for series in summary.series.values())
     return deadlocks * summary.clients * NS_PER_SECOND if longest_ns >= NS_PER_SECOND else 0.0
@@ -164,7 +171,8 @@ def _main_lock_kind(server: ServerMetrics, operation: Breakdown) -> Activity:
 
 
 def _locking_call(server: ServerMetrics, kind: Activity) -> CallProfile | None:
-    """Return a workload statement that is known to take this kind of lock, if any."""
+    """Return a benchmark statement that explicitly takes the given type of lock, such as ``LOCK TABLES``, or
+    ``None``."""
     return next((call for call in server.run.calls if call.takes_lock(kind)), None)
 
 

@@ -43,10 +43,10 @@ _MIN_OPERATION_FRACTION = 0.05
 
 
 class LatencyComponent(NamedTuple):
-    """The time that operations spent on one cause of latency, such as lock waits.
+    """The time that operations spent on one source of latency, such as lock waits.
 
-    ``ns`` is the mean over all operations. ``operation`` is the most affected operation type, which spends ``fraction``
-    of its service time on this cause.
+    Holds the mean time over all operations, the operation type that is most affected, and the fraction of that type's
+    service time which is lost.
     """
 
     ns: float
@@ -55,8 +55,8 @@ class LatencyComponent(NamedTuple):
 
 
 class HostLoad(NamedTuple):
-    """A group of stores that share CPU cores. ``used_cores`` counts the busy cores, including those of a co-located
-    client."""
+    """The CPU load of a machine that runs one or more TiKV stores. ``used_cores`` includes the load generator's CPU use
+    if it runs on the same machine."""
 
     stores: tuple[int, ...]
     cores: float
@@ -64,7 +64,8 @@ class HostLoad(NamedTuple):
 
 
 class StoreRequestStats(NamedTuple):
-    """The count and latency of requests to one store. ``stalled_ns`` is the part of the mean that stalls cause."""
+    """The count and latency of the requests to one TiKV store, and how much the store's long pauses (stalls) add to the
+    mean latency."""
 
     requests: float
     mean_ns: float
@@ -73,9 +74,10 @@ class StoreRequestStats(NamedTuple):
 
 
 def round_trip_ns(summary: Summary, times_s: Iterable[float]) -> float:
-    """Estimate the network round trip to the nearest server from ping times, or return 0 if it is unknown.
+    """Estimate the network round-trip time from the ping times ``times_s``, or return 0 if there are none.
 
-    On a saturated machine all pings can be slow, so the fastest operation that made a call is an upper bound.
+    The estimate is the fastest ping. On an overloaded machine every ping can be slow, so the estimate is capped at the
+    latency of the fastest operation that contacted the database.
     """
     fastest_ns = (
         summary.series[name].service.min_ns
@@ -97,10 +99,10 @@ def pool_size(store: Store, pool: str) -> int:
 
 @dataclass(frozen=True)
 class PhaseMetrics:
-    """The metrics of one phase, which are the input of the diagnosis rules.
+    """The measurements of one benchmark phase, from which the diagnosis rules find bottlenecks.
 
-    ``covers_all_shards`` is false for a single shard of a phase. ``focus_operations`` names the operation types to
-    explain; empty means all.
+    ``covers_all_shards`` is false if the measurements come from only some of the run's workers. If ``focus_operations``
+    is not empty, only those operation types are diagnosed.
     """
 
     summary: Summary
@@ -152,8 +154,10 @@ class PhaseMetrics:
         return round_trip_ns(self.summary, ping_times_s(self.stores))
 
     def latency_component(self, part: Callable[[Breakdown], float]) -> LatencyComponent:
-        """Aggregate one latency component over all operation types. ``part`` returns the component's nanoseconds from
-        one type's breakdown."""
+        """Summarise one source of latency, such as lock waits, over all operation types.
+
+        ``part`` selects the source: given an operation type's latency breakdown, it returns the nanoseconds to count.
+        """
         mean = sum(part(each) * each.count for each in self.breakdowns) / self.operations
         frequent = [each for each in self.breakdowns if each.count >= self.operations / 100] or self.breakdowns
         relevant = [each for each in self.breakdowns if each.operation in self.focus_operations] or frequent
@@ -197,9 +201,10 @@ class PhaseMetrics:
         return sum(times.get(store, 0.0) for store in stores) / (sum(times.values()) or 1)
 
     def expected_latency_ns(self, store: int) -> float:
-        """Estimate the mean latency that the other stores would have for this store's requests.
+        """Estimate the mean latency that a TiKV store should have, judging by the other stores.
 
-        A store that gets more writes is expected to be slower. Returns 0 if the others got too few requests.
+        The estimate is raised if the store gets more expensive requests than the others, such as more writes. Return 0
+        if the other stores got too few requests for a comparison.
         """
         others = [other for other, each in self.requests_by_store.items() if other != store and each.requests >= 10]
         if not others:
@@ -210,8 +215,8 @@ class PhaseMetrics:
 
     @cached_property
     def _ideal_latency_ns_by_store(self) -> dict[int, float]:
-        """The ideal mean latency of each store in nanoseconds, given its mix of request types. Each type is assumed to
-        run as fast as on the fastest store."""
+        """The mean latency that each store would have if it served every request type as fast as the fastest store
+        does. Used to compare stores that get different mixes of reads and writes."""
         best = {
             kind: min(means)
             for kind in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
@@ -250,8 +255,10 @@ class PhaseMetrics:
 
     @cached_property
     def request_rates(self) -> tuple[float, float]:
-        """The requests per second that all stores received, as ``(total, from other clients)``. The second is a lower
-        bound. Both are 0 if unknown."""
+        """The requests per second that the TiKV stores received: in total, and from programs other than this benchmark.
+
+        The rate of other programs is a lower bound. Both rates are 0 if they cannot be determined.
+        """
         stores = [store for store in self.stores if store.rate("requests")]
         if not self.covers_all_shards or self.summary.attempts is None or not stores:
             return 0.0, 0.0
@@ -277,7 +284,8 @@ def _request_count(served: StoreWindow | None) -> int:
 
 
 def stalled_ns(counts: CoarseCounts, usual_ns: int) -> float:
-    """Return the sum of all latencies that are far above ``usual_ns``."""
+    """Estimate the total time lost in stalls, by summing the histogram's latencies above both 100 ms and ten times
+    ``usual_ns``."""
     total, low = 0.0, max(_MIN_STALL_NS, 10 * usual_ns)
     while low < counts.max_ns:
         high = low * 9 // 8

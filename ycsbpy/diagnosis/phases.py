@@ -36,7 +36,8 @@ if TYPE_CHECKING:
 __all__ = ["ScrapeResult", "StoreWatcher", "run_diagnosed"]
 
 _SCRAPER_START_DELAY_S = 0.5
-"""The delay before the scraper process starts. After a shorter phase, the stores are scraped once, in this process."""
+"""How long a phase must run before a subprocess is started to scrape TiKV's metrics. If the phase ends sooner, the main
+process scrapes the stores once instead."""
 _SCRAPER_TIMEOUT_S = 5.0
 
 
@@ -52,7 +53,8 @@ async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | Non
 
 
 class ScrapeResult(NamedTuple):
-    """The scraped stores and their durability settings. ``problem`` is the reason why ``stores`` is empty."""
+    """The metrics and durability settings that were read from the TiKV stores, or an error message if no store was
+    read."""
 
     stores: Sequence[Store] = ()
     setup: Setup | None = None
@@ -84,7 +86,8 @@ class StoreWatcher(NullObserver):
         self._begun.set()
 
     def result(self, origin_s: float) -> ScrapeResult:
-        """Take the final scrape and return the stores' metrics, with times relative to ``origin_s``."""
+        """Read the TiKV stores' metrics a last time, and return all collected metrics. Timestamps in the result are
+        relative to the start of the phase."""
         self._origin_s = origin_s
         self.close()
         self._thread.join()

@@ -20,8 +20,11 @@ __all__ = ["low_hit_rates"]
 
 _MIN_MISSES, _MIN_MISS_RATIO = 30, 0.1
 _EXPECTED_MISSES_PER_PLAN = 2
-"""The expected plan cache misses per plan and connection: the first use, and one after a load updates the
-statistics."""
+"""The number of unavoidable plan cache misses for each plan on each connection.
+
+One miss occurs on first use. Another occurs when TiDB updates the table statistics after a load, which invalidates the
+plan.
+"""
 
 
 def low_hit_rates(summary: Summary, counters: ServerCounters) -> tuple[LowHitRate, ...]:

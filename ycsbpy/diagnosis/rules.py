@@ -1,9 +1,9 @@
-"""Diagnosis rules for TiKV and the client. Each is a pure function of recorded metrics that returns a finding or
-``None``.
+"""Rules that detect bottlenecks in a TiKV cluster or in the load generator.
 
-An unusual ratio alone is not reported: the cause must also explain a notable fraction of an operation's time. The
-exceptions are too few clients, other traffic and compaction debt, which show that the measured rate is not the
-cluster's sustainable capacity.
+Each rule is a pure function of the recorded metrics, and returns a finding or ``None``. Most rules report an unusual
+metric only if it also accounts for a notable fraction of the latency. Three findings are reported regardless: too few
+clients, traffic from other programs, and a growing compaction backlog. Each means that the measured throughput is not
+the cluster's sustainable capacity.
 """
 
 from __future__ import annotations
@@ -60,7 +60,8 @@ _MIB = 1 << 20
 _QUEUE_STAGES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 _CPU_STARVED_FRACTION = 0.6
 _BOTTLENECK_TIME_FRACTION = 0.4
-"""The fraction of total time from which a cause is taken to limit the throughput."""
+"""The fraction of the mean service time above which a finding counts as the throughput limit. The diagnosis then does
+not advise adding clients."""
 _NOT_FIXED_BY_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu", "full_host", "one_stream")
 _SYMPTOM_CAUSE_PAIRS = {
     ("round_trips", "conflicts"),
@@ -119,9 +120,10 @@ def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> boo
 
 
 def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False) -> Finding | None:
-    """Detect that the number of clients limits throughput: all clients are waiting, but the cluster has no queue.
+    """Detect that throughput is limited by the number of clients: all clients are busy, but the database has spare
+    capacity.
 
-    ``has_write_timings`` means that the server's metrics show what writes wait for, as TiKV's do.
+    Pass ``has_write_timings`` if the server's metrics break down the latency of writes, as TiKV's metrics do.
     """
     summary, waited = run.summary, run.time_in("client")
     if (
@@ -186,8 +188,10 @@ def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
 
 
 def detect_other_traffic(run: PhaseMetrics) -> Finding | None:
-    """Detect that the TiKV stores receive many requests from other clients. Those clients are blamed for a proportional
-    part of the CPU-bound latency."""
+    """Detect that programs other than this benchmark send many requests to the TiKV stores.
+
+    If they send 40 % of the requests, they are blamed for 40 % of the latency that depends on the stores' CPU.
+    """
     received, others = run.request_rates
     return other_traffic_finding(others, received, "requests per second to the stores", _cpu_bound_ns(run))
 
@@ -370,7 +374,10 @@ def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
 
 
 def detect_slow_syncs(run: PhaseMetrics) -> Finding | None:
-    """Detect slow Raft log syncs. A write waits for the sync in progress, and then for its own."""
+    """Detect that writes are delayed by slow fsyncs of the Raft log.
+
+    A write can wait for two fsyncs: the one already in progress, and the one that includes the write.
+    """
     timed = [store for store in run.stores if store.count("sync") >= 10]
     slow = [store for store in timed if store.mean_ns("sync") >= SLOW_SYNC_S * 1e9]
     if len(slow) <= len(timed) / 2:  # a store that stands still has a few very long syncs, without a slow disk
@@ -476,7 +483,10 @@ def _cpu_bound_ns(run: PhaseMetrics) -> float:
 
 
 def _balanced_benchmark_load_fraction(run: PhaseMetrics, stores: Sequence[int]) -> float:
-    """Return the fraction of these stores' load that is caused neither by other clients nor by skew."""
+    """Return the fraction of the given stores' load that would remain without other programs' traffic and without skew.
+
+    CPU findings are scaled by this fraction, because other traffic and skew are reported as separate findings.
+    """
     (received, others), (busiest, excess) = run.request_rates, find_overloaded_store(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)
 
@@ -507,8 +517,11 @@ def _is_pool_saturated(run: PhaseMetrics, store: Store, pool: str) -> bool:
 
 
 def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
-    """Find a store that is overloaded by uneven load. Return its ID and the fraction of request time that an even load
-    would save, or ``(0, 0.0)``."""
+    """Find a TiKV store that is a bottleneck because it gets far more requests than the others.
+
+    Return the store's ID and the fraction of total request time that an even distribution would save. Return ``(0,
+    0.0)`` if there is no such store.
+    """
     busiest = max(run.requests_by_store, key=lambda store: run.requests_by_store[store].requests, default=0)
     share, fair = run.share_of_requests([busiest]), 1 / max(len(run.stores), len(run.requests_by_store), 1)
     if share < 1.75 * fair or (
@@ -555,10 +568,11 @@ def _excess_time_fraction(run: PhaseMetrics, store: int) -> float:
 
 
 def _disk_read_fraction(run: PhaseMetrics, stores: Sequence[Store]) -> float:
-    """Estimate the fraction of read time that is spent loading blocks after cache misses.
+    """Estimate the fraction of the stores' read time that is spent waiting for the disk after block cache misses.
 
-    RocksDB's mean block read time covers up to a minute, so the readers' off-CPU time is also considered, unless the
-    machine is saturated.
+    The estimate is the number of misses times RocksDB's mean block read time. That mean lags by up to a minute, so the
+    time that read threads spent off the CPU is used if it is larger. Off-CPU time is ignored on a saturated machine,
+    where it includes waiting for a core.
     """
     working = waiting = 0.0
     for store in stores:
@@ -573,9 +587,10 @@ def _disk_read_fraction(run: PhaseMetrics, stores: Sequence[Store]) -> float:
 
 
 def _is_compaction_debt_growing(store: Store) -> bool:
-    """Return whether the compaction backlog stays above its earlier peaks.
+    """Return whether a store's pending compaction bytes grow over the course of the phase.
 
-    The backlog rises and falls with each compaction, and is updated every 10 s.
+    The value is updated every 10 s, and rises and falls with each compaction. So the minimum of the phase's last third
+    is compared with the maximum of its first third.
     """
     debts = [store.figures.get("first_debt", 0.0), *(point.debt_bytes for point in store.points)]
     third = max(1, len(debts) // 3)

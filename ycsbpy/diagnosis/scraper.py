@@ -45,7 +45,7 @@ __all__ = [
 
 TIMEOUT_S = 5.0
 FINAL_SCRAPE_WAIT_S = 0.5
-"""How long to wait for the final scrapes. Each store adds another 10 ms."""
+"""How long to wait for the stores' metrics at the end of a phase. The wait is extended by 10 ms per store."""
 _STAGGER_S = 0.15
 """The delay between scraping one store and the next. Staggering avoids bursts of network and CPU load on the client."""
 _STORE_LIST_INTERVAL_S = 10.0
@@ -54,9 +54,10 @@ _MAX_TOTAL_TIMELINE_POINTS = 2000
 
 
 def scrape_interval_s(stores: int, size: int) -> float:
-    """Return the interval between scrapes of a store whose response has ``size`` bytes.
+    """Return how many seconds to wait between two reads of a store's ``/metrics`` page, which has ``size`` bytes.
 
-    A small cluster sends about 1 MB per second in total. In a large cluster, three stores are scraped per second.
+    The interval grows with the number of stores, to limit the overhead. It aims at about 1 MB per second from all
+    stores together, and at no more than three reads per second.
     """
     return max(1.0, min(10.0, stores * size / 1e6), stores / 3)
 
@@ -75,9 +76,10 @@ def parse_store(entry: Mapping[str, Any]) -> Store:
 
 
 def status_address(address: str, advertised: str) -> str:
-    """Return a usable address for a store's status port.
+    """Return the address at which a TiKV store's HTTP status port can be reached.
 
-    A store may advertise its listen address, such as ``0.0.0.0:20180``, which would lead to the client's machine.
+    A store may advertise an address that only works on its own machine, such as ``0.0.0.0:20180``. The host is then
+    taken from the store's gRPC ``address``.
     """
     host, _, port = advertised.rpartition(":")
     if host in ("0.0.0.0", "[::]") or (host_of(advertised) == "localhost" != host_of(address)):  # noqa: S104
@@ -186,7 +188,8 @@ class _StoreStatusClient:
 
 
 class Scraper:
-    """Scrapes all stores between ``begin`` and ``end``. Each store has a thread, so a hung store delays no other."""
+    """Periodically reads the Prometheus metrics of all TiKV stores. Each store is read by its own thread, so a hung
+    store does not delay the others."""
 
     def __init__(self, pd: Sequence[str], tls: TlsFiles | None) -> None:
         self._sources: dict[int, tuple[_StoreStatusClient, threading.Thread]] = {}
@@ -196,9 +199,10 @@ class Scraper:
         threading.Thread(target=self._poll_pd, args=(pd, tls), name="stores", daemon=True).start()
 
     def begin(self) -> None:
-        """Start scraping.
+        """Start reading the stores' metrics periodically.
 
-        Call this after the benchmark has run for a while, so that idle TiKV threads have published their old samples.
+        Call this after the benchmark has run for a while. An idle TiKV thread keeps measurements of earlier runs in a
+        buffer until it gets new work, and they must not count for this run.
         """
         self._begun.set()
 

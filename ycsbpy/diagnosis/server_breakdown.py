@@ -1,7 +1,7 @@
-"""Splits the time of database calls into server, network and client time, for all databases except TiKV.
+"""Splits the latency of database calls into server, network and client time, for all databases except TiKV.
 
-Measured times are assigned first: the server's activities, then the round trips. The client's waits are estimated from
-the remainder.
+The time that the server reports is subtracted first, and then the network round trips. Delays in the load generator are
+estimated from the remaining latency.
 """
 
 from __future__ import annotations
@@ -31,8 +31,8 @@ __all__ = ["server_breakdowns"]
 
 
 def server_breakdowns(server: ServerMetrics) -> tuple[Breakdown, ...]:
-    """Return the run's latency breakdowns, with the unexplained call time split into server, network and client
-    time."""
+    """Return a latency breakdown for each operation type, with the time in database calls split into server, network
+    and client time."""
     times_work = any(name.startswith(("running_s", "command_s")) for name in server.counters.growth)
     has_samples = server.waits.samples and not server.counters.is_tidb  # TiDB's samples show only locks
     unexplained_part = "unexplained" if has_samples or times_work else "server"
@@ -62,9 +62,11 @@ def _split_call_time(breakdown: Breakdown, server: ServerMetrics, unexplained_pa
 
 
 def _split_store_time(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:
-    """Split TiDB's waits for TiKV into store stages, using the stores' metrics.
+    """Refine the latency components in ``parts``: split TiDB's waits for TiKV into stages such as queueing, fsync and
+    apply.
 
-    The remaining time is labelled ``tidb``, but may include store requests that TiDB does not time.
+    The proportions come from the stores' metrics. The component ``running`` is renamed to ``tidb``. It may still
+    include TiKV requests that TiDB does not time.
     """
     parts["tidb"] = parts.pop("running", 0.0)
     for part, kinds in (("store_reads", READ_REQUEST_TYPES), ("store_writes", ("kv_prewrite", "kv_commit"))):

@@ -1,6 +1,7 @@
-"""Values that the diagnosis derives from a server's counters and session samples.
+"""Derives the inputs of the diagnosis rules from a database server's counters and from samples of its sessions.
 
-The counters include other clients' work, so they are used only as far as they fit the benchmark's own timings.
+Server counters also include the work of other programs. They are therefore checked against the benchmark's own
+measurements.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ __all__ = ["MAX_SERVER_TO_CLIENT_TIME_RATIO", "MIN_SIGNIFICANT_EVENTS", "ServerM
 
 MAX_SERVER_TO_CLIENT_TIME_RATIO = 1.25
 MIN_SIGNIFICANT_EVENTS = 10
-"""The minimum number of events from which a counter counts as evidence."""
+"""How often an event, such as a conflict or an fsync, must occur before the diagnosis draws conclusions from it."""
 _MIN_LOCK_HOLDER_SAMPLES = 3
 _SATURATED_CPU_FRACTION = 0.95
 _SLOW_SYNC_WHEN_SATURATED_S = 0.01
@@ -37,7 +38,8 @@ _EXTRA_REQUESTS_PER_CLIENT, _EXTRA_REQUESTS_PER_FAILURE = 8, 4
 must not be mistaken for other clients' traffic."""
 _METADATA_REQUESTS_PER_S, _REQUESTS_PER_SAMPLE = 6, 2
 _EXTRA_REQUESTS_PER_GENERATOR = 50
-"""The maximum requests that a load generator sends for table metadata and checks."""
+"""An allowance for the metadata queries and checks that each ycsbpy process sends, so that they are not mistaken for
+another program's traffic."""
 
 
 def _is_write(operation: Breakdown) -> bool:
@@ -46,9 +48,10 @@ def _is_write(operation: Breakdown) -> bool:
 
 @dataclass(frozen=True)
 class ServerMetrics:
-    """The client and server metrics that the diagnosis rules use for databases other than TiKV.
+    """The client and server measurements of one phase, from which bottlenecks are diagnosed on databases other than
+    TiKV.
 
-    ``activity_times`` is the result of ``attribute_server_time``.
+    ``activity_times`` gives each statement's time in each server activity, such as running or waiting for a lock.
     """
 
     run: PhaseMetrics
@@ -74,7 +77,8 @@ class ServerMetrics:
 
     @cached_property
     def benchmark_traffic_fraction(self) -> float:
-        """The fraction of the server's work that this phase or shard caused, or 0 if unknown."""
+        """The fraction of the server's requests that came from the measured clients rather than from other programs or
+        workers. 0 if unknown."""
         requests = self.counters.of("requests")
         if self.run.covers_all_shards:
             return 1 - self.count_from_other_clients("requests") / (requests or 1)
@@ -109,12 +113,16 @@ class ServerMetrics:
         return [call for call in self.run.calls if call.operation == operation.operation]
 
     def activity_time_ns(self, call: CallProfile, *activities: str) -> float:
-        """Return the total time that a statement spent in these server activities."""
+        """Return the total time that the server spent on a statement in the given activities, such as running or
+        waiting for a lock."""
         return sum(self.activity_times[call].get(activity, 0.0) for activity in activities)
 
     @cached_property
     def redis_command_stats(self) -> dict[str, tuple[float, float]]:
-        """The count and total seconds of each Redis command. Excludes ``EXEC``, which includes the queued commands."""
+        """The call count and total execution seconds of each Redis command.
+
+        ``EXEC`` is excluded, because its time would count the commands of the transaction twice.
+        """
         counts, seconds = self.counters.growth_by_name("commands"), self.counters.growth_by_name("command_s")
         return {name: (counts[name], seconds[name]) for name in seconds if counts.get(name) and name != "EXEC"}
 
@@ -122,7 +130,10 @@ class ServerMetrics:
 
     @cached_property
     def waits(self) -> Waits:
-        """The sampled session waits. Empty if they include sessions of other shards or programs."""
+        """The wait events that were sampled from the benchmark's sessions on the server.
+
+        Empty if the samples cannot be used, because they include sessions of other workers or programs.
+        """
         waits, run = self.counters.waits, self.run
         if waits is None or not run.covers_all_shards or self.has_session_name_collision:
             return Waits()
@@ -130,8 +141,11 @@ class ServerMetrics:
 
     @property
     def has_session_name_collision(self) -> bool:
-        """Whether the session samples include other programs that use the benchmark's application name. This is assumed
-        if the sampled sessions were more numerous and far busier than the clients."""
+        """Whether another program appears to connect with the same application name as the benchmark.
+
+        Sessions are sampled by that name, so the samples would be misleading. A collision is assumed if the server
+        shows more sessions than the benchmark has, and over twice as much busy time.
+        """
         waits, run = self.counters.waits, self.run
         if (
             waits is None
@@ -143,13 +157,15 @@ class ServerMetrics:
 
     @property
     def lock_holder_activity(self) -> str:
-        """The most common activity of sessions that held locks, or an empty string if unknown."""
+        """The state in which lock-holding sessions were most often sampled, such as running or syncing the log. Empty
+        if there are too few samples."""
         holders = self.waits.holders
         return max(holders, key=holders.__getitem__) if sum(holders.values()) >= _MIN_LOCK_HOLDER_SAMPLES else ""
 
     @property
     def commits(self) -> float:
-        """The estimated number of commits that wrote data. The server's own count may include other clients."""
+        """The estimated number of write transactions that the benchmark committed. The server's commit counter serves
+        only as an upper bound, because it includes other programs."""
         calls = self.run.summary.calls.values()
         transactions = sum(each.transactions or each.calls for each in calls if each.bytes_written)
         return max(1.0, min(self.counters.of("writes") or math.inf, transactions or self.writes))

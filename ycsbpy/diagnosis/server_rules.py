@@ -1,7 +1,8 @@
-"""Finds the cause of the largest latency component, for all databases except TiKV.
+"""Finds the bottleneck of a phase, for all databases except TiKV.
 
-Each component has its own rules. A rule examines that component of one operation type, and reports whether it is
-unusual and why. A large component alone is not a finding, because a healthy run has one too.
+Latency is split into components, such as network, lock waits and disk reads. Starting with the largest component, rules
+check whether the time spent there is abnormal, and why. Size alone is not reported, because even a healthy run has a
+largest component.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ if TYPE_CHECKING:
 __all__ = ["find_server_causes", "server_event_findings"]
 
 _MIN_OPERATION_FRACTION = 0.1
-"""The minimum fraction of total time for which an operation type is diagnosed."""
+"""The fraction of the total service time that an operation type must account for to be diagnosed."""
 
 
 def _detect_large_results(server: ServerMetrics, operation: Breakdown) -> Cause | None:
@@ -90,11 +91,12 @@ _RULES_BY_LATENCY_PARTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
     UNATTRIBUTED_PARTS: (wait_rules.detect_exhausted_pooler, *_SERVER_WORK_RULES, _detect_many_round_trips),
     ("scenario",): (),
 }
-"""The rules for each group of latency components. The first rule that returns a finding wins."""
+"""Maps latency components, such as ``network``, to the diagnosis rules that can explain time spent there. The rules are
+tried in order until one returns a finding."""
 
 
 class _ComponentTime(NamedTuple):
-    """The total time that one operation type spent in one group of latency components."""
+    """The total time that one operation type spent on one source of latency, such as locks or the network."""
 
     ns: float
     operation: Breakdown
@@ -102,10 +104,10 @@ class _ComponentTime(NamedTuple):
 
     @property
     def is_large(self) -> bool:
-        """Whether this group of latency components takes enough of the service time to be diagnosed.
+        """Whether this source of latency accounts for a notable fraction of the operation's service time.
 
-        The client's wait for a CPU could mask the real cause, so it is first subtracted from the service time (up to
-        half).
+        Time in which the load generator waited for a CPU would make every other source look small. It is therefore
+        excluded from the service time, but may reduce the service time by at most half.
         """
         service_ns = self.operation.service_ns
         return self.operation.of(*self.parts) >= NOTABLE_TIME_FRACTION * max(
@@ -169,7 +171,8 @@ def find_server_causes(server: ServerMetrics) -> list[Cause]:
 
 
 def _component_times(operations: Iterable[Breakdown]) -> list[_ComponentTime]:
-    """Return the time of each operation type in each group of latency components, largest first."""
+    """Return how much time each operation type spent on each source of latency, such as locks or the network, largest
+    first."""
     components = (
         _ComponentTime(each.of(*parts) * each.count, each, parts)
         for each in operations
@@ -179,9 +182,11 @@ def _component_times(operations: Iterable[Breakdown]) -> list[_ComponentTime]:
 
 
 def _explain_largest_component(components: Sequence[_ComponentTime], server: ServerMetrics) -> list[Cause]:
-    """Return the cause of the largest latency component that a rule can explain.
+    """Apply the diagnosis rules to the latency components, largest first, until a bottleneck is found. Return the
+    causes.
 
-    The search continues after finding a saturated client, which may only be a symptom of a busy machine.
+    An overloaded load generator is reported, but does not end the search, because it may only be a symptom of a busy
+    machine.
     """
     causes: list[Cause] = []
     for component in components:

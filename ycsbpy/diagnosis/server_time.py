@@ -1,7 +1,7 @@
-"""Attributes a server's time to the benchmark's statements, for each ``Activity``.
+"""Estimates how long the server spent running each benchmark statement, and waiting for locks, disks or replicas.
 
-A database provides session samples, time counters, or both. Counters include other clients, so no statement is assigned
-more time than the client measured for it.
+The sources are periodic samples of the server's sessions, the server's time counters, or both. Counters include other
+programs' work, so a statement is never assigned more time than the client measured for it.
 """
 
 from __future__ import annotations
@@ -29,7 +29,8 @@ __all__ = ["attribute_server_time", "call_of_command", "calls_matching", "is_dri
 Key = TypeVar("Key")
 
 _MIN_SAMPLE_HITS = 5
-"""The minimum number of session samples in a latency component. With fewer, a finding could be due to chance."""
+"""How often sessions must be sampled in one type of wait before time is attributed to that wait. Fewer samples could be
+chance."""
 _WRITE_ACTIVITIES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.REPLICA)
 _WRITE_ONLY_CALLS = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
 _READ_ONLY_CALLS = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
@@ -43,11 +44,14 @@ _ACTIVITY_BY_TIME_COUNTER = {
     "lock_s": Activity.ROW_LOCK,
     "miss_s": Activity.DISK_READ,
 }
-"""The activity that each time counter measures. Excludes ``sync_s``, because many commits wait for one sync."""
+"""Maps each of the server's time counters to the activity that it measures, such as waiting for a row lock.
+
+``sync_s`` is excluded. Many commits wait for the same fsync, so the fsync time is not the time that statements waited.
+"""
 
 
 def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
-    """Return each statement's total time in each server activity."""
+    """Return each statement's total time in each server activity, such as running or waiting for a lock."""
     times_by_call: ActivityTimesByCall = {call: defaultdict(float) for call in server.run.calls}
     _attribute_statement_timings(times_by_call, server)
     _attribute_sampled_waits(times_by_call, server)
@@ -66,10 +70,10 @@ def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
 
 
 def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Attribute the server's per-statement timings to the benchmark's calls, and add them to ``times_by_call``.
+    """Add the times from the server's per-statement statistics to the matching benchmark calls in ``times_by_call``.
 
-    If several calls match a statement, its time is divided in proportion to each call's still unattributed time. The
-    generic statements ``select`` and ``begin`` match many calls, and so are handled last.
+    If several calls match one statement, they share its time in proportion to their latency that is not yet explained.
+    Statistics that are labelled only ``select`` or ``begin`` match many calls, and are therefore processed last.
     """
     counters = server.counters
     executions = counters.growth_by_name("executions")
@@ -87,7 +91,8 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
 
 
 def calls_matching(calls: Sequence[CallProfile], fingerprint: str) -> list[CallProfile]:
-    """Return the calls that may have sent the statement with this normalised text."""
+    """Return the benchmark calls that may correspond to a statement in the server's statistics. ``fingerprint`` is the
+    statement's normalised text."""
     if fingerprint == "begin":
         beginnings = [call for call in calls if call.text.startswith(BEGINNINGS)]
         return beginnings or [call for call in calls if call.operation not in READING_KINDS]
@@ -99,7 +104,10 @@ def calls_matching(calls: Sequence[CallProfile], fingerprint: str) -> list[CallP
 
 
 def _max_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) -> float:
-    """Return how often a call can at most have sent a statement. Any excess comes from other programs or shards."""
+    """Return an upper bound for how often ``call`` executed the statement with this fingerprint.
+
+    If the server counted more executions, the rest came from other programs or workers.
+    """
     if len(call.texts) > 1:
         statements = server.run.summary.calls[call.operation].statements
         return sum(statements[text].count for text in call.texts if normalize_statement(text) == fingerprint)
@@ -110,8 +118,11 @@ def _max_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) 
 
 
 def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Add each call's time per server activity to ``times_by_call``, as estimated from session samples. Time that is
-    already attributed is not added again."""
+    """Estimate from samples of the server's sessions how long each statement ran or waited, and update
+    ``times_by_call``.
+
+    Time that ``times_by_call`` already contains is not counted twice.
+    """
     sampled: ActivityTimesByCall = {call: defaultdict(float) for call in times_by_call}
     waits = [wait for wait in server.waits.waits if wait.activity in LATENCY_PART_BY_ACTIVITY]
     hits: Counter[str] = Counter()
@@ -131,10 +142,10 @@ def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerM
 def _attribute_time_counter(
     times_by_call: ActivityTimesByCall, server: ServerMetrics, activity: Activity, ns: float
 ) -> None:
-    """Distribute ``ns``, the server's total time in one activity, over the calls in ``times_by_call``.
+    """Distribute a server-wide time counter, such as total lock wait time, over the statements in ``times_by_call``.
 
-    Only time that is not yet attributed to the activity is added. Session sampling may have missed that time, or
-    classified it as running.
+    ``ns`` is the counter's increase. Session sampling has usually attributed some of this time already, so only the
+    difference is added. Sampling may have missed those waits, or mistaken them for running time.
     """
     calls = _candidate_calls(server.run.calls, activity, "")
     if ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(call.ns for call in calls):  # it is the time of other clients
@@ -155,7 +166,7 @@ def _reassign_running_time(times: dict[str, float], activity: Activity, ns: floa
 
 
 def mean_sync_ns(server: ServerMetrics) -> float:
-    """Return the mean sync duration that the server measured, or 0 if it timed too few syncs."""
+    """Return the mean duration of the server's log fsyncs, or 0 if there were too few for a reliable mean."""
     counters = server.counters
     count = counters.of("syncs")
     if "syncs" not in counters.growth and server.run.covers_all_shards:
@@ -164,7 +175,10 @@ def mean_sync_ns(server: ServerMetrics) -> float:
 
 
 def _attribute_log_syncs(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Add the estimated log sync waits of commits. A write waits for any sync in progress, and then for its own."""
+    """Estimate how long committing statements waited for log fsyncs, and add the time to ``times_by_call``.
+
+    A commit first waits for any fsync that is already in progress, and then for the fsync of its own log record.
+    """
     counters, sync_ns = server.counters, mean_sync_ns(server)
     if not sync_ns or server.setup.syncs is False:
         return
@@ -177,7 +191,10 @@ def _attribute_log_syncs(times_by_call: ActivityTimesByCall, server: ServerMetri
 
 
 def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Add execution and queueing time for a single-threaded server, where each command delays all pending calls."""
+    """Add the execution time and estimated queueing time of Redis commands to ``times_by_call``.
+
+    Redis is single-threaded, so each running command delays all other pending commands.
+    """
     run, counters = server.run, server.counters
     rate, all_calls_ns = run.operations / run.summary.seconds, 0.0
     for name, (count, seconds) in server.redis_command_stats.items():
@@ -198,7 +215,11 @@ def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: Se
 
 
 def is_driver_command(server: ServerMetrics, command: str) -> bool:
-    """Return whether the driver itself may have sent a Redis command, for a built-in workload or key-value calls."""
+    """Return whether a command in Redis's statistics may come from ycsbpy's standard record operations.
+
+    This is true for commands such as ``HSET`` and ``GET``, unless the workload is a scenario that sends its own
+    commands.
+    """
     has_own_commands = any(counts.statements and not counts.key_calls for counts in server.run.summary.calls.values())
     return not has_own_commands and _RECORD_COMMAND_PATTERN.fullmatch(command) is not None
 

@@ -34,8 +34,11 @@ WRITE_REQUEST_TYPES = (
     *("raw_put", "raw_batch_put", "raw_delete", "raw_batch_delete", "raw_compare_and_swap"),
     *("kv_prewrite", "kv_commit", "kv_pessimistic_lock"),
 )
-"""TiKV's write request types. Each read or write type is also the name of its latency metric. For reads, ``TYPE.work``
-is the processing time alone."""
+"""TiKV's gRPC request types that write.
+
+A store's latency metric for a request type has the same name as the type. Read types also have a metric such as
+``kv_get.work``, which measures only the processing time.
+"""
 
 SLOW_SYNC_S = 0.004
 """The duration from which an fsync counts as slow; ``quick_syncs`` counts the faster ones.
@@ -45,9 +48,11 @@ SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms.
 
 
 class TikvThreadPool(NamedTuple):
-    """A TiKV thread pool: its display name, thread name pattern, size setting, and the stages that wait for it.
+    """The description of one TiKV thread pool, used to detect that the pool is saturated.
 
-    The metric ``cpu.NAME`` is the pool's CPU time, and ``busiest.NAME`` is the CPU time of its busiest thread.
+    Holds the display name, a pattern for the thread names, the TiKV setting for the pool size, and the latency
+    components that grow when the pool is busy. The store metric ``cpu.NAME`` is the pool's CPU time, and
+    ``busiest.NAME`` is the CPU time of its busiest thread.
     """
 
     title: str
@@ -196,7 +201,10 @@ class _RocksdbDeltas:
         self._seconds = 0.0
 
     def add(self, deltas: Mapping[str, float], begin_s: float, seconds: float) -> None:
-        """Add the increases between two scrapes. The interval starts ``begin_s`` after the first scrape."""
+        """Accumulate the increases of RocksDB's counters during one scrape interval.
+
+        The interval lasts ``seconds``, and starts ``begin_s`` seconds after scraping began.
+        """
         if begin_s >= _ROCKSDB_UPDATE_INTERVAL_S:
             self._seconds += seconds
             self._updates_seen += bool(deltas)
@@ -204,10 +212,11 @@ class _RocksdbDeltas:
                 self._deltas[name] += value
 
     def scaled_to(self, seconds: float) -> dict[str, float]:
-        """Extrapolate the observed increases of RocksDB's counters to a period of ``seconds``.
+        """Extrapolate the accumulated increases of RocksDB's counters to a period of ``seconds``.
 
-        The observed period is an estimate, because TiKV's updates cannot all be counted: an update may change nothing,
-        and several may fall between two scrapes.
+        TiKV publishes these counters every ten seconds, so the period that the increases cover must be estimated.
+        Counting the observed changes is not enough: a publication may change nothing, and several may fall between two
+        scrapes.
         """
         covered_s = max(self._updates_seen * _ROCKSDB_UPDATE_INTERVAL_S, self._seconds - _ROCKSDB_UPDATE_INTERVAL_S)
         return {name: value * seconds / covered_s for name, value in self._deltas.items()}
@@ -217,8 +226,8 @@ class MetricDeltas:
     """Accumulates the increases of one store's metrics between scrapes, in constant memory."""
 
     MIN_INTERVAL_S = 0.5
-    """The minimum interval between two scrapes that are used. Shorter intervals are too imprecise, because thread CPU
-    times have a resolution of 10 ms."""
+    """The minimum interval between scrapes. A scrape that comes sooner is ignored, because thread CPU times have a
+    resolution of only 10 ms."""
 
     def __init__(self, max_points: int = 240) -> None:
         self._last: Mapping[str, float] = {}
@@ -252,8 +261,8 @@ class MetricDeltas:
         self._totals.add(_ScrapeTotals(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
 
     def apply_to(self, store: Store, origin_s: float) -> Store:
-        """Return a copy of ``store`` with the accumulated metrics. Timestamps are made relative to ``origin_s``, the
-        start of the phase."""
+        """Return a copy of ``store`` with the accumulated metrics. Timestamps are made relative to the start of the
+        phase."""
         store = replace(store, cores=self._last.get("cores", 0.0))
         if not self._seconds:
             return store

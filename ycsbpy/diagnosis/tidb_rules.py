@@ -1,7 +1,8 @@
-"""Diagnosis rules for the time that a statement spends in TiDB, PD and the TiKV stores.
+"""Rules that detect bottlenecks in a TiDB cluster: in TiDB itself, in PD or in the TiKV stores.
 
-SQL alone shows how long a statement waited for the stores, but not for which store or why. With PD's address, the TiKV
-rules also apply, and each store's metrics include TiDB's request timings, named ``tidb.KIND``.
+TiDB's statement statistics show how long a statement waited for TiKV, but not for which store or why. If the user gives
+PD's address, the stores' metrics are read too, and the TiKV rules are applied. The latency that TiDB measured for each
+store is then available in metrics such as ``tidb.kv_get``.
 """
 
 from __future__ import annotations
@@ -41,10 +42,14 @@ __all__ = [
 ]
 
 CLUSTER_LATENCY_PARTS = ("tidb", *TIDB_STORE_WAIT_PARTS, *IN_STORES)
-"""The latency components in TiDB and TiKV. They are diagnosed together, because TiDB does not time all store calls."""
+"""The names of the latency components that arise inside TiDB or TiKV.
+
+They are diagnosed as one group. TiDB does not time all of its TiKV requests, so some TiKV time appears as TiDB time.
+"""
 
 _COMPARED_REQUEST_TYPES = (*READ_REQUEST_TYPES, "kv_prewrite", "kv_commit")
-"""The request types by which stores are compared. Excludes lock requests, which also wait for lock holders."""
+"""The request types whose latency is compared between stores to find a slow store. Lock requests are excluded, because
+their latency depends on other transactions."""
 _SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 50_000_000
 _BUSY_THRESHOLD_FACTOR, _BUSY_CPU_FRACTION = 4, 0.85
 """The factor that raises latency thresholds on a busy machine, and the utilisation from which it applies.
@@ -56,7 +61,8 @@ _MAX_SMALL_COMMIT_KEYS = 30
 _MIN_SKIPPED_VERSIONS = 3000
 _HOTSPOT_FRACTION = 0.8
 _SLOW_STATEMENT_FACTOR = 10
-"""The factor by which TiDB's slow-statement threshold exceeds the usual one, because its statements use the network."""
+"""How many times longer a statement must take on TiDB than on other databases to be reported as slow. TiDB's statements
+are expected to be slower, because they read from TiKV over the network."""
 
 
 def _latency_component(server: ServerMetrics, operation: Breakdown, *parts: str) -> LatencyComponent:
@@ -68,10 +74,11 @@ def _latency_threshold_factor(server: ServerMetrics) -> int:
 
 
 def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Cause | None:
-    """Detect slow timestamp requests from TiDB to PD, which serves them from memory.
+    """Detect that TiDB waits too long for transaction timestamps from PD.
 
-    A timestamp should take about one round trip. TiDB does not report this wait for queries, although all except point
-    reads need a timestamp.
+    PD serves timestamps from memory, so a request should take about one network round trip. All queries except point
+    reads need a timestamp, but TiDB's statistics omit this wait for queries. The rule therefore also checks whether the
+    wait could be hidden in TiDB's own time.
     """
     counters, time = server.counters, _latency_component(server, operation, "timestamps")
     waited_s = counters.of("all_timestamps_s") or sum(counters.growth_by_name("timestamp_s").values())
@@ -261,10 +268,10 @@ def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> fl
 
 
 def _detect_hot_store(server: ServerMetrics) -> Finding | None:
-    """Detect a store that gets nearly all inserts, or so many requests that they queue.
+    """Detect a TiKV store that gets nearly all of TiDB's inserts, or so many requests that they queue.
 
-    Inserts with ascending keys all go to one Region, even if the table has many. If all stores share one machine's
-    cores, only this insert hotspot is reported.
+    Inserts with ascending keys all go to one Region, even if the table has many Regions. The queueing case is not
+    reported if all stores run on one machine, where they share the same cores anyway.
     """
     run, counters = server.run, server.counters
     writes = {store.id: store.count("tidb.kv_prewrite") or store.count("kv_prewrite") for store in run.stores}

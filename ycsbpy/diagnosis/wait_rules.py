@@ -1,7 +1,7 @@
-"""Diagnosis rules for server waits other than locks: the log, replicas, the disk and queues.
+"""Rules that detect long server waits for the write-ahead log, replicas, disk reads and internal queues.
 
-A large fraction of the time does not prove a slow disk or replica, because a commit has little else to do. So these
-rules also require a long absolute wait.
+Even a healthy commit spends most of its time waiting for the log or a replica. So these waits are reported only if they
+are also long in absolute terms.
 """
 
 from __future__ import annotations
@@ -38,22 +38,24 @@ __all__ = [
 
 _MAJORITY_FRACTION = 0.5
 _COLD_START_PAGES = 500
-"""The approximate number of system pages that a server reads after startup or for new connections."""
+"""The minimum number of cache misses to report. Even with enough cache, a server reads about this many system pages
+after startup or for new connections."""
 
 
 def _latency_component(server: ServerMetrics, operation: Breakdown, part: str) -> LatencyComponent:
-    """Return the time that an operation type spends in the latency component ``part``, such as ``log``.
+    """Return the time that an operation type loses to one type of server wait, such as ``log`` or ``disk``.
 
-    Lock waits are included if the lock holders were mostly waiting for the same thing.
+    If the sessions that held locks were mostly in this wait, the wait also caused the lock waits, so their time is
+    added.
     """
     parts = (part, "lock_waits") if server.waits.lock_holder_fraction(part) >= _MAJORITY_FRACTION else (part,)
     return server.run.latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
 def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
-    """Return the mean wait per commit in one latency component.
+    """Return how long a commit waits on average for the log or for replicas, as selected by ``part``.
 
-    Returns 0 if CPU contention may explain the wait: the machine is saturated, and some operations were fast.
+    Return 0 if the machine's CPU is saturated and some operations were fast. The wait may then be due to a lack of CPU.
     """
     fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
     if server.is_machine_saturated and fastest_ns < server.slow_sync_threshold_ns:
@@ -62,7 +64,10 @@ def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) 
 
 
 def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Cause | None:
-    """Detect writes that wait for slow log syncs. Without a sync counter, assume at most two syncs per commit."""
+    """Detect that commits are delayed by slow fsyncs of the server's log.
+
+    If the fsync duration is unknown, it is inferred from the commits' wait, assuming at most two fsyncs per commit.
+    """
     if server.setup.syncs is False:
         return None
     time, counters = _latency_component(server, operation, "log"), server.counters
@@ -105,7 +110,10 @@ def report_cache_misses(server: ServerMetrics, operation: Breakdown) -> Cause:
 
 
 def detect_untimed_cache_misses(server: ServerMetrics, _: Breakdown) -> Cause | None:
-    """Detect at least one cache miss per four records, on a server that does not time its misses."""
+    """Detect frequent buffer cache misses on a server that counts misses but does not time them.
+
+    The threshold is one miss for every four records that the benchmark accessed.
+    """
     counters = server.counters
     if "miss_s" in counters.growth or not _miss_ratio(server):
         return None
@@ -124,7 +132,10 @@ def _miss_ratio(server: ServerMetrics) -> float:
 
 
 def detect_latch_contention(server: ServerMetrics, operation: Breakdown) -> Cause | None:
-    """Detect contention on the server's latches. Skipped on a saturated machine, where holders simply lack CPU."""
+    """Detect contention on the server's internal latches.
+
+    Nothing is reported if the machine's CPU is saturated, because latches are then held longer only for lack of CPU.
+    """
     time = _latency_component(server, operation, "queues")
     if not server.waits.samples or time.fraction < _MAJORITY_FRACTION or server.is_machine_saturated:
         return None

@@ -1,7 +1,8 @@
-"""Diagnosis rules for expensive statements and commands, such as full scans.
+"""Rules that detect expensive statements and commands, such as full table scans.
 
-No rule sends ``EXPLAIN``, because planning takes locks and can run user functions that write. The scan counters include
-other clients, so a statement is blamed only if its count and duration match them.
+No rule sends ``EXPLAIN``, because planning takes locks and can run user functions that write. The rules use the
+server's scan counters, which also include other programs' scans. So a statement is blamed only if it ran often and long
+enough to account for the counted rows.
 """
 
 from __future__ import annotations
@@ -55,7 +56,7 @@ _MIN_INNODB_NS_PER_ROW, _MIN_NS_PER_LOCKED_ROW = 40, 100
 _SLOW_STATEMENT_NS = 5_000_000
 _SLOW_COMMAND_NS = 250_000
 _NOTABLE_REDIS_TIME_FRACTION = 0.1
-"""The fraction of a Redis server's time from which one command noticeably delays the others."""
+"""The fraction of Redis's time that one command type must use to be reported as delaying all other commands."""
 _READ_QUERY_PATTERN = re.compile(
     r"(?:(?:--|#)[^↵]*↵|/\*.*?\*/|[^\w#/-])*(SELECT|WITH|find|aggregate|count|distinct)\b", re.IGNORECASE
 )
@@ -76,9 +77,9 @@ _ADVICE_BY_COMMAND = {
 
 
 class _RowsRead(NamedTuple):
-    """The number of rows that the server read in full scans of a table, or through indexes.
+    """The number of rows that the server read, either in full table scans or through indexes.
 
-    ``table`` is empty if unknown. ``scans`` is ``None`` for index reads.
+    For index reads, the number of scans is ``None``. ``table`` is empty if the server does not count rows per table.
     """
 
     rows: float
@@ -112,8 +113,11 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Cause 
 
 
 def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
-    """Return a server counter's increase for each table. Numbered tables (``sbtest1``, ``sbtest2``) are summed under
-    their wildcard name if the profiled statements use that name."""
+    """Return how much a per-table server counter, such as ``scanned_rows``, grew for each table.
+
+    If the statements on numbered tables (``sbtest1``, ``sbtest2``) are reported as one group, the counters of those
+    tables are summed too.
+    """
     sums: dict[str, float] = {}
     for table, value in server.counters.growth_by_name(counter).items():
         names = (
@@ -173,9 +177,10 @@ def _mentions_table(call: CallProfile, table: str) -> bool:
 
 
 def _call_explains_rows_read(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> bool:
-    """Return whether the row reads in the server's counters can be blamed on this statement.
+    """Return whether ``call`` is the likely source of the excessive row reads that the server counted (``reads``).
 
-    The rows must far exceed those that the statement needs, and must be consistent with its call count and duration.
+    The server must have read far more rows than the statement returned or changed. The statement must also have run
+    often and long enough to read that many rows.
     """
     if not reads.table and _reads_no_rows(server, call):  # the counter is that of the whole server
         return False
@@ -200,10 +205,11 @@ def _call_explains_rows_read(server: ServerMetrics, call: CallProfile, reads: _R
 
 
 def _call_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: float, fastest_ns: float) -> bool:
-    """Return whether a statement, rather than another session, caused the scans in MySQL's global counters.
+    """Return whether a statement ran long enough to have scanned ``rows`` rows per call on MySQL.
 
-    The statement must have run long enough to read ``rows`` rows. The fastest call decides, because the mean includes
-    CPU waits. The mean is used only for a clearly slow statement.
+    MySQL's scan counters are global, so the scans could also come from another session. The check uses the statement's
+    fastest call, because the mean duration is inflated by waits for a CPU. For a clearly slow statement, it uses the
+    mean.
     """
     if not call.text and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
         return False  # it uses the primary key of a table without triggers
@@ -215,16 +221,17 @@ def _call_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: flo
 
 
 def _reads_no_rows(server: ServerMetrics, call: CallProfile) -> bool:
-    """Return whether a statement only inserts values or commits, with no known trigger."""
+    """Return whether a statement cannot have scanned rows, because it is a plain ``INSERT`` or a commit and no trigger
+    is known."""
     is_insert = _PLAIN_INSERT_PATTERN.match(call.text) if call.text else call.operation.endswith("INSERT")
     return bool(is_insert or call.is_commit) and not _describe_triggers(server, call)
 
 
 def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
-    """Estimate how many of the rows in ``reads`` this statement read.
+    """Estimate how many of the rows that the server counted (``reads``) were read by ``call``.
 
-    If a server-wide counter shows far more scans than the statement had calls, the statement gets a proportional part.
-    Otherwise it gets all rows.
+    Normally the answer is all of them. But if a server-wide counter shows far more scans than the statement had calls,
+    each call is assumed to have made one scan of average size.
     """
     if reads.scans and not reads.table and reads.scans > 2 * call.counts.count + MIN_SIGNIFICANT_EVENTS**2:
         return reads.rows * call.counts.count / reads.scans
@@ -232,7 +239,8 @@ def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
 
 
 def _rows_returned_or_changed(server: ServerMetrics, call: CallProfile) -> float:
-    """Return an upper bound for the rows that a statement's operations returned or changed."""
+    """Return an upper bound for the rows that a statement returned or changed: the total for its whole operation
+    type."""
     counts = server.run.summary.calls.get(call.operation)
     if counts is None:
         return call.operations * server.run.summary.batch * (500 if call.operation == "SCAN" else 1)
@@ -267,9 +275,10 @@ def _report_wasteful_reads(server: ServerMetrics, call: CallProfile, reads: _Row
 
 
 def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Cause | None:
-    """Detect a MongoDB collection scan from sampled query plans.
+    """Detect a MongoDB command that scans a whole collection, from the query plans in ``$currentOp`` samples.
 
-    Every user can see their own plans, whereas the counters need a privilege and cover only the primary.
+    This works without privileges. In contrast, the scan counters of ``serverStatus`` need a privilege, and cover only
+    the primary.
     """
     ns, counts = server.activity_time_ns(call, Activity.SCAN), server.run.summary.calls.get(call.operation)
     if ns < max(
@@ -333,10 +342,10 @@ def _describe_spills(server: ServerMetrics, call: CallProfile) -> str:
 
 
 def is_slow_statement(server: ServerMetrics, call: CallProfile, ns: float) -> bool:
-    """Return whether a statement with total time ``ns`` is inherently slow, not merely queued.
+    """Return whether a statement is slow in itself, rather than delayed by other clients. ``ns`` is its total time.
 
-    A statement is slow if even its fastest operation is slow. It is also slow if so few calls completed that queueing
-    for a single core cannot explain their latency.
+    Either of two signs is enough. Even the fastest operation that sent the statement was slow. Or the throughput was so
+    low that each call must be expensive, even if the server had only one core.
     """
     summary = server.run.summary
     if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch
@@ -353,7 +362,8 @@ def is_slow_statement(server: ServerMetrics, call: CallProfile, ns: float) -> bo
 
 
 def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause | None:
-    """Detect a statement that runs long in the server for a reason that no counter shows."""
+    """Detect a statement that takes long to execute in the server. This is the fallback if no specific cause, such as a
+    full scan, was found."""
     call = max(server.calls_of(operation), key=lambda call: server.activity_time_ns(call, *_WORK_ACTIVITIES))
     ns = server.activity_time_ns(call, *_WORK_ACTIVITIES)
     if server.redis_command_stats or not is_slow_statement(server, call, ns):
@@ -415,7 +425,8 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Caus
 
 
 def _describe_stalls(server: ServerMetrics, operation: Breakdown) -> str:
-    """Return evidence that stalls take much of an operation type's time, or an empty string."""
+    """Describe an operation type's stalls (extreme latency outliers) for a finding. Return an empty string if stalls
+    account for little of its total time."""
     series = server.run.summary.series.get(operation.operation)
     if series is None:
         return ""
