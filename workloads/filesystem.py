@@ -25,7 +25,10 @@ directory_locks: WeakValueDictionary[bytes, asyncio.Lock] = WeakValueDictionary(
 
 
 def inode_prefix(inode: int) -> bytes:
-    """Return an inode's key prefix. Suffixes: I for attributes, D and a name for a directory entry, C for a chunk."""
+    """Return the prefix of all keys of an inode.
+
+    A suffix selects the data: I for the attributes, D plus a file name for a directory entry, C for a chunk of content.
+    """
     return b"A" + inode.to_bytes(8, "little")
 
 

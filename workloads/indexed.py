@@ -19,7 +19,10 @@ TEXT_BYTES = 178
 
 
 def shuffled_bytes(valueseed: int | None) -> bytes | None:
-    """Return a byte translation table that varies values per run, as MySQL and MongoDB skip unchanged writes."""
+    """Return a random byte substitution table, with which each run writes different values.
+
+    MySQL and MongoDB skip writes that change nothing, so repeated values would make a run look faster.
+    """
     return None if valueseed == 0 else bytes(random.Random(valueseed).sample(range(256), 256))  # noqa: S311
 
 

@@ -106,7 +106,10 @@ TO_DIGITS = (b"0123456789" * 26)[:256]
 
 
 def shuffled_digits(valueseed: int | None) -> bytes:
-    """Return a byte-to-digit table that varies values per run, because MySQL skips an update that changes nothing."""
+    """Return a random mapping from bytes to digits, with which each run writes different values.
+
+    MySQL skips updates that change nothing, so repeated values would make a run look faster.
+    """
     return TO_DIGITS if valueseed == 0 else bytes(random.Random(valueseed).sample(TO_DIGITS, 256))  # noqa: S311
 
 
@@ -238,7 +241,7 @@ MISSING_ROWS = "missing rows"
 
 @dataclass
 class Reads:
-    """The queries of a transaction. Each kind of query picks its own random table."""
+    """The point and range SELECTs of a sysbench transaction. Each type of query picks its own random table."""
 
     names: list[str]
     keys: Keys

@@ -240,7 +240,8 @@ async def find_customer(db: Db, draw: Draw, prefix: str, warehouse: int, distric
 
 
 async def take_from_stock(db: Db, prefix: str, home: int, district: int, lines: list[OrderLine]) -> list[str]:
-    """Lock and reduce the stock for the lines of an order. Return the s_dist value for each line."""
+    """Lock and reduce the stock of each item in an order. Return each item's district text (TPC-C's s_dist_xx
+    column)."""
     rows = await db.sql(
         f"""SELECT s_w_id, s_i_id, s_quantity, s_data, {", ".join(S_DIST_COLUMNS)} FROM {prefix}stock
             WHERE (s_w_id, s_i_id) IN ($1) FOR UPDATE""",

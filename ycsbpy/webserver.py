@@ -88,7 +88,8 @@ def page_router(handlers: Mapping[str, Handler]) -> Handler:
 def make_router(
     routes: Iterable[Route], not_found: str = "404: Not Found", not_allowed: str = "405: Method Not Allowed"
 ) -> Handler:
-    """Return a handler that dispatches to the first matching route. The two strings are the 404 and 405 bodies."""
+    """Return a handler that dispatches to the first matching route. ``not_found`` and ``not_allowed`` are the bodies of
+    its 404 and 405 responses."""
     known = [(methods.split(), re.compile(path), handler) for methods, path, handler in routes]
 
     def choose(request: Request) -> Response | Awaitable[Response]:
@@ -142,7 +143,8 @@ async def serving(listener: socket.socket, handler: Handler, host: str) -> Async
 
 
 class _HttpOnlyStream(IOStream):
-    """A stream that rejects non-HTTP data, such as TLS, at once. Tornado would wait for the end of the headers."""
+    """A connection that rejects non-HTTP data, such as a TLS handshake, at once. Tornado's own stream would keep
+    waiting for the end of the HTTP headers."""
 
     _has_received_data = False
 
