@@ -27,8 +27,10 @@ __all__ = ["MAX_TXN_BYTES", "MAX_TXN_REQUESTS", "EtcdCatalog", "split_batch"]
 Request = TypeVar("Request", bound="Message")
 
 MAX_TXN_REQUESTS = 127
-"""The maximum number of requests in one transaction. etcd's default limit is 128, and one is reserved for the request
-inside a nested transaction."""
+"""The maximum number of requests that ycsbpy puts into one etcd transaction.
+
+etcd's default limit is 128. Batch updates nest each put in an inner transaction, which counts as one more request.
+"""
 MAX_TXN_BYTES = 1_400_000
 """The maximum size of one transaction. By default, etcd rejects requests above 1.5 MiB."""
 _KEYS_PER_PAGE = 5000

@@ -227,9 +227,10 @@ def _apply_update(read_response: Any, values: Mapping[str, bytes]) -> bytes | Re
 
 
 def _put_if_exists(key: bytes, value: bytes) -> TxnRequest:
-    """Build a request that writes a key only if it exists.
+    """Build an etcd transaction that writes a key only if the key exists.
 
-    Batches cannot use ``ignore_lease`` for this, because one missing record would fail the whole batch.
+    A single update gets this effect from a put with ``ignore_lease``, which fails for a missing key. In a batch, that
+    failure would abort all other writes too.
     """
     return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
 

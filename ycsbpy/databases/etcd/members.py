@@ -114,7 +114,8 @@ class Channel:
         return dict(self._token or ()).get("token", "")
 
     async def call(self, request: object, *, may_log_in: bool = True) -> Any:
-        """Send a request to the gRPC method for its type. If etcd rejects the token, log in and retry once."""
+        """Send a request to the etcd member, and return the response. If the auth token is stale, log in again and
+        retry once."""
         token = self._token
         try:
             return await self._methods[type(request)](request, metadata=token)
@@ -188,9 +189,9 @@ class EtcdConnector(Connector[Channel]):
             raise
 
     async def check_serves_reads(self, channel: Channel) -> None:
-        """Raise an error unless the member serves reads.
+        """Send a test read to the etcd member, and raise an error if it cannot serve reads.
 
-        A member that is cut off from its peers, or has just restarted, reports its status long before it can read.
+        A status request would not be enough: a partitioned or just restarted member answers it while reads still fail.
         """
         try:
             await channel.call(self._probe_request)

@@ -1,6 +1,6 @@
-"""The engine adapter for etcd (``ext/servers/etcd``). Each engine thread has one connection to each member.
+"""Connects the native engine (``ext/servers/etcd``) to etcd. Each engine thread has one connection to each member.
 
-The Python driver's channel checks a member's health and logs in. The engine reuses its auth token.
+Health checks and logins are done in Python, and the engine reuses the resulting auth token.
 """
 
 from __future__ import annotations

@@ -198,7 +198,8 @@ class EtcdAccess(AutoCommit):
         return False, next((pair.value for pair in response.responses[0].range.kvs), None)
 
     async def _write(self, writes: Sequence[RequestOp]) -> None:
-        """Send writes in one transaction. In raw mode, a large batch may be split into several transactions."""
+        """Send puts and deletes in one etcd transaction. With ``tikv.type=raw``, atomicity is not required, so a large
+        batch is split into several transactions."""
         parts = split_batch(writes) if self._is_raw or not writes else [writes]
         for number, part in enumerate(parts):
             try:
@@ -258,9 +259,11 @@ class _Transaction(BufferedTransaction):
         return list((await self._read_at_snapshot(scan)).items())
 
     async def _commit(self) -> None:
-        """Apply the buffered writes, or raise a write conflict if a compared key has changed.
+        """Commit the buffered writes, or raise a write conflict if another client changed a relevant key since the
+        snapshot.
 
-        A transaction that has read nothing cannot have missed a change, so its writes are not compared.
+        A pessimistic transaction checks the keys that it read for update. An optimistic transaction checks the keys
+        that it writes, unless it has read nothing and so has no snapshot.
         """
         compared = sorted(self._locked if self._pessimistic or not self._revision else self._writes)
         if not compared and not self._writes:

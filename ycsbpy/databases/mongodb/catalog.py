@@ -150,8 +150,11 @@ class MongoCatalog(Catalog):
         return await self.run_in_session(delete_nothing)
 
     async def _delete_records(self, table: str, selection: Selection) -> None:
-        """Delete the records page by page. MongoDB cannot truncate, and a recreated collection would lack its chunks
-        and zones."""
+        """Empty a collection by deleting its records in batches.
+
+        MongoDB has no truncate command. Dropping and recreating the collection would lose its sharding chunks and
+        zones.
+        """
         async for page in self._key_pages(table):
             chosen = [key.decode() for key in await selection.choose(page, partial(self._read_rows, table))]
             await self.run_in_session(
@@ -160,8 +163,8 @@ class MongoCatalog(Catalog):
         selection.emptied_whole()
 
     async def _check_options_and_indexes(self, table: str, description: Document, selection: Selection) -> None:
-        """Refuse to drop a collection whose options or indexes show that an application owns it, even if it is
-        empty."""
+        """Refuse to drop a collection that appears to belong to an application, because it has options (such as a
+        validator) or indexes on unknown fields. This also applies to an empty collection."""
         for option in _OPTIONS_THAT_BLOCK_DROP:
             if description.get("options", {}).get(option):
                 selection.refuse(f"it has the option {option}")

@@ -139,8 +139,11 @@ def noop_write_command(table: str, write_concern_w: object) -> Document:
 
 
 def check_write_concern(write_concern_w: object, response: Document) -> None:
-    """Raise ``UsageError`` if the response to ``noop_write_command`` shows that the replica set can never satisfy
-    ``w``."""
+    """Raise ``UsageError`` if the replica set can never satisfy the write concern, for example ``w=5`` with three
+    members.
+
+    ``response`` is the server's response to a no-op test write with that write concern.
+    """
     if reason := _UNSATISFIABLE_CONCERN_CODES.get(response.get("writeConcernError", {}).get("code")):
         raise UsageError(f"mongodb.url has w={printable(str(write_concern_w))}, but {reason}; write w=majority")
 
@@ -158,8 +161,8 @@ def check_privileges(intent: JobIntent, database: str, privileges: Iterable[Docu
 def _required_privileges(intent: JobIntent) -> set[str]:
     """Return the MongoDB privilege actions, such as ``find``, that a job needs on its table.
 
-    A workload that does not declare its operations appears to use all of them. It may use only some, so its operations
-    add no required privileges.
+    If the job lists every operation type, the workload has probably not declared which types it uses. No privileges are
+    then required for the operations, to avoid rejecting a job that would work.
     """
     actions = set()
     if not intent.operations.issuperset(_PRIVILEGES_BY_OPERATION):

@@ -156,7 +156,8 @@ class _HeartbeatListener(ServerHeartbeatListener):
 
 
 class MongoConnector(Connector[AsyncClientSession]):
-    """Owns the PyMongo client, which connects lazily, and creates its sessions. Raises ``PropertyError``."""
+    """Creates the PyMongo client and its sessions. The constructor does not connect, and raises ``PropertyError`` for
+    invalid settings."""
 
     def __init__(self, config: Config) -> None:
         url = config.text(_URL_PROPERTY)
@@ -226,8 +227,8 @@ class MongoConnector(Connector[AsyncClientSession]):
         self.cancellations.add(MongoAbandonedCall(self.server_label, self.client, session))
 
     def abort(self, connection: AsyncClientSession) -> None:
-        """Discard a session. PyMongo has already closed the failed call's socket, and the server expires idle
-        sessions."""
+        """Discard the session of a failed call. No cleanup is needed: PyMongo has already closed the socket, and the
+        server expires idle sessions."""
         self._open_sessions.discard(connection)
 
     def is_open(self, connection: AsyncClientSession) -> bool:

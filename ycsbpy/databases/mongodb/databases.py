@@ -53,9 +53,11 @@ class TableDatabase(NamedTuple):
 
 
 class DatabaseLocator:
-    """Maps each table to its MongoDB database. Raises ``PropertyError``.
+    """Determines which MongoDB database contains each table: ``mongodb.db``, or ``admin`` for tables of an earlier
+    release.
 
-    If ``must_search_admin_db`` is true, call ``find_tables_in_admin_db`` before ``database_of``.
+    If ``must_search_admin_db`` is true, call ``find_tables_in_admin_db`` before ``database_of``. The constructor raises
+    ``PropertyError`` for an invalid database name.
     """
 
     def __init__(self, config: Config, client: AsyncMongoClient[Document]) -> None:

@@ -292,7 +292,10 @@ class MongoDriver(Driver):
         return await _write_batch(self._delete, table, rows)
 
     async def _insert(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
-        """Insert records with a plain ``insert``, as go-ycsb does. A second command replaces existing records."""
+        """Insert records, replacing any that already exist.
+
+        A plain ``insert`` is sent first, as in go-ycsb. Records that fail with a duplicate key are then upserted.
+        """
         results, _ = await self._write("insert", table, {name: {"_id": name, **row} for name, row in rows.items()})
         existing = [name for name, result in results.items() if result.error == "duplicate_key"]
         if existing:
@@ -359,7 +362,8 @@ class MongoDriver(Driver):
         return await self._calls.run(self._sessions, LOST_READ_OUTCOME, find)
 
     def _database_for_read(self, table: str) -> AsyncDatabase[Document]:
-        """Return the table's database, with the read preference and read concern for the current read."""
+        """Return the database handle for reading a table. The handle uses the URL's read preference and read concern,
+        unless the caller has forced reads from the primary."""
         home = self.databases.database_of(table)
         return home.on_primary if must_read_leader() else home.for_workload
 

@@ -15,8 +15,8 @@ _IDEMPOTENT_OPERATORS = frozenset({"$set", "$setOnInsert", "$unset", "$addToSet"
 def is_idempotent(time_series: Collection[str], arguments: Any) -> bool:
     """Return whether a resumed load can safely repeat the ``db.command`` call with these arguments.
 
-    A resumed load skips documents whose ``_id`` exists. That fails in the ``time_series`` collections, where ``_id`` is
-    not unique.
+    An insert is safe if every document has an ``_id``, because duplicates can then be skipped. Writes to the
+    collections in ``time_series`` are never safe, because MongoDB does not enforce a unique ``_id`` there.
     """
     command = parse_command(arguments)
     document = command.document

@@ -27,7 +27,8 @@ _OPTION_LABELS = {
     "viewOn": "a view",
 }
 _DEPENDENT_OPTIONS = ("size", "max", "validationLevel", "validationAction", "pipeline")
-"""Collection options that only refine another option, and are not listed separately."""
+"""Collection options that are omitted when a collection is described, because they only refine another option. For
+example, ``validationLevel`` refines ``validator``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +95,8 @@ async def read_layout(run_command: RunCommand, database: str, table: str) -> Col
 
 
 async def _describe_sharding(run_command: RunCommand, database: str, table: str) -> _ShardPlacement:
-    """Describe how a collection is sharded. The role ``readWrite`` can see whether it is, but not the shard key."""
+    """Describe how a collection is sharded. The shard key is omitted if the user may not read it, as with the role
+    ``readWrite``."""
     statistics = await run_command(database, {"collStats": table})
     entries = first_batch(
         await run_command("config", {"find": "collections", "filter": {"_id": f"{database}.{table}"}})

@@ -49,9 +49,10 @@ async def handshake(wire: Wire, user: Credentials | None, application: str) -> D
 
 
 async def log_in(wire: Wire, user: Credentials, hello: Document) -> None:
-    """Log in with SCRAM, or raise ``NeedsPythonError``.
+    """Authenticate one of the native engine's connections with SCRAM.
 
-    PyMongo has already logged in as this user, so after a rejection here the phase can still run in Python.
+    If the login fails, raise ``NeedsPythonError``. The benchmark can then fall back to PyMongo, which has already
+    logged in successfully.
     """
     try:
         from scramp import ScramClient, ScramException

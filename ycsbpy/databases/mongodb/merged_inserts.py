@@ -23,8 +23,10 @@ _MAX_BYTES, _MAX_DOCUMENTS = 8 * 2**20, 50_000
 
 @dataclass(frozen=True, slots=True)
 class MergedInsert:
-    """An ``insert`` command that combines the documents which one source line of a scenario wrote to one collection.
-    Errors are reported at that source line."""
+    """Several of a scenario's inserts into one collection, combined into one ``insert`` command.
+
+    All of them come from the same line of the scenario's source code, so that an error can be reported with that line.
+    """
 
     first_command: Command
     line: tuple[str, int]

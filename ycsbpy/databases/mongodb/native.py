@@ -52,7 +52,7 @@ _SUPPORTED_URL_OPTION_PATTERN = re.compile(
     "|tlsDisableOCSPEndpointCheck|tlsInsecure|uuidRepresentation|w|waitQueue.*|wTimeoutMS",
     re.IGNORECASE,
 )
-"""Matches the names of URL options that never prevent using the native engine, whatever their value."""
+"""Matches the names of the MongoDB URL options with which the native engine can be used, whatever their value."""
 _SUPPORTED_OPTION_VALUES = {"authmechanism": MECHANISMS, "readpreference": ("primary",), "loadbalanced": ("false",)}
 _WIRE_VERSION_OF_4_2 = 8
 
@@ -167,7 +167,11 @@ class MongoAdapter(ServerAdapter):
                 raise ConnectionError(short_error_message(error)) from None
 
     def classify_error(self, code: str, message: str) -> Result | None:
-        """Convert a server error to a result. ``code`` holds the error's kind, number and name, separated by spaces."""
+        """Convert a MongoDB error that the native engine received to a ``Result``.
+
+        ``code`` has three words: a category (``concern`` for a write concern error), the numeric error code, and its
+        name.
+        """
         kind, number, name = code.split(" ", 2)
         error: Document = {"code": int(number), "errmsg": message}
         if name:

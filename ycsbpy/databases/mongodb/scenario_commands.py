@@ -111,9 +111,10 @@ class Command(NamedTuple):
 
     @property
     def has_cursor(self) -> bool:
-        """Whether the command returns documents through a cursor.
+        """Whether the command's results must be read through a cursor, as for ``find``.
 
-        False for a pipeline that writes, because its whole response must be checked for errors.
+        An aggregation with ``$out`` or ``$merge`` is treated as a plain command, so that its response can be checked
+        for write errors.
         """
         return self.name in _CURSOR_COMMANDS and self.effect is CommandEffect.READS and not self.document.get("explain")
 

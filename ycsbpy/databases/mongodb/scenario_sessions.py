@@ -202,9 +202,11 @@ class _MongoSession(Session):
     async def _send_and_record_stats(
         self, command: Command, if_lost: Outcome, work: Callable[..., Awaitable[Any]]
     ) -> Any:
-        """Run ``work`` on a connection, and record its duration in the command's statistics.
+        """Send a command by calling ``work`` with a pooled session, and record the duration in the command's
+        statistics.
 
-        ``work`` returns a ``StatementError`` instead of raising it, because the connection stays usable.
+        If the server rejects the command, ``work`` must return the ``StatementError`` rather than raise it, so that the
+        session stays in use. This method then raises the error.
         """
         counts, began_ns, has_failed = self._sessions.statements.counts_of(command.text), monotonic_ns(), True
         try:
@@ -427,9 +429,10 @@ async def _immediate_response(response: Document) -> Document:
 
 
 def _document_ids(insert: Command) -> list[object]:
-    """Return the ``_id`` of each document in an insert, or an empty list if any document has none.
+    """Return the ``_id`` of each document in an ``insert`` command, or an empty list if any document lacks one.
 
-    When a resumed load resends records, inserts without ``_id`` have already been rejected.
+    A resumed load uses the IDs to skip existing documents. Inserts without ``_id`` are rejected before they can be
+    resent.
     """
     try:
         return [document["_id"] for document in insert.document["documents"]]
@@ -438,9 +441,10 @@ def _document_ids(insert: Command) -> list[object]:
 
 
 def _check_rename(rename: Document, database: str) -> None:
-    """Reject renaming a collection from another database to one of the scenario's declared ``tables``.
+    """Reject a ``renameCollection`` that moves a collection from another database to one of the scenario's table names.
 
-    The collection would get a new UUID, and so appear to have been created by the scenario.
+    The move gives the collection a new UUID. ycsbpy would then assume that the scenario created it, and a later drop
+    would delete the user's data.
     """
     guard = CURRENT_SCHEMA_GUARD.get()
     if (

@@ -81,9 +81,10 @@ class MongoTables(ScenarioTableManager):
         return self._database.name
 
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
-        """Create the missing collections, and return the identities of all named collections.
+        """Create any of the named collections that are missing, and return the UUID (identity) of each.
 
-        Otherwise MongoDB would create them at the first insert, too late for their identities to be recorded.
+        The UUIDs are stored to prove later that the scenario created these collections. MongoDB's implicit creation at
+        the first insert would come too late for that.
         """
         present = await self.identities(names)
         for name in names:

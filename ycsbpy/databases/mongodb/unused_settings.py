@@ -1,6 +1,7 @@
 """Warns about MongoDB URL options and properties that have no effect.
 
-Options that only PyMongo can honour get no warning, because they make the clients run in Python (``native.py``).
+An option that needs PyMongo gets no warning. It does take effect, because ycsbpy then uses PyMongo instead of the
+native engine (see ``native.py``).
 """
 
 from __future__ import annotations

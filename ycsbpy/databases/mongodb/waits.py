@@ -22,14 +22,14 @@ _SAMPLE_INTERVAL_S = 0.4
 _METADATA_COLLECTION = "ycsbpy.tables"
 _TXN_END_COMMANDS = ("commitTransaction", "abortTransaction")
 _COMMAND_BY_OP = {"update": "update", "remove": "delete", "insert": "insert"}
-"""Maps the ``op`` field of ``$currentOp`` to a write command's name. For writes, ``$currentOp`` shows only one
-statement, without that name."""
+"""Maps the ``op`` field of a ``$currentOp`` entry to the name of the write command. For writes, the entry does not
+contain the command name itself."""
 
 
 def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> ActivitySampler:
-    """Create a sampler that polls ``$currentOp``.
+    """Create a sampler that polls ``$currentOp`` to see what the benchmark's operations are waiting for.
 
-    The sampler uses none of the clients' sessions. PyMongo opens another socket if all are in use.
+    Polling takes no session away from the benchmark's clients. PyMongo opens an extra socket if necessary.
     """
     command = current_op_command(client.options.pool_options.appname or "")
     waits_for_replicas = setup is None or setup.copies != 1
@@ -44,7 +44,8 @@ def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> 
 
 
 async def _sample_secondaries(client: AsyncMongoClient[Document], command: Document) -> list[SessionGroup]:
-    """Sample one secondary, which PyMongo picks at random, and scale its counts to all eligible secondaries."""
+    """Estimate the activity on all readable secondaries: run ``$currentOp`` on a random one, and multiply its session
+    counts by the number of secondaries."""
     preference = Secondary(client.read_preference.tag_sets, client.read_preference.max_staleness)
     members = client.topology_description.apply_selector(preference)
     secondaries = sum(member.server_type_name == "RSSecondary" for member in members)

@@ -24,8 +24,10 @@ __all__ = ["detect_durability", "is_router"]
 _MAJORITY_JOURNAL_SETTING = "writeConcernMajorityJournalDefault"
 _WIRE_VERSION_OF_7_0, _WIRE_VERSION_OF_8_0 = 21, 25
 _INTERNAL_DATABASES = ("admin", "config", "local")
-"""MongoDB's internal databases. A router sends their writes to the config server, with another write concern. ``local``
-is never replicated."""
+"""MongoDB's internal databases, for which the durability of writes is reported as unknown.
+
+mongos sends their writes to the config server with a different write concern, and ``local`` is never replicated.
+"""
 _REPLICATED_STORAGE_DOMAINS = (".docdb.amazonaws.com", ".cosmos.azure.com")
 """The domains of DocumentDB and Cosmos DB, whose storage replicates every write regardless of its write concern."""
 
@@ -74,9 +76,10 @@ def _requests_journal_sync(concern: Document) -> bool | None:
 
 
 def _standalone_waits_for_sync(hello: Document, concern: Document) -> bool | None:
-    """Return whether a write to a standalone server waits for a sync.
+    """Return whether a standalone server syncs its journal before it acknowledges a write, or ``None`` if unknown.
 
-    Since 8.0, ``w=majority`` waits for the sync as part of replication, which a standalone server lacks.
+    Up to MongoDB 7.0, ``w=majority`` implies a journal sync. Since 8.0, that sync is part of replication, so a
+    standalone server skips it.
     """
     if concern.get("w") != "majority":
         return _requests_journal_sync(concern)

@@ -114,10 +114,10 @@ class RedisCatalog(Catalog):
                 yield list(dict.fromkeys(keys))
 
     async def _read_rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
-        """Read records that are stored as hashes or JSON strings.
+        """Read the given keys, and decode each hash or JSON string as a record.
 
-        Other values map to ``None``. So does a key with an extra slash, which belongs to another table, such as ``a/b``
-        instead of ``a``.
+        A key maps to ``None`` if it is not a record of this table. Either its value has another format, or its name has
+        an extra slash: ``a/b/user1`` belongs to the table ``a/b``, not to ``a``.
         """
         rows: dict[bytes, Row | None] = {}
         keyprefix = self._keyprefix.encode(errors="surrogateescape")

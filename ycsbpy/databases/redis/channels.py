@@ -33,7 +33,8 @@ _SCRIPT_NOT_APPLIED_PATTERN = re.compile(
     r"|NOPERM .*'(eval|evalsha|fcall)' command"
     r"|ERR (Error compiling|Function not found|Number of keys|wrong number of arguments for '(eval|fcall))"
 )
-"""Matches the errors which prove that a script wrote nothing. Redis returns ``OOM`` only at a script's first write."""
+"""Matches the errors which prove that a Lua script wrote nothing. ``OOM`` is among them, because Redis checks its
+memory limit only before a script's first write."""
 _HINT_BY_ERROR = {
     "moved": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
     "crossslot": "give its keys the same tag in braces, as in {user7}:name",
@@ -105,9 +106,10 @@ class _ChannelConnector(Connector[RedisChannel]):
 
 
 def to_statement_error(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> StatementError:
-    """Convert an error reply, or the exception of a lost call, to the ``StatementError`` of one command.
+    """Convert a Redis error reply or a connection failure to the ``StatementError`` that the scenario sees.
 
-    ``is_from_redis`` means that no proxy is known to be in front of the server.
+    Pass ``is_from_redis=False`` if a proxy may be in front of Redis. A generic error then does not prove that a write
+    failed.
     """
     if isinstance(error, StatementError):
         outcome = Outcome.FAILED if info.only_reads else error.result.outcome

@@ -34,7 +34,10 @@ _COUNTERS: CounterMapping = {
     "eventloop_cycles": ("most_syncs", 1),
 }
 _UNCOUNTED_COMMANDS = ("hlen", "hkeys", "hdel", "exists", "asking", "ping", "info", "replconf", "cluster", "config")
-"""Commands excluded from the request count: administrative ones, and those whose number per operation varies."""
+"""Commands that are ignored when Redis's request count is compared with the benchmark's operation count.
+
+These are administrative commands, and helper commands that the driver sends only for some operations.
+"""
 _UNTIMED_COMMANDS = ("ping", "info", "config", "command", "cluster")
 """Commands excluded from the timings, because ycsbpy itself sends them before and after a phase."""
 _MASTER_TIMEOUT_S = 2.0

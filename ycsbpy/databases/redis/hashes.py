@@ -32,7 +32,11 @@ _EXISTENCE_CHECKS_AFTER_MISS = 1000
 Without the check, ``HSET`` would create the missing record, and readers could see it before it is deleted again.
 """
 _UNDO_WINDOW_S = 0.2
-"""How long to wait for another client to delete a record that it created by updating a missing key with ``HSET``."""
+"""How long to wait for another client to delete a stray record.
+
+An update of a missing key creates such a record, because ``HSET`` cannot require that the key exists. The updating
+client then deletes it again.
+"""
 _MAX_UNDO_ATTEMPTS = 3
 _MAX_UNDO_DEADLINES = 10_000
 _POLL_INTERVAL_S = 0.002
@@ -125,10 +129,12 @@ class HashLayout(RecordLayout):
         return list(map(parse_count_reply, await self._router.send_all(LOST_WRITE_OUTCOME, commands)))
 
     async def _undo_updates_of_missing_records(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
-        """Undo the updates that may have created a missing record. Return results only for unsuccessful updates.
+        """Delete the stray records that ``HSET`` created by updating missing keys. Return a result for each
+        unsuccessful update.
 
-        Each client deletes only the fields that it added, so nothing is left after the last client. If the record still
-        exists, the fields are written again.
+        ``added`` has the fields that this client created. Only those are deleted, so a stray record disappears once all
+        its writers have done the same. A record that still exists afterwards is a real one, and the fields are written
+        again.
         """
         unsuccessful: dict[bytes, Result] = {}
         for _ in range(_MAX_UNDO_ATTEMPTS):
@@ -152,10 +158,12 @@ class HashLayout(RecordLayout):
         return unsuccessful
 
     async def _find_missing_records(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
-        """Check which records exist. Return ``NOT_FOUND_RESULT`` or a failure for each key that is not known to exist.
+        """Return ``NOT_FOUND_RESULT`` for each key without a record, and an error result for each key that could not be
+        checked.
 
-        An incomplete or recently missing record may consist of updates that other clients are about to undo, so it is
-        polled. If it stays incomplete, the table really has partial records, and later calls do not wait.
+        Another client's update of a missing key briefly creates a stray record. So a record that lacks fields, or was
+        missing a moment ago, is polled for a short time to see whether it disappears. If a record stays incomplete, the
+        table evidently has partial records, and later calls skip the polling.
         """
         unsuccessful: dict[bytes, Result] = {}
         deadline = monotonic() + _UNDO_WINDOW_S
@@ -186,7 +194,10 @@ def _hset(write: RecordWrite) -> tuple[bytes, bytes]:
 
 
 def _added_fields(writes: Sequence[RecordWrite], replies: Sequence[Any]) -> dict[bytes, dict[str, bytes]]:
-    """Return the fields that the writes definitely created, with their last values. A batch can repeat a key."""
+    """Return, for each key, the hash fields that a batch of ``HSET`` commands certainly created rather than overwrote.
+
+    If the batch wrote a field several times, the last value is returned.
+    """
     by_key: dict[bytes, list[tuple[Mapping[str, bytes], int]]] = {}
     for (key, values), reply in zip(writes, replies, strict=True):
         if type(reply) is not Result:

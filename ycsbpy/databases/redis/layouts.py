@@ -30,8 +30,11 @@ def metadata_key(table: str) -> bytes:
 
 
 def parse_count_reply(reply: Any) -> int | Result:
-    """Return a write's reply if it is an integer or a failure ``Result``. For any other reply, such as ``QUEUED``,
-    return a ``Result`` with an unknown outcome."""
+    """Validate the reply to a write that should return a count, such as ``HSET`` or ``DEL``.
+
+    An integer or a failure ``Result`` is returned unchanged. Any other reply, such as ``QUEUED``, does not confirm the
+    write, and becomes a ``Result`` with an unknown outcome.
+    """
     return reply if type(reply) in (int, Result) else UNCONFIRMED_WRITE
 
 

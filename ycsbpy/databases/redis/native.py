@@ -67,10 +67,11 @@ class RedisAdapter(ServerAdapter):
         )
 
     def _unsupported_batch_reason(self, rows: Sequence[Operation]) -> str:
-        """Return why the engine cannot send a batch, or an empty string.
+        """Return the reason why the native engine cannot send this batch, or an empty string if it can.
 
-        The codecs preserve the order of updates to one key only in the forms that built-in workloads generate: all
-        updates have the same fields, or each has one field of several.
+        Only batches that update the same key twice are restricted. The engine keeps such updates in order only in the
+        two cases that built-in workloads generate: they write the same fields, or each writes a single field of a
+        multi-field record.
         """
         if rows[0].kind not in (OpKind.UPDATE, OpKind.READ_MODIFY_WRITE):
             return ""

@@ -1,4 +1,7 @@
-"""Stops a scenario's setup from renaming an existing key into a declared table prefix, where a drop would delete it."""
+"""Protects the user's existing Redis keys from a ``RENAME`` in a scenario's setup code.
+
+Dropping a scenario's table deletes all keys with the table's prefix, including any key that was renamed to that prefix.
+"""
 
 from __future__ import annotations
 

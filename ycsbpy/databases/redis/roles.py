@@ -30,9 +30,9 @@ def info_fields(reply: object) -> dict[str, str]:
 
 
 async def info_without_login(connector: RedisConnector) -> dict[str, str]:
-    """Fetch ``INFO`` after a failed login.
+    """Fetch ``INFO`` while ignoring login errors, to find out whether a server that rejected the login is a Sentinel.
 
-    A Sentinel rejects ``SELECT`` and its masters' password, but may still respond to ``INFO``.
+    A Sentinel rejects ``SELECT`` and the password of its masters, but may still respond to ``INFO``.
     """
     try:
         async with asyncio.timeout(connector.connect_timeout_s):

@@ -37,15 +37,15 @@ REPLICA_ERRORS = ("readonly", "masterdown")
 _SLOT_COUNT = 16384
 _REFRESH_PAUSE_S = 0.5
 _MIN_CLIENTS = 8
-"""The number of clients for which connection pools are sized when no load or run is active, for example in ``verify
-data``."""
+"""The default size of each server's connection pool. A load or run raises it to the number of clients, while commands
+such as ``verify data`` keep it."""
 _ASKING = encode_command(("ASKING",))
 _FAILURE_TYPES = (ReplyError, Result)
 _REDIRECT_PATTERN = re.compile(r"(?P<kind>MOVED|ASK) (?P<slot>[0-9]{1,5}) (?P<node>\S+)")
 _NODE_ADDRESS_PATTERN = re.compile(r"\[?(?P<host>\S*?)\]?:(?P<port>[1-9][0-9]{0,4})")
 _NOT_APPLIED_PATTERN = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
-"""Matches errors from Redis itself, after which nothing was written. Others may come from a proxy that lost the
-reply."""
+"""Matches the error replies which prove that Redis did not execute a write. Any other error may come from a proxy that
+lost Redis's reply, so the outcome is unknown."""
 _HINT_BY_ERROR = {
     "MOVED": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
     "WRONGTYPE": "was the table loaded with another redis.datatype?",

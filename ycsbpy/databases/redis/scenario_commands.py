@@ -90,7 +90,8 @@ class CommandInfo:
 
     @property
     def is_identified_by_name(self) -> bool:
-        """Whether the name alone identifies the command, with no subcommand or forbidden option to check."""
+        """Whether the command's validation can be cached by its first word. False if later arguments matter too, as in
+        ``CONFIG GET`` or ``XREAD BLOCK``."""
         return " " not in self.name and self.name not in (*_COMMANDS_WITH_SUBCOMMANDS, *_STREAM_READS)
 
     def is_hit(self, reply: object) -> bool:

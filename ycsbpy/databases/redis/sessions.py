@@ -71,7 +71,7 @@ class _CommandType:
     info: CommandInfo
     counts: StatementCounter
     writes: int
-    """1 if the command may write, otherwise 0."""
+    """The amount that each call adds to the session's count of possible writes: 1 for a write command, otherwise 0."""
     reads_key: bool
     """Whether replies are counted as key hits or misses. False for scripts."""
 
@@ -91,7 +91,7 @@ class _PipelinePart:
     commands: Sequence[_CommandType]
     data: bytes
     key: bytes = b""
-    """The key by which this part of a pipeline is routed in a cluster."""
+    """The key whose hash slot selects the cluster node for these commands."""
 
 
 class RedisSessions(SessionFactory):
@@ -151,7 +151,11 @@ class RedisSessions(SessionFactory):
             connections.close()
 
     def resolve_command(self, args: CommandArgs) -> _CommandType:
-        """Look up and validate a command that is not cached. Raises ``UsageError`` if it is not allowed."""
+        """Validate a Redis command, and return its properties and statistics counter. Called when the command cache
+        misses.
+
+        Raises ``UsageError`` if the scenario may not send the command.
+        """
         info = self.command_table.find(args)
         if self.only_reads and not info.only_reads:
             advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to be read-only"
@@ -181,9 +185,10 @@ class RedisSession(Session):
         """The number of commands that may have written something."""
 
     async def command(self, args: CommandArgs) -> Any:
-        """Send a command or a pipeline, and return the reply.
+        """Send a Redis command or a pipeline, and return the reply.
 
-        The common case, one cached command that succeeds on an open connection, is handled inline.
+        For speed, this method itself handles the common case: a single, already validated command on an open
+        connection.
         """
         sessions = self._sessions
         command = sessions.command_cache.get(args[0]) if args and type(args[0]) in (str, bytes) else None
@@ -211,7 +216,10 @@ class RedisSession(Session):
         return reply
 
     async def _send_slow_path(self, args: CommandArgs) -> Any:
-        """Send a pipeline, or a command that is not cached, needs a new connection, or goes to all masters."""
+        """Send a request that the fast path in ``command`` cannot handle, and return the reply.
+
+        This covers pipelines, and commands that must be validated, need a new connection, or go to all masters.
+        """
         sessions = self._sessions
         if not sessions.command_table.is_loaded:
             await sessions.command_table.read(sessions.router.masters())
@@ -286,7 +294,8 @@ class RedisSession(Session):
     # -- sending
 
     async def _send_parts(self, parts: Sequence[_PipelinePart]) -> list[Any]:
-        """Send the parts of a pipeline. Return the replies of all commands, or raise the first failure."""
+        """Send each sub-pipeline to its Redis server. Return the replies of all commands in order, or raise the first
+        error."""
         began_ns = monotonic_ns()
         channels = []
         for part in parts:  # nothing is sent before all servers are reached
@@ -301,7 +310,7 @@ class RedisSession(Session):
     async def _collect_replies(
         self, parts: Sequence[_PipelinePart], exchanges: Sequence[RedisRequest], began_ns: int
     ) -> list[Any]:
-        """Await the replies to a pipeline's parts, follow redirects, and record statistics."""
+        """Await the replies to the sub-pipelines that were sent, follow cluster redirects, and record statistics."""
         replies: list[Any] = []
         failures: list[StatementError] = []
         for part, exchange in zip(parts, exchanges, strict=True):
@@ -354,9 +363,10 @@ class RedisSession(Session):
         return replies
 
     async def _retry_after_tryagain(self, part: _PipelinePart, replies: list[Any], began_ns: int) -> list[Any]:
-        """Retry after ``TRYAGAIN`` until all keys are on one node, or the call times out.
+        """Resend multi-key commands that got ``TRYAGAIN`` during a slot migration, until they are accepted or time out.
 
-        A node that is still importing the slot redirects to the slot's owner, so the retry can go to either node.
+        The retry may go to the migration's source or target node, because the target redirects to the source while it
+        is still importing.
         """
         end_ns, pause_s = began_ns + self._sessions.connect_seconds * NS_PER_SECOND, _INITIAL_BACKOFF_S
         while _is_tryagain(replies) and monotonic_ns() + pause_s * NS_PER_SECOND < end_ns:
@@ -375,7 +385,10 @@ class RedisSession(Session):
         return list(response[len(first) :])
 
     def _failures_in(self, part: _PipelinePart, replies: Sequence[Any]) -> list[StatementError]:
-        """Count the failed commands and return their errors, with ``EXECABORT`` errors last."""
+        """Add the failed commands of a sub-pipeline to the statistics, and return their errors.
+
+        ``EXECABORT`` errors come last, because they only result from another command's error.
+        """
         sessions, failures = self._sessions, []
         results = _with_results_of_exec([command.info.name for command in part.commands], replies)
         for command, result in zip(part.commands, results, strict=True):
@@ -418,7 +431,8 @@ def _is_tryagain(replies: Sequence[Any]) -> bool:
 
 
 def _is_last_of_its_slot(part: _PipelinePart, parts: Sequence[_PipelinePart]) -> bool:
-    """Return whether no later part of the pipeline uses the same slot. Otherwise a retry could reorder commands."""
+    """Return whether no later command in the pipeline uses the same hash slot as ``part``. Only then can ``part`` be
+    retried without reordering the commands on a key."""
     return part is next(other for other in reversed(parts) if slot_of(other.key) == slot_of(part.key))
 
 
