@@ -48,10 +48,10 @@ _ROW_CODEC = RowCodec(["first"], any_names=True)
 
 
 class TikvCatalog(Catalog):
-    """Manages tables and their metadata through any TiKV driver.
+    """Manages tables and their metadata in TiKV, using any TiKV driver.
 
-    Some drivers' scans return rows without keys, so metadata entries cannot be listed. The catalog then reads only the
-    entries whose names ``known_names`` returns.
+    Metadata entries are normally listed with a scan. If the driver's scans do not return keys, the catalog instead
+    reads the entries one by one, and gets their names from the callback ``known_names``.
     """
 
     def __init__(
@@ -174,9 +174,11 @@ class TikvCatalog(Catalog):
 
 
 async def _check_data_mode(table: str, tikv: TikvSettings, prefix: bytes) -> None:
-    """Raise ``PropertyError`` if the table has raw data in txn mode, or the reverse.
+    """Raise ``PropertyError`` if the table was written through the other TiKV API (raw or transactional) than
+    ``tikv.type``.
 
-    Errors are ignored, because not every cluster allows both modes.
+    The check scans the table through that other API. A failed scan is ignored, because not every cluster allows both
+    APIs.
     """
     other, is_there = "raw" if tikv.type == "txn" else "txn", False
     with suppress(CallFailed, ClusterError, PropertyError):
@@ -205,7 +207,10 @@ def _metadata_key(table: str, name: str) -> bytes:
 
 
 def _metadata_name(table: str, key: bytes) -> str:
-    """Return the name of the metadata entry with this key. The name is empty for the manifest and for other tables."""
+    """Extract the name of a metadata entry from its key.
+
+    Return an empty string if the key belongs to another table, or holds the manifest, which has no name.
+    """
     name = key[len(_encode(table)) + 1 :].decode(errors="replace")
     return name if _metadata_key(table, name) == key else ""
 
@@ -215,10 +220,11 @@ def _metadata_text(row: Row | None) -> str:
 
 
 def _placeholder_row(value: bytes, first_field: str) -> Row | None:
-    """Return a placeholder row if ``value`` has ycsbpy's row encoding, otherwise ``None``.
+    """Check whether a stored value looks like a benchmark record, so that a drop may delete it.
 
-    Only the encoding can be checked, because columns have no names. An empty row does not count: it is one zero byte,
-    which could also be an application's value.
+    Return a one-field placeholder row if ``value`` is in ycsbpy's row encoding, otherwise ``None``. Field names cannot
+    be checked, because the columns have no names. An empty row gives ``None``: its encoding is one zero byte, which
+    could also be an application's value.
     """
     try:
         _ROW_CODEC.decode(value)

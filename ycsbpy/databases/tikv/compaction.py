@@ -47,9 +47,10 @@ measure their disk usage."""
 async def reclaim_space(
     deleted: DeletionStats, value_bytes: int, settings: TikvSettings, notify: Callable[[str], None]
 ) -> list[str]:
-    """Compact a deleted range if worthwhile, and return notices about what remains.
+    """Compact the key range of a dropped table to free its disk space, unless the table was small.
 
-    ``value_bytes`` is the approximate size of one deleted value.
+    Return messages for the user about leftovers, such as old MVCC versions and empty Regions. ``value_bytes`` is the
+    approximate size of one deleted value.
     """
     lines = []
     if (deleted.keys - deleted.keys_with_versions) * max(value_bytes, _TOMBSTONE_COST_BYTES) >= _MIN_COMPACTION_BYTES:

@@ -23,9 +23,11 @@ _TIMESTAMP_BYTES = 8
 
 
 async def check_data_kind(calls: RawKvClient, table: str, deadline: float, *, is_txn: bool) -> None:
-    """Raise ``PropertyError`` if the table's first Region has raw data in txn mode, or the reverse.
+    """Raise ``PropertyError`` if the job uses transactions on a table with raw data, or the raw API on transactional
+    data.
 
-    ``calls`` must use API V1 and the default column family. If the store does not respond, the table is accepted.
+    Only the table's first Region is checked, and the check passes if the store does not respond. The client must use
+    API V1 and the default column family.
     """
     start, end = table_range(table, b"")
     try:
@@ -49,9 +51,11 @@ def wrong_data_kind_error(table: str, kind: str) -> PropertyError:
 
 
 def is_mvcc_key(key: bytes) -> bool:
-    """Return whether a raw key is an MVCC key: a memcomparable key followed by a timestamp.
+    """Return whether a key from a raw scan was written by a transaction, that is, is memcomparable and ends in a
+    timestamp.
 
-    Transactions store long values under such keys, which can fall into the raw range of a table with a short name.
+    Transactions store long values in the same column family as raw data. If the table name is short, their encoded keys
+    still start with the table's prefix, so a raw scan of the table returns them.
     """
     if key.isascii():  # an encoded key never is, and decoding is slow
         return False

@@ -51,8 +51,11 @@ class TikvDatabase(Database):
         given: Driver | SyncDriver | None = None,
         settings: TikvSettings | None = None,
     ) -> None:
-        """Resolve the TiKV settings. Those of a user-supplied driver (``given``) override the properties, which may
-        name another cluster or none."""
+        """Determine the TiKV connection settings.
+
+        If the user passes a driver instance (``given``), its settings take precedence over ``config``, which may name a
+        different cluster or none.
+        """
         super().__init__(choice, config, given)
         if given is not None and has_attribute_of_type(given, "settings", TikvSettings):
             settings = given.settings  # type: ignore[union-attr]

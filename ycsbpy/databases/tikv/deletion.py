@@ -51,10 +51,10 @@ _UNENCODED_PREFIX_BYTES = 8
 
 @dataclass(slots=True)
 class DeletionStats:
-    """The statistics of a finished key deletion.
+    """The statistics of deleting a key range: the counts of keys and Regions, and the stores that have replicas of the
+    range.
 
-    ``start`` and ``end`` are in PD's key encoding. ``stores`` maps the ID of each store with a replica of the range to
-    its address.
+    The range's bounds are in PD's key encoding. The stores are given as a map from ID to address.
     """
 
     start: bytes
@@ -95,7 +95,10 @@ class KeyDeleter(ABC):
     async def delete(
         self, start: bytes, end: bytes, choose: _SelectKeys, notify: Callable[[str], None] = lambda _: None
     ) -> DeletionStats:
-        """Delete the keys that ``choose`` selects from each page of a range. Long waits are reported to ``notify``."""
+        """Scan a key range page by page, and delete the keys that the callback ``choose`` returns for each page.
+
+        ``notify`` receives a message for the user if a transaction's lock causes a long wait.
+        """
         start, end = self._codec.key(start), self._codec.key(end)
         stats = DeletionStats(self._codec.to_pd(start), self._codec.to_pd(end))
         key_ranges = deque([part async for part in self._regions.split_range(start, end)])
@@ -226,10 +229,11 @@ class _TxnKeyDeleter(KeyDeleter):
             await self._wait_for_lock(response.error, now, deadline)
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
-        """Return whether the range has neither raw keys nor locks, so that it can be deleted as a whole.
+        """Return whether a key range can safely be removed with ``DeleteRange``: it must contain no raw keys and no
+        locks.
 
-        A range delete clears all column families, including raw keys. Removing a lock that way would hold back the
-        Region's resolved timestamp.
+        ``DeleteRange`` clears all column families, so it would also destroy raw data. And if it removed a lock, the
+        Region's resolved timestamp would stop advancing.
         """
         if not self._codec.api_version and b":" in start[:_UNENCODED_PREFIX_BYTES]:
             async for _, _, stored in self._raw.pages(memcomparable(start), memcomparable(end)):
@@ -239,10 +243,11 @@ class _TxnKeyDeleter(KeyDeleter):
         return not response.HasField("error") and not response.locks
 
     async def _resolve_locks(self, key_ranges: _Ranges, notify: Callable[[str], None]) -> None:
-        """Resolve the locks in these key ranges, including locks on keys without a value.
+        """Resolve leftover transaction locks in these key ranges, including locks on keys that have no value yet.
 
-        This must precede any deletion, because resolving reads the primary keys and may write a rollback there. Locks
-        that are still alive after the timeout remain.
+        Call this before deleting anything. Resolving a lock reads its transaction's primary key, which must still
+        exist, and may write a rollback record there. Locks of transactions that are still running at the timeout are
+        left in place.
         """
         loop, deadline, has_notified = asyncio.get_running_loop(), self._deadline(), False
         now = await self._client.timestamps.next(deadline)

@@ -27,7 +27,8 @@ _MAX_CONCURRENT_REQUESTS = 32
 
 
 class DiskReserve(NamedTuple):
-    """A store's reserved disk space in bytes, and the source of that value."""
+    """The disk space that a TiKV store keeps free, with a text for messages that explains where the amount comes
+    from."""
 
     size: int
     origin: str = "storage.reserve-space"

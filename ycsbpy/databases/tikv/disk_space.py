@@ -37,7 +37,8 @@ _SMALL_LOAD_FRACTION = 0.1
 """A load counts as small if it needs less than this fraction of the usable disk space. A small load is allowed even on
 an almost full disk, where it may use half of the usable space."""
 _LOOKAHEAD_S = 12
-"""How far ahead disk usage is predicted. A store reports to PD every ten seconds."""
+"""How many seconds ahead a load's disk usage is predicted. This must cover the ten seconds until a store next reports
+its free space to PD."""
 _DISK_MEASURE_INTERVAL_S = 60
 """The interval at which some TiKV versions measure disk usage. In between, they report the old value."""
 _WRITE_AMPLIFICATION = 2
@@ -80,7 +81,8 @@ class DiskWatch(NullObserver):
             self.write_rate_known.set()
 
     def low_space_message(self, disks: Sequence[Disk]) -> str:
-        """Return a message if a store could run too low on disk space before its next report, else an empty string."""
+        """Return a message if the load could fill a store's disk before PD next updates the free space, else an empty
+        string."""
         for disk in disks:
             fall = self._last_available.get(disk.store, 0) - disk.available  # also by other programs
             self._last_available[disk.store] = disk.available
@@ -101,7 +103,8 @@ class DiskWatch(NullObserver):
         return ""
 
     def min_free_bytes(self, disk: Disk) -> float:
-        """Return the space that the load must leave free on a disk. The value is fixed when the disk is first seen."""
+        """Return how many bytes the load must leave free on a store's disk. The limit is computed once per store, so it
+        does not shrink as the disk fills."""
         return self._min_free_by_store.setdefault(disk.store, self._compute_min_free(disk))
 
     def describe_min_free(self, disk: Disk) -> str:

@@ -168,8 +168,10 @@ class TikvDriver(Driver):
 
     @abstractmethod
     def failure(self, error: Exception) -> Failure:
-        """Classify a client library exception, or a ``TimeoutError``, as a ``Failure``. Only the call's last attempt is
-        described."""
+        """Convert an exception of the client library, or a ``TimeoutError``, to a ``Failure``.
+
+        If the library retried the request, the result describes only the last attempt.
+        """
 
     # -- the Driver interface
 
@@ -178,11 +180,12 @@ class TikvDriver(Driver):
         self._notify = say
 
     async def open(self) -> None:
-        """Connect to the cluster. Raises ``ClusterError`` within ``OPEN_SECONDS`` if the cluster cannot be used, and
-        ``PropertyError`` if it needs other properties.
+        """Connect to the TiKV cluster.
 
-        Some failures are retried, because a cluster that has just started may have no leader for a moment. If a dead
-        store still leads, this waits for the election as an operation does: up to ``tikv.timeout``.
+        Raises ``ClusterError`` within ``OPEN_SECONDS`` if the cluster is unusable, and ``PropertyError`` if the
+        settings do not match the cluster. Transient errors are retried, because a new cluster may briefly have no
+        Region leader. If the leader is on a dead store, the timeout is extended to ``tikv.timeout`` to allow for an
+        election.
         """
         raise_file_limit()  # each connection is an open file
         started, began = self._clock.now_ns(), asyncio.get_running_loop().time()
@@ -214,7 +217,8 @@ class TikvDriver(Driver):
         return None
 
     async def _should_await_election(self, failure: Failure) -> bool:
-        """Return whether an election can replace the failed store as leader. If so, notify the user of the wait."""
+        """Return whether a failed connection attempt should wait for the table's Region to elect a new leader. If so,
+        notify the user."""
         if failure.name not in _LEADER_FAILURES:
             return False
         key, store = self.codec.key(record_key(self._table, b"")), 0

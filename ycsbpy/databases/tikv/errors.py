@@ -121,9 +121,11 @@ _NOT_PROPOSED_PATTERNS = _compile_patterns(
     (r"discard due to", "request_discarded"),  # the Region's queue was closed
     (r"deadline is exceeded", "deadline_exceeded"),  # newer versions return `server_is_busy`
 )
-"""Messages of region errors that have no field of their own, and that TiKV returns before a request reaches the Raft
-log. These attempts will not take effect. Other errors with only a message (from the disk, the engine or a dropped
-callback) may have occurred later."""
+"""Patterns for the Region error messages which prove that a write never reached the Raft log.
+
+They are needed for errors that have only a text, and no typed field in ``errorpb.Error``. After any other text-only
+error (from the disk, the storage engine or a dropped callback), the write may have been applied.
+"""
 
 _NEVER_PROPOSED_MESSAGE = "region is not found"
 """The one ``region_not_found`` message which proves that a request was never proposed to Raft.

@@ -24,7 +24,8 @@ __all__ = ["Cluster", "find_or_start_cluster"]
 
 @dataclass(slots=True)
 class Cluster:
-    """The cluster that a job uses. ``fresh`` is True if it has no records yet."""
+    """The TiKV cluster that a job uses, with its connection settings. A cluster that was newly started for the job has
+    no records yet."""
 
     info: dict[str, str]
     config: Config

@@ -31,13 +31,18 @@ OWN_CLUSTERS_ENV_VAR = "YCSBPY_OWN_CLUSTERS"
 as the user's local playgrounds."""
 
 _CHECK_TIMEOUT_S, _WARN_ONLY_TIMEOUT_S = 10.0, 1.0
-"""The minimum timeout for a safety check's requests, and the timeout when the check would only warn."""
+"""Timeouts for the requests of a safety check. A check that can reject the job waits at least ``_CHECK_TIMEOUT_S``. A
+check that can only warn waits ``_WARN_ONLY_TIMEOUT_S``."""
 _NOTIFY_AFTER_S = 3.0
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterGuard:
-    """The safety checks for one cluster. A failed check raises ``UsageError``; allowed risks are passed to ``warn``."""
+    """Checks that a job will not harm a TiKV cluster or its existing data.
+
+    A failed check raises ``UsageError``. If the check is overridden, for example by ``--force``, it calls ``warn``
+    instead.
+    """
 
     cluster: Cluster
     warn: Callable[[Problem], None]

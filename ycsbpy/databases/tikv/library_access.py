@@ -178,7 +178,8 @@ class TxnAccess(AutoCommit):
 
 
 class _Transaction(Transaction):
-    """A transaction on one table. Begins the library's transaction on first use, and passes it one call at a time."""
+    """Wraps a client library's transaction for use on one table. The transaction begins on first use, and concurrent
+    calls are serialised."""
 
     def __init__(self, access: TxnAccess, *, is_pessimistic: bool = False, is_latest: bool = False) -> None:
         self._access = access
@@ -277,10 +278,10 @@ async def _await_result(call: Awaitable[ResultT], *, write: bool = False) -> Res
 
 
 async def _await_batch_write(call: Awaitable[None]) -> None:
-    """Await a raw write of several keys, and convert its error.
+    """Await a raw multi-key write, and convert a failure to ``AccessError``.
 
-    The keys may span Regions, but the error comes from only one. So the write is ``FAILED`` only after an error that
-    every Region would return.
+    One Region may fail while others apply their keys, so the outcome is normally ``UNKNOWN``. It is ``FAILED`` only for
+    errors that every Region would return, such as an invalid column family.
     """
     try:
         await call

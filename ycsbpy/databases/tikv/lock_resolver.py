@@ -50,10 +50,11 @@ class LockResolution(NamedTuple):
 
 
 class LockResolver(Protocol):
-    """Resolves transaction locks for one native engine. Methods return futures, and any number may be pending.
+    """Resolves TiKV transaction locks on behalf of the native engine.
 
-    After ``seconds``, a future fails with ``DriverError`` or ``ClusterError``. The one-line message becomes the detail
-    of the operation's error.
+    The methods return futures, and many may be pending at once. If a method's timeout (``seconds``) expires, its future
+    fails with ``DriverError`` or ``ClusterError``. The exception's one-line message is reported with the failed
+    operation.
     """
 
     def resolve(self, lock: bytes, start_ts: int, *, is_write: bool, seconds: float) -> Future[LockResolution]:

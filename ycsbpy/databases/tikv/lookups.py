@@ -58,7 +58,8 @@ class PdLookupThread:
     def _update_routes(
         self, ranges: Sequence[tuple[bytes, bytes]], stores: Iterable[int], *, needs_pd_leader: bool
     ) -> str:
-        """Query PD and pass the responses to the engine. Return the error message, or an empty string."""
+        """Look up Regions and store addresses in PD, and update the native engine's routing table. Return an error
+        message, or an empty string on success."""
         try:
             if needs_pd_leader:
                 self._engine.set_pd_leader(*self._directory.find_leader_again())

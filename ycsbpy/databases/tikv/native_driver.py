@@ -156,7 +156,8 @@ class TikvNativeDriver(TikvPythonDriver):
         return self._caller
 
     async def serve_with(self, engine: NativeEngine) -> None:
-        """Send future calls from Python to ``engine``, and close the previous engine."""
+        """Make ``engine`` the native engine that executes key-value calls from Python code, and close the previous
+        engine."""
         before, self._call_engine = self._call_engine, CallEngine(engine, self.caller)
         if before is not None:
             await before.close()

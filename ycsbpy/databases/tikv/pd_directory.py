@@ -77,7 +77,8 @@ class RegionRoute(NamedTuple):
 
 
 class Disk(NamedTuple):
-    """A store's disk space at its last heartbeat, in bytes. ``sharers`` is the number of stores on the same disk."""
+    """A TiKV store's disk capacity and free space in bytes, as last reported to PD. Several stores can share one
+    disk."""
 
     store: int
     capacity: int
@@ -144,9 +145,9 @@ class PdDirectory:
         return [route for route in routes if route is not None]
 
     def scan(self, ranges: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
-        """Query PD for the Regions of sorted key ranges, and pass each serialised response to ``learn``.
+        """Fetch the Regions of sorted key ranges from PD, and pass each unparsed response to a callback.
 
-        Parsing is left to ``Engine.update_regions``, because Python would take seconds for 100,000 Regions.
+        The native engine parses the responses, because Python would take seconds for 100,000 Regions.
         """
         bounds = [(start and self._codec.to_pd(start), end and self._codec.to_pd(end)) for start, end in ranges]
         if len(bounds) > 1:
@@ -287,10 +288,10 @@ class PdDirectory:
         self._call("SplitRegions", request, pdpb.SplitRegionsResponse, seconds=seconds)
 
     def scatter_regions(self, regions: Sequence[int], seconds: float) -> Sequence[int]:
-        """Request that PD spread Regions and their leaders over the stores. Return the IDs of the rejected Regions.
+        """Ask PD to spread Regions and their leaders over the stores. Return the IDs of the Regions that PD rejected.
 
-        PD continues in the background. PD's own retries are not used, because they see each Region's state from the
-        first attempt.
+        PD moves the Regions in the background. The caller should retry rejected Regions. PD's built-in retry option
+        does not help, because it reuses the outdated Region state of its first attempt.
         """
         request = pdpb.ScatterRegionRequest(regions_id=regions, group=_SCATTER_GROUP)
         response = self._call("ScatterRegion", request, pdpb.ScatterRegionResponse, seconds=seconds)

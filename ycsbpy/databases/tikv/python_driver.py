@@ -59,7 +59,11 @@ def new_calls(
 
 
 async def check_table(settings: TikvSettings, table: str, client: PdClient | None = None) -> None:
-    """Raise ``PropertyError`` if the table has raw data in txn mode, or the reverse. ``client`` stays open."""
+    """Raise ``PropertyError`` if the table was written through the other TiKV API (raw or transactional) than
+    ``tikv.type``.
+
+    ``client`` is an optional PD connection to reuse, and is not closed.
+    """
     if settings.apiversion != "V1" or settings.cf != "default":
         return
     calls = new_calls(settings, KeyCodec(), directory=PdDirectory(settings, KeyCodec(), client))

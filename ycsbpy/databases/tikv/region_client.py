@@ -53,7 +53,8 @@ _MAX_BACKOFF_S = 0.5
 _BUSY_ERRORS = frozenset({"server_is_busy", "disk_full"})
 _BUSY_PAUSE_S = 0.1
 _OVERDUE_AFTER_S = 1.0
-"""The interval at which PD is polled for a new leader while a response is overdue."""
+"""How long to wait for a store's response before asking PD whether the Region has a new leader. PD is then polled at
+this same interval."""
 _MIN_WRITE_WAIT_S = 4.0
 """The minimum time that a write waits for its response, even if the Region has a new leader."""
 _STALLED_STORE_FAILURE = Failure(
@@ -62,8 +63,11 @@ _STALLED_STORE_FAILURE = Failure(
 _MAX_KEYS_PER_REQUEST = 512
 """The maximum number of keys in one request."""
 _MAX_REQUEST_BYTES = 2**20
-"""The maximum size of a multi-key request. A write is one Raft log entry, for which TiKV allows 8 MiB, and a
-transaction's entry contains each key several times."""
+"""The maximum size of a multi-key request.
+
+A write becomes one Raft log entry, which TiKV limits to 8 MiB. The large margin is needed because a transaction's entry
+contains each key several times.
+"""
 
 
 class CallFailed(Exception):  # noqa: N818  it describes the outcome and need not be an error
@@ -331,7 +335,8 @@ class RegionClient:
             self._leader_poll_task = asyncio.create_task(self._find_new_leaders())
 
     async def _find_new_leaders(self) -> None:
-        """Poll PD while attempts are overdue, and abandon those whose Region has a new leader."""
+        """Poll PD for leader changes while requests are waiting for unresponsive stores. Cancel each request whose
+        Region now has its leader on another store."""
         loop = asyncio.get_running_loop()
         while self._overdue_attempts:
             queried = set()

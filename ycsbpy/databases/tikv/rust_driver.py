@@ -120,7 +120,8 @@ _NOT_COMMITTED_ERRORS = frozenset({WRITE_CONFLICT, LOCK_LOST.name, "locked", "tx
 
 
 class TikvClientDriver(TikvDriver):
-    """Runs operations with ``tikv-client``. The module's description lists its limits."""
+    """The TiKV driver that uses ``tikv-client``, the Python bindings of the Rust client. See the module docstring for
+    its limitations."""
 
     name: ClassVar[str] = "tikv-client"
     package: ClassVar[str] = "tikv-client"

@@ -1,11 +1,12 @@
-"""Detects transactional data in an API V1 cluster of any size, in about a second.
+"""Detects whether an API V1 cluster contains transactional data, which raw access could damage.
 
-A small cluster is searched completely. In a large cluster, the search samples the Regions where the key prefix changes.
-Transactional data that fills whole Regions shows in their boundaries.
+The search takes about a second. In a small cluster, every Region is checked. In a large cluster, only Regions where the
+key prefix changes are sampled. Large amounts of transactional data are also recognised by the encoding of Region
+boundaries.
 
-Two traces of transactions do not count as data. A dropped table leaves its boundaries until PD merges the Regions, so a
-boundary inside a table counts only if an adjacent Region has a key. And ycsbpy's own metadata leaves MVCC versions,
-even if the command was rejected.
+Two kinds of leftovers are ignored. The Region boundaries of a dropped table remain until PD merges the Regions, so they
+count only if an adjacent Region still has a key. MVCC versions of ycsbpy's own metadata never count, because even a
+rejected command leaves them.
 """
 
 from __future__ import annotations
@@ -40,7 +41,8 @@ _PREFIX_LENGTHS = (1, 8)
 prefix to the next, skipping the Regions in between."""
 _MAX_OPTIONAL_SCANS, _MAX_CONCURRENT_SCANS = 128, 16
 _MIN_REGIONS_SCANNED = 8
-"""The number of Regions that are scanned even after the time budget is spent, because this machine may be busy."""
+"""The number of Regions that are always checked for transactional data, even if a busy machine has already used up the
+search's time limit."""
 _KEYSPACE_BYTES = 4
 _TIMESTAMP_BYTES = 8
 _METADATA_RANGE = (memcomparable(f"{METADATA_TABLE}:".encode()), memcomparable(f"{METADATA_TABLE};".encode()))
@@ -69,9 +71,10 @@ async def detect_txn_data(
     check_gc_safe_point: bool = True,
     directory: PdDirectory | None = None,
 ) -> TxnDataEvidence:
-    """Search a cluster for transactional data, always including the Region of the key ``table_key``. Only reads.
+    """Search a TiKV cluster for transactional data, without writing anything.
 
-    Waits up to ``seconds`` for unresponsive Regions that transactions could use. Closes ``directory`` at the end.
+    Large clusters are sampled, but the Region that contains ``table_key`` is always in the sample. ``seconds`` is the
+    timeout for Regions that may hold transactional data. ``directory`` is closed at the end.
     """
     began = asyncio.get_running_loop().time()
     directory = directory or PdDirectory(settings)
@@ -126,7 +129,10 @@ def _next_page_start(page: list[Bounds]) -> bytes:
 
 
 def _scan_priority(region: Bounds) -> tuple[bool, int]:
-    """Return a sort key that puts Regions which transactions may use first, then those with the widest key range."""
+    """Return the sort key that orders Regions for the search for transactional data.
+
+    Regions whose boundaries allow such data come first. Within each group, wider key ranges come first.
+    """
     return not _may_hold_txn_data(region), len(commonprefix(region))  # noqa: RUF071  these are no paths
 
 
@@ -196,7 +202,11 @@ def _decode_key(key: bytes) -> bytes | None:
 
 
 def _may_hold_txn_data(region: Bounds) -> bool:
-    """Return whether transactions may use a Region: both bounds are decodable, or one is a transactional key."""
+    """Return whether a Region could contain transactional data, judging by its boundary keys.
+
+    Transactional keys are in memcomparable encoding. So either both boundaries must be valid in that encoding (or
+    open), or one must be a transactional key.
+    """
     is_usable = all(not bound or _decode_key(bound) is not None for bound in region)
     return is_usable or any(map(_is_txn_key_boundary, region))
 

@@ -32,7 +32,8 @@ if TYPE_CHECKING:
 __all__ = ["CommitOptions", "Committer", "wait_for_locks"]
 
 _PREWRITE_BATCH_BYTES = 16 * 1024
-"""The size at which a prewrite request takes no further keys, as in TiKV's Go client."""
+"""The target size of one prewrite request. A larger transaction is split into several requests, as in TiKV's Go
+client."""
 _MAX_ASYNC_COMMIT_KEYS = 256
 _MAX_ASYNC_COMMIT_KEY_BYTES = 4096
 _MAX_COMMIT_TS_AHEAD_MS = 2000
@@ -52,8 +53,10 @@ class CommitOptions:
     async_commit: bool = True
     one_pc: bool = True
     timestamps: int = 1
-    """The timestamps fetched from PD per transaction. With 2, async and one-phase commits fetch a fresh
-    ``min_commit_ts``."""
+    """The number of timestamps that each transaction fetches from PD before its prewrite: 1 or 2.
+
+    With 2, async and one-phase commits fetch a second timestamp to use for ``min_commit_ts``.
+    """
 
 
 def lock_ttl_ms(size: int, age_ms: int) -> int:
@@ -65,9 +68,10 @@ def lock_ttl_ms(size: int, age_ms: int) -> int:
 async def wait_for_locks(
     errors: Iterable[kvrpcpb.KeyError], locks: LockManager, start_ts: int, backoff: LockBackoff, deadline: float
 ) -> bool:
-    """Resolve the locks that block a write, backing off if one is still held. Return whether one was held.
+    """Try to resolve the other transactions' locks that blocked a write, so that the write can be retried.
 
-    Raises ``CallFailed`` for errors other than locks.
+    If a lock's transaction is still running, sleep for one backoff interval and return ``True``. Raises ``CallFailed``
+    if ``errors`` contains anything but lock errors.
     """
     for error in errors:
         if not error.HasField("locked"):
@@ -81,11 +85,12 @@ async def wait_for_locks(
 
 
 class Committer:
-    """Runs the commit protocol for one transaction.
+    """Runs TiKV's commit protocol (prewrite and commit) for one transaction.
 
-    ``writes`` maps each key to its value, or to ``None`` for a deletion. With ``for_update_ts``, all keys have
-    pessimistic locks. ``primary`` must then be the first key locked, and ``locked`` may include keys that are not
-    written. Those keys are prewritten too, to detect lost locks.
+    ``writes`` maps each key to its value, or to ``None`` for a deletion. A pessimistic transaction must already have
+    locked all its keys, and also passes ``for_update_ts``, the ``locked`` keys, and the first locked key as
+    ``primary``. Keys that are locked but not written are prewritten too, to detect whether a store has lost their
+    locks.
     """
 
     def __init__(
@@ -200,7 +205,11 @@ class Committer:
     # ---- the second phase
 
     async def _commit_primary(self) -> int:
-        """Commit the keys that were locked together with the primary key, and the others in the background."""
+        """Run the second phase of two-phase commit, and return the commit timestamp.
+
+        The batch of keys that contains the primary key is committed first. The other keys are committed in the
+        background.
+        """
         calls: list[StoreRpc[Any]] = []
         if self._is_async or self._one_pc:  # a prewrite with a lost response may have committed everything
             calls += self._prewrites

@@ -30,18 +30,19 @@ __all__ = ["LockBackoff", "LockManager", "background_deadline", "check_key_error
 _STATUS_CACHE_SIZE = 2048
 """The number of finished transactions whose status is cached."""
 _LARGE_TXN_KEYS = 16
-"""The transaction size, in keys, from which locks are resolved for a whole Region at once."""
+"""The key count at which a transaction counts as large. A large transaction's leftover locks are resolved for a whole
+Region in one request, instead of key by key."""
 _CLOSE_STALL_TIMEOUT_S = 2.0
 """How long ``close`` waits for background lock cleanup that makes no progress."""
 _BACKGROUND_TIMEOUT_S = 20.0
 
 
 class _TxnStatus(NamedTuple):
-    """A transaction's status: locked for another ``ttl_left_ms``, committed at ``commit_ts``, or rolled back if both
-    are 0.
+    """The status of a transaction that owns a lock: running, committed or rolled back.
 
-    ``is_min_commit_ts_pushed`` is true if it can only commit after the reader's timestamp. ``keys`` lists all keys of
-    an async-commit transaction.
+    The transaction is running if ``ttl_left_ms`` is nonzero, committed if ``commit_ts`` is nonzero, and otherwise
+    rolled back. ``is_min_commit_ts_pushed`` means that it can only commit after the blocked reader's timestamp. For an
+    async commit, the status also lists all of the transaction's keys.
     """
 
     commit_ts: int = 0
@@ -119,9 +120,9 @@ class LockManager:
         return LockResolution(LockState.COMMITTED if 0 < status.commit_ts <= start_ts else LockState.IGNORED)
 
     async def resolve_commit(self, start_ts: int, primary: bytes, keys: Iterable[bytes], deadline: float) -> int:
-        """Determine whether one of this client's transactions was committed after a lost response, else roll it back.
+        """Determine whether a transaction was committed although the response was lost. If it was not, roll it back.
 
-        Returns the commit timestamp, or 0. The locks are removed in the background.
+        Return the commit timestamp, or 0 after a rollback. Remaining locks are removed in the background.
         """
         status = await self._txn_status_from_primary(primary, start_ts, 0, MAX_TS, deadline, roll_back_if_missing=True)
         if status.commit_ts:
@@ -144,7 +145,8 @@ class LockManager:
         self.run_in_background(self.regions.run_per_region(keys, roll_back))
 
     async def resolve_keys(self, start_ts: int, commit_ts: int, keys: Iterable[bytes], deadline: float) -> None:
-        """Commit or roll back the locks that a transaction has on these keys. Without locks, this changes nothing."""
+        """Commit a transaction's locks on these keys, or roll them back if ``commit_ts`` is 0. Keys without such a lock
+        are unaffected."""
 
         async def end(group: Sequence[bytes]) -> None:
             await self._resolve_lock(start_ts, commit_ts, group, group[0], deadline)
@@ -268,8 +270,11 @@ class LockManager:
     async def _resolve_lock(
         self, start_ts: int, commit_ts: int, keys: Sequence[bytes], region_key: bytes, deadline: float
     ) -> None:
-        """Send ``ResolveLock`` for ``keys``, or without keys, for all of the transaction's locks in the Region of
-        ``region_key``."""
+        """Send one ``ResolveLock`` request, which commits or rolls back a transaction's locks on ``keys``.
+
+        If ``keys`` is empty, the request covers all of the transaction's locks in the Region that contains
+        ``region_key``.
+        """
         call = StoreRpc(
             "KvResolveLock",
             kvrpcpb.ResolveLockResponse,

@@ -33,7 +33,11 @@ _DEADLOCK = Failure(
 
 
 class PessimisticLocks:
-    """The locks of one transaction. They are renewed until its deadline, or until ``release`` or ``stop_heartbeat``."""
+    """Acquires and holds the pessimistic locks of one transaction.
+
+    Heartbeats keep the locks alive until the transaction's deadline, or until ``release`` or ``stop_heartbeat`` is
+    called.
+    """
 
     def __init__(self, locks: LockManager, start_ts: int, deadline: float, began: float) -> None:
         self.keys: set[bytes] = set()
