@@ -75,9 +75,10 @@ def _start_shell_command(
 
 
 def _kill_if_running(process: subprocess.Popen[bytes]) -> None:
-    """Kill an unfinished command and its whole session. Servers that a finished command has started keep running.
+    """Kill a ``--before`` command that is still running, with all processes in its Unix session.
 
-    Killing the process group is not enough, because programs such as ``timeout`` leave the group.
+    Killing the process group is not enough, because programs such as ``timeout`` leave the group. If the command has
+    finished, nothing is killed, so any servers that it started keep running.
     """
     if process.poll() is None:
         others = reaper.session_processes(process.pid)

@@ -1,7 +1,8 @@
-"""Explains how the settings of an existing report in a sweep's folder differ from the current settings.
+"""Explains which settings have changed when a sweep cannot be resumed in its output folder.
 
-The state file has only a checksum of the settings. The report has their values, mixed with values that the sweep filled
-in: the label, the cluster's address, the sweep's table, and properties from the manifest of the user's table.
+``sweep.json`` has only a checksum of the old settings, so their values are read from an existing report. Some values in
+a report come from the sweep rather than from the user: the label, the cluster's address, the table name, and properties
+from the table's manifest.
 """
 
 from __future__ import annotations

@@ -23,9 +23,10 @@ __all__ = ["SweepClusters"]
 
 
 class SweepClusters:
-    """The clusters and servers that a sweep runs against.
+    """Finds or starts the clusters and servers that a sweep runs against.
 
-    Raw and transactional variants get separate embedded clusters, which stop when ``stack`` closes.
+    Runs that use TiKV's raw API and runs that use its transactional API get separate embedded clusters. Embedded
+    clusters stop when ``stack`` closes.
     """
 
     def __init__(self, stack: AsyncExitStack, notify: Notify) -> None:
@@ -34,9 +35,10 @@ class SweepClusters:
         self._has_tikv = False
 
     async def locate_and_check(self, cases: Sequence[SweepCase], *, may_be_down: bool) -> None:
-        """Locate and check each variant's cluster.
+        """Find or start the cluster of each sweep variant, and check that the variant can safely run there.
 
-        Raises ``UsageError`` if a variant would harm its cluster, and ``ClusterError`` if no cluster responds.
+        Raises ``UsageError`` if a variant would harm its cluster. Raises ``ClusterError`` if no cluster responds,
+        unless ``may_be_down`` is set.
         """
         self._has_tikv = any(not case.server for case in cases)
         case_by_cluster, errors = {_cluster_key(case): case for case in cases}, []

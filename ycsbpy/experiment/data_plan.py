@@ -44,7 +44,10 @@ _PG_READ_ONLY_PATTERN = re.compile(r"(?<=default.transaction.read.only=)\S+", re
 
 
 class DataPlan:
-    """Decides whether each variant uses the user's tables or tables that the sweep loads, and their size."""
+    """Decides which tables each variant of a sweep runs on: the user's existing tables, or newly loaded ones.
+
+    It also chooses the size of the new tables, so that all compared servers have the same amount of data.
+    """
 
     def __init__(self, plan: SweepPlan, state: SweepState) -> None:
         self._plan, self._reload, self._state = plan, plan.options.reload, state
@@ -70,7 +73,10 @@ class DataPlan:
         match."""
 
     def inspect_servers(self, config_of: Callable[[SweepCase], Config]) -> None:
-        """Find the user's data on all servers. Raises ``UsageError`` if the variants would do different work."""
+        """Look for tables that the user has already loaded on the sweep's servers.
+
+        Raises ``UsageError`` if those tables would make the comparison unfair, for example because their sizes differ.
+        """
         servers = [case for case in dict.fromkeys(self._representative_case.values()) if case.can_manage_tables]
         has_before = bool(self._plan.options.before)
         for case in servers:
@@ -141,7 +147,8 @@ class DataPlan:
             yield "  tables that you have loaded may replace these loads, or set their size"
 
     def _count_loads(self, cases: Sequence[SweepCase], reload: str) -> Counter[SweepCase]:
-        """Count the loads that each variant needs if the variants run in this order."""
+        """Count how often the sweep must load a table for each variant, if the variants run in the order of
+        ``cases``."""
         loads: Counter[SweepCase] = Counter()
         tables = self._state.tables
         ready = {key: case for case, key in self.table_key.items() if key in tables and tables[key].state == "ready"}

@@ -51,10 +51,11 @@ async def run_sweep(
     observer: Observer | None = None,
     is_temporary: bool = False,
 ) -> SweepResult:
-    """Execute the runs that have no report in the folder yet, then write the HTML page and the CSV file.
+    """Run or resume a sweep in the output folder ``path``, then write its HTML report and CSV file.
 
-    A stopped sweep keeps its tables, unless ``is_temporary`` is set. The sweep ends early if script errors leave
-    nothing to measure. Raises ``YcsbpyError`` if it cannot start or cannot save.
+    Runs that already have a report in the folder are skipped. An interrupted sweep keeps its tables for resuming,
+    unless ``is_temporary`` is set. The sweep ends early if bugs in the scenario leave nothing to measure. Raises
+    ``YcsbpyError`` if the sweep cannot start or cannot save its results.
     """
     with lock_folder(path):
         folder = SweepFolder(path, plan)

@@ -24,10 +24,13 @@ __all__ = ["ExistingData", "check_table_names_unused", "find_existing_data", "ha
 
 
 class ExistingData(NamedTuple):
-    """The user's existing tables that a plain ``ycsbpy run`` of a variant would use."""
+    """Describes the tables that the user loaded before the sweep, and whether a variant can run on them."""
 
     properties: dict[str, str] | None = None
-    """The properties derived from the tables' manifest or size; ``None`` if neither is known."""
+    """The properties that describe the existing data, such as ``recordcount``; ``None`` if unknown.
+
+    They come from the tables' manifest, or from measuring the tables' size.
+    """
     has_needed_records: bool = False
     """Whether the tables have the records that the variant needs."""
     has_fixed_names: bool = False
@@ -74,7 +77,10 @@ def check_table_names_unused(case: SweepCase, config: Config) -> None:
 
 
 def _apply_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
-    """Fill in unset properties from a manifest. Return the configuration, and whether the table matches it."""
+    """Fill in the properties that the user did not set from an existing table's manifest.
+
+    Return the completed configuration, and whether the table has the records that this configuration needs.
+    """
     given = {name: text for name, text in config.everything().items() if is_explicit(config, name)}
     config = stored.apply_values(config, {**stored.properties, **stored.load_properties, **given}, "")
     wanted = Manifest.from_config(config)

@@ -32,7 +32,11 @@ class SweepFolder:
     """A sweep's output folder, with its saved state and remaining runs. Nothing is written before ``save``."""
 
     def __init__(self, path: Path, plan: SweepPlan) -> None:
-        """Read the folder. Raises ``UsageError`` if it has results of other settings, or if file names collide."""
+        """Read the state of an earlier sweep in the output folder, if any, and determine the remaining runs.
+
+        Raises ``UsageError`` if the existing reports were made with different settings, or if an output file would
+        overwrite another file of the sweep.
+        """
         self.path = path
         _check_no_file_collisions(path, plan)
         with _translate_os_errors(path):

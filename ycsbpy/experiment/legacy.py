@@ -50,7 +50,10 @@ def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
 
 
 def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
-    """Return a variant's settings checksum as version 0.5 computed it: with a built-in scenario's ``batch.size``."""
+    """Return a variant's settings checksum as ycsbpy 0.5 computed it, so that its sweeps can be resumed.
+
+    That version included a built-in scenario's preset ``batch.size`` in the checksum.
+    """
     config, size = case.config, _BATCH_SIZES_IN_0_5.get(case.config.text("workload"))
     if case.scenario_identity is None or size is None or is_explicit(config, "batch.size"):
         return plan.checksum(case)

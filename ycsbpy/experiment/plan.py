@@ -57,8 +57,11 @@ _MYSQL_SESSION_PREFIX = "mysql.session."
 _CONNECTION_SETTING_PATTERN = re.compile(
     r"(mysql|pg|redis|etcd|mongodb)\.(session\.|options|prepare|force_index|pool_size|serializable_reads|ssl|\w*timeout)"
 )
-"""Matches connection settings. Variants that differ only in these share a table, unless ``_LAYOUT_SETTING_PATTERN``
-matches too."""
+"""Matches driver settings that only affect the connection, such as timeouts and TLS.
+
+Sweep variants that differ only in such settings can share one loaded table. Settings that also match
+``_LAYOUT_SETTING_PATTERN`` are the exception.
+"""
 _LAYOUT_SETTING_PATTERN = re.compile(
     r"storage_engine|cluster(ed)?_index|row_id_bits|row_format|pre_split|scatter|compression|collation|primary_key"
     r"|search_path|role|tablespace|access_method|datatype|^mysql\.db=.*\?"
@@ -109,9 +112,10 @@ class SweepOptions:
 
 @dataclass(frozen=True, eq=False)
 class SweepCase:
-    """One variant of a sweep: a combination of the varied ``values``, with its configuration and job.
+    """One variant of a sweep: a combination of varied settings, such as ``workload=a threadcount=8``.
 
-    ``masked_values`` has the values with secrets masked. The table of ``job`` is not chosen yet.
+    ``values`` has the varied settings, and ``masked_values`` has them with secrets hidden, for display. ``job`` is the
+    validated benchmark job. The sweep chooses the table later, before each run.
     """
 
     values: dict[str, str]
@@ -146,9 +150,9 @@ class SweepCase:
 
     @cached_property
     def server(self) -> tuple[str, ...]:
-        """The database name and driver settings (without secrets) that identify the server; empty for TiKV.
+        """A key that identifies the variant's server: the driver's name and settings, without secrets. Empty for TiKV.
 
-        All driver settings count, because each may select another server or table layout.
+        The key includes every driver setting, because any of them may select another server or table layout.
         """
         database = make_database(self.database, self.job.config)
         if database.capabilities.needs_tikv:
@@ -195,7 +199,8 @@ class SweepCase:
 
     @property
     def env_values(self) -> list[str]:
-        """The varied ``env.*`` values, which only the ``--before`` command receives."""
+        """The values of the ``--vary env.NAME=…`` options. They become environment variables of the ``--before``
+        command, and do not change the benchmark's settings."""
         return [text for name, text in self.values.items() if name.startswith(_ENV_PREFIX)]
 
     @cached_property
@@ -408,7 +413,11 @@ def _build_case(
     options: SweepOptions,
     driver_property_names: Collection[str],
 ) -> SweepCase:
-    """Build and validate one variant. ``driver_property_names`` names the driver properties of all varied databases."""
+    """Build and validate the variant for one combination of varied values.
+
+    ``driver_property_names`` has the driver properties of all databases in the sweep. They cause no "unknown property"
+    warning, because another variant may use them.
+    """
     texts = {name: _format_value(value) for name, value in values.items()}
     flags: dict[str, str] = {
         name: Placed(text, Origin.VARY_FLAG)
@@ -434,7 +443,7 @@ def _build_case(
 
 
 def _number_masked_duplicates(cases: Sequence[SweepCase]) -> list[SweepCase]:
-    """Number the values of a variable that look the same when they are masked: ``*** (1)``, ``*** (2)``."""
+    """Append numbers to varied secret values that would otherwise look the same: ``*** (1)``, ``*** (2)``."""
     alike: dict[tuple[str, str], dict[str, int]] = {}
     for case in cases:
         for name, text in case.values.items():
@@ -459,7 +468,10 @@ def _unmasked_settings(case: SweepCase) -> str:
 
 
 def _secret_load_parameters(config: Config) -> tuple[object, ...]:
-    """Return the secret parameters that a scenario's load uses, which the table's manifest omits."""
+    """Return the values of the secret scenario parameters that affect the loaded data.
+
+    A table's manifest stores no secrets, so it cannot distinguish loads that differ only in these values.
+    """
     if not isinstance(config, ScenarioConfig):
         return ()
     manifest = manifest_properties(config)
@@ -486,7 +498,10 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
 
 
 def _workload_file(value: object) -> Scenario | str | None:
-    """Convert a varied workload to an argument for ``-P``. Return ``None`` for a value of the ``workload`` property."""
+    """Convert a value of ``--vary workload=…`` to the workload file or scenario that it names.
+
+    Return ``None`` if the value names a workload class instead: ``core`` or ``module:Class``.
+    """
     if isinstance(value, Scenario):
         return value
     text = str(value)

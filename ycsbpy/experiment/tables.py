@@ -119,9 +119,10 @@ class SweepTables:
             self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
 
     async def _resolve_name_collisions(self, case: SweepCase, config: Config) -> None:
-        """Share or drop tables with the same names that another variant has loaded into this variant's database.
+        """Handle tables that another variant has already loaded under the names that this variant needs.
 
-        This queries the server, because one database may have several addresses, as with a proxy.
+        The tables are reused if their data and layout match, and dropped otherwise. The server is queried for them,
+        because different addresses can lead to the same database, as with a proxy.
         """
         own = self._state.tables.get(self.table_key[case])
         if own is not None and own.state == "ready":
@@ -166,7 +167,10 @@ class SweepTables:
             self._folder.save()
 
     def _has_hardcoded_table(self, config: Config) -> bool:
-        """Whether a workload class ignores the table name that the sweep sets. Its table then belongs to the user."""
+        """Whether the workload class hard-codes its table name, ignoring the name that the sweep sets.
+
+        The sweep treats such a table as the user's, and never drops it.
+        """
         named = self._config_with_table(config, SweepOwnedTable(0, "loading"))
         return named.text("table") not in make_workload(named, 0).table
 

@@ -1,4 +1,7 @@
-"""Statistics of the database calls that a scenario makes. An operation can succeed even if its calls find nothing."""
+"""Statistics of a scenario's database calls: their number, latency, bytes, and keys found or absent.
+
+They reveal what operation counts hide. For example, an operation can succeed although none of its reads finds a key.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ __all__ = [
 ]
 
 OTHER_STATEMENTS = "(all others)"
-"""The catch-all name for further statements, once an operation has too many distinct ones."""
+"""The name under which statements are counted together once an operation has sent too many distinct ones."""
 
 BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _MISSING_ROWS_EVENT = "missing rows"
@@ -120,9 +123,10 @@ class CallCounts:
 
 
 def reads_rows(counts: CallCounts) -> bool:
-    """Whether ``keys_found`` counts SQL rows or MongoDB documents, and ``keys_absent`` empty results.
+    """Whether an operation reads with SQL or MongoDB queries, rather than by key.
 
-    Such counts give no hit ratio. This is inferred from the statements, so that it also works for stored reports.
+    If so, ``keys_found`` counts returned rows and ``keys_absent`` counts empty results, so their ratio is not a hit
+    ratio. The result is inferred from the statement texts, so that it also works for stored reports.
     """
     return not counts.key_calls and not all(map(_REDIS_COMMAND_PATTERN.fullmatch, counts.statements))
 
@@ -133,10 +137,11 @@ def first_attempts(counts: CallCounts) -> int:
 
 
 def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
-    """Return the calls whose latencies can be summed without counting any time twice.
+    """Return the timing of each database call of an operation, omitting entries that overlap in time.
 
-    Key-value calls take precedence, because on an SQL server they also appear as statements. Statements that begin a
-    transaction are excluded, because they may be sent and timed together with the next statement.
+    If the operation made key-value calls, only those are returned, because on an SQL server they are also recorded as
+    statements. ``BEGIN`` and similar statements are omitted, because they may be sent and timed together with the next
+    statement.
     """
     named = counts.key_calls or counts.statements
     return {text: each for text, each in named.items() if each.count and not text.startswith(BEGINNINGS)}

@@ -34,9 +34,9 @@ class Limit(Enum):
 class CapacityPoint:
     """The measurements of a capacity search at one ``rate``, in operations per second.
 
-    ``percentiles_ns`` has response times by percentile. ``met`` is whether all SLOs were met, and ``late`` is the
-    fraction of operations that missed the limiting SLO. ``reason`` explains a miss that is not evident from these
-    percentiles.
+    ``percentiles_ns`` has response times by percentile. ``met`` is whether all SLOs were met. ``late`` is the fraction
+    of operations that missed the SLO which limits the capacity. If an SLO was missed and the percentiles do not show
+    why, ``reason`` explains it.
     """
 
     rate: float
@@ -75,8 +75,10 @@ class Capacity:
 
     @property
     def shown_objective(self) -> Objective:
-        """The SLO whose latencies are in ``points``: the limiting SLO, or the first latency SLO if errors were the
-        limit."""
+        """The latency SLO that the capacity chart shows.
+
+        This is the SLO that limits the capacity. If that SLO is about the error rate, the first latency SLO is used.
+        """
         objectives = map(Objective.parse, (self.objective, *self.objectives))
         return next(objective for objective in objectives if objective.figure != "errors")
 

@@ -40,7 +40,11 @@ Counts = dict[CountsKey, LatencyCounts]
 
 
 def new_recorder(*, paced: bool, samples: SampleQueue | None = None, names: Sequence[str] = KIND_NAMES) -> Recorder:
-    """Create a recorder for all kinds and outcomes. If the phase has a target, it also records response times."""
+    """Create a latency recorder with a histogram for each operation name and outcome.
+
+    Set ``paced`` if the phase has a target rate. Latencies are then also measured from each operation's scheduled
+    start.
+    """
     return Recorder(len(names), len(Outcome), response=paced, samples=samples)
 
 
@@ -115,11 +119,11 @@ class Collector:
     def close_window(
         self, now_ns: int, dropped: Iterable[tuple[int, int]] = (), stores: Mapping[int, StoreWindow] | None = None
     ) -> Window:
-        """Drain the recorders into a new window that ends now.
+        """End the current time window, and return it with the latencies recorded since the previous call.
 
-        ``dropped`` has the operations that were due but never started, as pairs of a wait time and a count. Their waits
-        count as response times, which would otherwise be missing when the database stalls. They are distributed
-        proportionally over the kinds of operations.
+        ``dropped`` has (wait time, count) pairs for operations that were scheduled but never started. Their waits are
+        recorded as response times, so that a stalled database does not look fast. The waits are divided proportionally
+        among the operation types.
         """
         fresh: Counts = {}
         for recorder in self._recorders:
@@ -147,8 +151,8 @@ class Collector:
     def _drain_read_modify_write_recorder(self, waited: Counts) -> Counts:
         """Collect the new latencies of the reads and updates inside read-modify-writes.
 
-        ``waited`` has the wait times of operations that were due but never started. The wait of such a
-        read-modify-write is added to both the reads and the updates.
+        ``waited`` has the wait times of operations that were scheduled but never started. If a read-modify-write never
+        started, its wait is recorded twice: once for its read, and once for its update.
         """
         fresh: Counts = {}
         if self._inner is None:
@@ -163,7 +167,10 @@ class Collector:
         return fresh
 
     def close_interval(self) -> Interval:
-        """Return the counts since the previous call, as an interval that ends at the last ``close_window``."""
+        """End the current reporting interval, and return its latencies together with the phase's totals.
+
+        The interval covers the time windows that were closed since the previous call.
+        """
         window, self._interval_counts = self._interval_counts, {}
         inner_window, self._inner_window = self._inner_window, {}
         start, self._interval_start_ns = self._interval_start_ns, self._last_window_end_ns
@@ -181,7 +188,8 @@ class Collector:
         return self._series_with_total(self._totals)
 
     def inner(self) -> dict[str, Series]:
-        """Return the totals of the reads and updates inside of read-modify-writes, by name of series."""
+        """Return the latency histograms of the reads and updates inside read-modify-writes, keyed by names like
+        ``READ``."""
         return self._series_by_name(self._inner_totals)
 
     def problems(self) -> tuple[Problem, ...]:
@@ -237,7 +245,10 @@ def _copy_counts(counts: Counts) -> Counts:
 
 
 def _merge(into: Counts, fresh: Mapping[CountsKey, LatencyCounts]) -> None:
-    """Add ``fresh`` to ``into``. New entries are copied, because other dictionaries may hold the same objects."""
+    """Add the histograms in ``fresh`` to those with the same keys in ``into``.
+
+    A histogram with a new key is copied, so that later additions do not modify the original.
+    """
     for key, counts in fresh.items():
         if key in into:
             into[key].add(counts)
@@ -246,9 +257,10 @@ def _merge(into: Counts, fresh: Mapping[CountsKey, LatencyCounts]) -> None:
 
 
 def _distribute_dropped_waits(waits: Iterable[tuple[int, int]], counted: Iterable[Counts]) -> Counts:
-    """Assign the wait times of operations that were due but never started to operation kinds.
+    """Record the waits of operations that were scheduled but never started as response times.
 
-    Each kind gets a part proportional to its number of successful operations.
+    ``waits`` does not say which operation types they had. Each type, such as ``READ``, therefore gets waits in
+    proportion to its number of successful operations.
     """
     done: dict[int, int] = {}
     for counts in counted:

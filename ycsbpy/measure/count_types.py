@@ -62,9 +62,9 @@ class Attempts:
 
 
 CLIENT_BOUND_UTILIZATION = 0.9
-"""The utilisation of a client thread from which the client counts as the bottleneck."""
+"""If a client thread is busy for at least this fraction of the time, the client is considered the bottleneck."""
 HIGH_CPU_WAIT_FRACTION = 0.2
-"""The fraction of time spent waiting for a core from which the client's machine counts as busy."""
+"""If a client thread waits for a CPU core for this fraction of the time or more, its machine is considered busy."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,8 +81,10 @@ class ClientLoad:
 
     @classmethod
     def of(cls, threads: Iterable[tuple[int, int, int]]) -> ClientLoad | None:
-        """Compute the load from each thread's lifetime, CPU time and waiting time in nanoseconds. ``None`` without
-        threads."""
+        """Compute the busiest thread's utilisation, or return ``None`` if there are no threads.
+
+        ``threads`` has each thread's lifetime, CPU time and time waiting for a CPU, in nanoseconds.
+        """
         shares = [(cpu / lifetime, waited / lifetime) for lifetime, cpu, waited in threads if lifetime > 0]
         if not shares:
             return None
@@ -107,7 +109,10 @@ def format_client_load(load: ClientLoad) -> str:
 
 @dataclass(frozen=True, slots=True)
 class LoadGenerator:
-    """One of several load generators that shared a phase. ``cpu`` is the number of CPUs that it used on average."""
+    """The throughput and CPU usage of one client process in a run with several processes.
+
+    ``cpu`` is the number of CPUs that the process used on average, and ``load`` the utilisation of its busiest thread.
+    """
 
     shard: str
     host: str
@@ -172,7 +177,10 @@ class ErrorCount:
 
 
 def merge_errors(*parts: Iterable[ErrorCount]) -> tuple[ErrorCount, ...]:
-    """Add up counts of the same kind, outcome and error; the most frequent first."""
+    """Merge lists of error counts, summing entries with the same operation, outcome and error.
+
+    The result has the most frequent error first.
+    """
     merged: dict[tuple[str, str, str, bool], ErrorCount] = {}
     for part in parts:
         for error in part:

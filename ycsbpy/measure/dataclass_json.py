@@ -29,7 +29,10 @@ __all__ = [
 _DataclassT = TypeVar("_DataclassT")
 
 _MAX_NUMBER = 1e24
-"""The limit for numbers in a report. It exceeds the sum of all latencies of any run, in nanoseconds."""
+"""Numbers of this size or more are rejected when a JSON report is read.
+
+No valid value comes close, not even the sum of all latencies of a run in nanoseconds.
+"""
 _TYPE_DESCRIPTIONS = {
     bool: "true or false",
     int: "a whole number",

@@ -52,7 +52,10 @@ TIDB_STORE_WAIT_PARTS = {
     "store_reads": "waiting for reads in the stores",
     "store_writes": "waiting for commits in the stores",
 }
-"""Display names for the time in which TiDB waits for TiKV. Used where TiKV's metrics give no finer breakdown."""
+"""The components of a latency breakdown in which TiDB waits for TiKV, with their display names.
+
+They are used when TiKV's own metrics give no finer breakdown.
+"""
 
 CLIENT_WAIT_PARTS = ("python", "engine", "core")
 """The parts of the latency in which a response waits for a client thread."""
@@ -60,9 +63,10 @@ CLIENT_WAIT_PARTS = ("python", "engine", "core")
 SERVER_WAIT_PARTS = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
 
 UNATTRIBUTED_PARTS = ("unexplained", "server")
-"""The keys for latency with no known cause in a breakdown.
+"""The keys in ``Breakdown.parts_ns`` for latency whose cause is unknown.
 
-``unexplained`` is used if the server reports its own working time, and ``server`` if it does not.
+If the server reports its execution time, the remainder is under ``unexplained``. Otherwise, the server's time and the
+remainder are together under ``server``.
 """
 
 PARTS = {
@@ -99,9 +103,10 @@ _LEGACY_SERVER_PARTS = (*CLIENT_WAIT_PARTS, "network", "running", *SERVER_WAIT_P
 
 @dataclass(frozen=True, slots=True)
 class Breakdown:
-    """The latency breakdown of one kind of operation, over all outcomes.
+    """The mean latency of one operation type, split into components such as network time and lock waits.
 
-    ``parts_ns`` has the mean time of each part in ``PARTS``. The parts add up to the mean latency.
+    ``parts_ns`` maps each component (a key of ``PARTS``) to its mean time. The components add up to the mean latency.
+    Unsuccessful operations are included.
     """
 
     operation: str
@@ -120,7 +125,8 @@ class Breakdown:
     def of(self, *parts: str) -> float:
         """Return the summed mean time of the named latency components, in nanoseconds.
 
-        For compatibility, ``of("server")`` alone is all time in database calls.
+        As a special case for backward compatibility, ``of("server")`` returns all time spent in database calls, not
+        only the ``server`` component.
         """
         if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_STORE_WAIT_PARTS)):
             parts = (*_LEGACY_SERVER_PARTS, "timestamps", "retries", *IN_STORES, *TIDB_STORE_WAIT_PARTS, "tidb")
@@ -200,14 +206,17 @@ class Diagnosis:
     is_short: bool = False
     """Whether the phase was too short to diagnose bottlenecks."""
     missed: tuple[Breakdown, ...] = ()
-    """The breakdowns of the operations that missed a latency SLO. If there are any, the findings concern them."""
+    """The latency breakdowns of the operations that missed a latency SLO.
+
+    If this is not empty, ``findings`` describes the bottlenecks of these operations.
+    """
     setup: Setup | None = None
     """The database's write durability, and its main settings that affect performance."""
     _counters: ServerCounters | None = field(default=None, repr=False)
     """The growth of the servers' counters. For TiKV, see ``stores`` instead."""
     _subject: DominantCall | None = field(default=None, repr=False)
     _operation: str = field(default="", repr=False)
-    """The kind of operation that the first finding explains; empty if the finding concerns all operations."""
+    """The name of the operation, such as ``READ``, that the main bottleneck slows down; empty if it affects all."""
 
     def to_json(self) -> dict[str, Any]:
         return {
@@ -257,7 +266,7 @@ def dominant_call_of(diagnosis: Diagnosis) -> DominantCall | None:
 
 
 def explained_operation(diagnosis: Diagnosis) -> str:
-    """Return the kind of operation that a diagnosis explains; empty if it concerns all operations."""
+    """Return the name of the operation that the main bottleneck slows down; empty if it affects all operations."""
     return diagnosis._subject.operation if diagnosis._subject else diagnosis._operation  # noqa: SLF001
 
 

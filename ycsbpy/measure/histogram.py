@@ -42,15 +42,20 @@ def to_hdr(counts: LatencyCounts) -> HdrHistogram:
 
 
 def _supports_bulk_copy(histogram: HdrHistogram) -> bool:
-    """Whether ``hdrh``'s undocumented attributes allow a bulk copy of the counters, which is faster than its
-    methods."""
+    """Whether the bucket array of an ``HdrHistogram`` can be copied directly, which is faster than its public API.
+
+    A direct copy relies on undocumented attributes of the ``hdrh`` package.
+    """
     counters = getattr(histogram, "counts", None)
     has_members = all(hasattr(histogram, name) for name in ("total_count", "min_value", "max_value"))
     return has_members and isinstance(counters, ctypes.Array) and ctypes.sizeof(counters) == COUNTS_LEN * 8
 
 
 def _nonempty_buckets(counts: LatencyCounts) -> Iterator[tuple[int, int]]:
-    """Yield the index and count of each non-empty bucket. ``hdrh``'s iterator would visit the empty ones in Python."""
+    """Yield the index and count of each non-empty histogram bucket.
+
+    This is faster than the ``hdrh`` package's iterator, which loops over the empty buckets in Python too.
+    """
     counters = memoryview(bytes(memoryview(counts))).cast("Q")
     return ((index, counters[index]) for index in compress(range(COUNTS_LEN), counters))
 

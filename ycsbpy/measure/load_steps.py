@@ -1,4 +1,7 @@
-"""Converts between operations and records in a scenario's load, where each step has its own batch size."""
+"""Converts between batch counts and record counts for a scenario's data load.
+
+A load consists of steps, each with its own batch size. Writing one batch counts as one operation.
+"""
 
 from __future__ import annotations
 
@@ -50,29 +53,36 @@ def records_to_operations(steps: Sequence[LoadStepSize], records: int) -> int:
 
 
 def mean_batch_sizes(records_by_kind: Mapping[str, int], series: Mapping[str, LatencySeries]) -> dict[str, float]:
-    """Return each step's mean number of records per successful batch. Both arguments must cover the same period."""
+    """Return the mean number of records per successful batch, for each step of a data load.
+
+    ``records_by_kind`` has the record counts and ``series`` the batch counts. Both must cover the same period.
+    """
     batches = {name: part.service.total for name, part in series.items()}
     return {name: records / (batches.get(name) or 1) for name, records in records_by_kind.items()}
 
 
 class RecordDeltaCounter:
-    """Counts the records loaded in each window or interval.
+    """Turns a load's running record totals into the number of records written per time window.
 
-    The planned batch size is not enough for this: a step's last batch is short, and a resumed load skips existing
-    records.
+    Multiplying batches by the batch size would be inexact: a load step's last batch is short, and a resumed load skips
+    existing records.
     """
 
     def __init__(self) -> None:
         self._earlier: Mapping[str, int] = {}
 
     def take_delta(self, records_by_kind: Mapping[str, int]) -> dict[str, int]:
-        """Return each step's records since the previous call, given the totals since the load began."""
+        """Return how many records each load step wrote since the previous call. ``records_by_kind`` has running
+        totals."""
         earlier, self._earlier = self._earlier, records_by_kind
         return {name: records - earlier.get(name, 0) for name, records in records_by_kind.items()}
 
 
 def mean_planned_batch_size(series: Mapping[str, LatencySeries], steps: Sequence[LoadStepSize], batch: int) -> float:
-    """Return the mean planned size of the successful batches in ``series``, or ``batch`` if there are none."""
+    """Return the load steps' mean configured batch size, weighted by their successful batches in ``series``.
+
+    If no batch succeeded, return the default size ``batch``.
+    """
     sizes = {step.name: step.batch_size for step in steps}
     batches = {name: series[name].service.total for name in sizes if name in series}
     if not any(batches.values()):

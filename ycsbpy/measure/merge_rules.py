@@ -26,7 +26,10 @@ _Record = TypeVar("_Record")
 
 
 def merged_field(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
-    """Declare a field whose two values are merged by calling ``rule``. ``options`` go to ``dataclasses.field``."""
+    """Declare a dataclass field that ``merge_fields`` combines by calling ``rule(left, right)``.
+
+    ``options`` are passed to ``dataclasses.field``.
+    """
     return field(metadata={"rule": rule}, **options)
 
 

@@ -83,7 +83,7 @@ class SloMetrics(Protocol):
 
     @property
     def target_share(self) -> float | None:
-        """The fraction of the target rate that was reached; ``None`` if no operation was due."""
+        """The achieved throughput as a fraction of the target rate; ``None`` if no operation was scheduled."""
 
 
 class PeriodMetrics(NamedTuple):
@@ -218,7 +218,7 @@ class Objective:
         return min(latencies.value_at_percentile(rank), latencies.max_ns)
 
     def _matching_series(self, series: Mapping[str, LatencySeries]) -> Iterator[tuple[str, LatencySeries]]:
-        """Yield the series of the operations that the SLO covers, for all outcomes."""
+        """Yield the name and latencies of each series that the SLO applies to, such as ``READ`` and ``READ-FAILED``."""
         kind = _match_ignoring_case(self.kind, (kind_of(name) for name in series))
         for name, part in series.items():
             if name != TOTAL and kind in (TOTAL, kind_of(name)):
@@ -327,7 +327,7 @@ def _match_ignoring_case(kind: str, names: Iterable[str]) -> str:
 
 
 def _latencies(part: LatencySeries) -> LatencyHistogram:
-    """Return the response times if there are any, and otherwise the service times."""
+    """Return the latencies that SLOs apply to: measured from the scheduled start if available, or else from sending."""
     return part.service if part.response is None else part.response
 
 

@@ -35,8 +35,10 @@ class Glance:
     not_found: int
     p99_over_time_ns: tuple[int | None, ...] = ()
     unit: str = "ops"
-    """The unit of ``count`` and ``rate``. It is ``records`` for a batched load, whose other metrics refer to
-    batches."""
+    """The unit of ``count`` and ``rate``: ``ops``, or ``records`` for a load that writes in batches.
+
+    Latencies and error counts of such a load still refer to whole batches.
+    """
     mean_ns: int = 0
     p95_ns: int = 0
 
@@ -52,10 +54,10 @@ class Glance:
         *,
         mean_ns: float = 0.0,
     ) -> Glance:
-        """Compute the key metrics of the operation ``name``.
+        """Compute the throughput, latencies and error counts of the operation ``name``.
 
-        ``ended`` has the operation count of each series; other operations' series are ignored. ``block_sizes`` has the
-        records per operation of each kind.
+        ``ended`` maps names such as ``READ`` and ``READ-FAILED`` to operation counts; entries for other operations are
+        ignored. For a load in batches, ``block_sizes`` has the records per batch of each load step.
         """
         kinds = {key: kind_of(key) for key in ended if key != TOTAL}
         ended = {key: ended[key] for key, kind in kinds.items() if name in (TOTAL, kind)}

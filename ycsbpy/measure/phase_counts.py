@@ -1,8 +1,7 @@
-"""The raw counters of a phase, from which ``summary_of`` builds every ``Summary``.
+"""The raw counters of a benchmark phase, from which ``summary_of`` builds a ``Summary``.
 
-The runner updates the counters once a second and passes them on in ``Progress``. A killed run's journal and a lost
-worker's parent therefore have the same metrics as a completed phase. Each field declares how to merge the values of two
-load generators.
+The runner publishes the counters once a second in ``Progress``. If a run is killed or a worker is lost, a summary can
+therefore still be built from the last update. Each field declares how to merge the values of two load generators.
 """
 
 # ruff: noqa: RUF009  these calls make fields
@@ -56,8 +55,9 @@ def _merge_engine_names(left: str, right: str) -> str:
 def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
     """Limit each statement's maximum latency to the maximum latency of the operation that sent it.
 
-    This is needed for a time slice of a phase: maxima cannot be subtracted, so the statements' maxima still cover the
-    whole phase, while ``series`` covers only the slice.
+    Statistics for a part of a phase are computed by subtracting two snapshots, which does not work for maxima. A
+    statement's maximum may therefore date from before that part. The operation's latencies in ``series`` cover only
+    that part, so they give an upper bound.
     """
     max_ns = max((one.service.max_ns for name, one in series.items() if kind_of(name) == kind), default=0)
     statements, key_calls = (

@@ -153,7 +153,7 @@ class ProblemCause(StrEnum):
 
 
 PROBLEM_KIND_BY_RULE = {RESTART_RULE: ProblemKind.SERVER_RESTARTED, EVICTIONS_RULE: ProblemKind.KEYS_EVICTED}
-"""Maps the diagnosis rules whose findings are also reported as problems to their problem kind."""
+"""The ``ProblemKind`` for each diagnosis rule whose result is also shown as a problem, such as a server restart."""
 
 # Titles that earlier releases exported as constants.
 TARGET_MISSED = ProblemKind.TARGET_MISSED.heading
@@ -162,7 +162,7 @@ FEW_CLIENTS_AT_TIMES = ProblemKind.FEW_CLIENTS.heading
 PYTHON_DELAYS = ProblemKind.DELAYED_BY_PYTHON.heading
 
 BUSY_MACHINE = ProblemKind.BUSY_MACHINE.heading
-"""The title of the finding that the machine shared by client and servers has no idle CPU core."""
+"""The title shown when the client and the servers share a machine that has no idle CPU core."""
 
 _ERRORS_BY_SEVERITY = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMissed)
 """The errors that a run can end with, the worst first."""

@@ -58,7 +58,7 @@ class Progress:
     """The latest events in the cluster, the newest last."""
     batch: int = 1
     keys: tuple[tuple[bytes, int, int], ...] = ()
-    """A uniform sample of the window's requests, each with its first key, Region and store."""
+    """A uniform sample of the requests in the latest time window, as (first key, Region id, store id)."""
     steps: tuple[LoadStepSize, ...] = ()
     """The sizes of a scenario's load steps, for all load generators together."""
     records_in_window: Mapping[str, int] = summed_mapping_field()
@@ -74,7 +74,7 @@ class Progress:
 
     @property
     def block_sizes(self) -> dict[str, float]:
-        """The mean number of records per batch of each load step, in the latest window."""
+        """For each step of a data load, the mean number of records per batch in the latest time window."""
         return mean_batch_sizes(self.records_in_window, self.window.series if self.window else {})
 
 

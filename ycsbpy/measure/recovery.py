@@ -25,11 +25,11 @@ REPLICAS_COMPLETE_TEXT = "all replicas are complete"
 PD_RECOVERED_TEXT = "PD responds again"
 """The text of the cluster event that PD is reachable again."""
 _LEGACY_PD_RECOVERED_TEXT = "PD answers again"
-"""The text of ``PD_RECOVERED_TEXT`` in reports of 0.6.0 and earlier. ``merge`` can still read such reports."""
+"""The wording of ``PD_RECOVERED_TEXT`` up to ycsbpy 0.6.0. ``ycsbpy merge`` needs it for reports of those versions."""
 RECOVERED_RATE_FRACTION = 0.95
 """The throughput has recovered when it reaches this fraction of its value before the fault."""
 _BASELINE_WINDOWS = 30
-"""The number of windows before a fault whose median throughput is the baseline for recovery."""
+"""The normal throughput is the median over this many time windows before a fault."""
 _MIN_WINDOW_S = 0.5
 """Windows up to this length, such as the last one of a phase, are too short for a reliable rate."""
 _MAX_DIP_DELAY_NS = 5 * NS_PER_SECOND
@@ -94,12 +94,16 @@ def measure_recovery(
     *,
     is_steady: bool = True,
 ) -> Recovery | None:
-    """Measure how a phase recovered from its first fault; ``None`` if there was none, or if its time is not known.
+    """Measure how the throughput recovered from a phase's first fault. Return ``None`` if no fault time is known.
 
-    ``started_wall_ns`` is the start of the phase; events after its end are ignored. ``conflicts`` counts the operations
-    that failed because of another transaction or a script error. Those are not faults, but windows cannot distinguish
-    them, so if there are any, only a lost store marks the fault. ``is_steady`` means that the target rate is constant;
-    otherwise low rates after the first dip may be intended, and are ignored.
+    ``started_wall_ns`` is the start of the phase. Cluster events after the end of the phase are ignored.
+
+    A fault is detected by a failed operation or a lost store. ``conflicts`` counts the failures that are not faults:
+    transaction conflicts and script errors. The time series does not record why an operation failed, so if
+    ``conflicts`` is not 0, only a lost store counts.
+
+    ``is_steady`` means that the target rate is constant. Otherwise, later drops in throughput may be intended, and are
+    ignored.
     """
     if not windows:
         return None
@@ -126,7 +130,10 @@ def measure_recovery(
 
 
 def _start_of_fault(windows: Sequence[Window], index: WindowIndex, noticed_ns: int) -> int:
-    """Estimate when a fault began: when responses stopped. It is often noticed only later, at a timeout."""
+    """Estimate when a fault began, as the time at which the server stopped responding.
+
+    This can be well before ``noticed_ns``, because clients often notice a fault only when a request times out.
+    """
     first = bisect_right(index.ends_ns, noticed_ns)
     silent = index.has_responses.rfind(True, 0, first) + 1
     for number in range(first, len(windows)) if silent < first else ():
@@ -160,9 +167,10 @@ def _window_rates(index: WindowIndex, numbers: range, too_short_s: float) -> Ite
 def _measure_throughput_dip(
     rates: Iterable[tuple[float, int]], fault_ns: int, before: float
 ) -> tuple[int | None, float]:
-    """Return the time until the throughput recovered, and its minimum until then.
+    """Return the time from a fault until the throughput recovered, and the lowest throughput in between.
 
-    Recovery needs two good windows in a row, except at the end of the phase.
+    The throughput has recovered once two consecutive time windows reach 95 % of the rate ``before`` the fault. At the
+    end of the phase, one window is enough.
     """
     worst = before
     for (rate, start_ns), (next_rate, _) in pairwise(chain(rates, [(before, 0)])):

@@ -37,7 +37,7 @@ __all__ = [
 ]
 
 RARE_OPERATION_FRACTION = 0.1
-"""A run continues despite an always-failing operation if that is less than this fraction of all operations."""
+"""A run is aborted if operations that always fail with script errors make up at least this fraction of the run."""
 _STATEMENT_SEPARATOR = "; the statement: "
 _MAX_LINE_CHARS = 300
 _MAX_STATEMENTS_SHOWN = 3
@@ -45,9 +45,9 @@ _DUPLICATE_NUMERIC_KEY_PATTERN = re.compile(r"Duplicate entry '\d+' for key")
 
 
 class ScriptErrorResult(Result):
-    """The result of an operation whose scenario code raised an exception, or sent a call that the server found invalid.
+    """The result of an operation that failed because of a bug in the scenario: an exception or an invalid call.
 
-    This is a subclass because programs unpack a ``Result``, so that tuple cannot gain a field.
+    A subclass marks this case because ``Result`` is a tuple. A new field would break user code that unpacks it.
     """
 
     __slots__ = ()
@@ -66,9 +66,9 @@ class _ScriptErrorDetails(NamedTuple):
 
     @classmethod
     def from_stored_text(cls, text: str) -> _ScriptErrorDetails:
-        """Split a stored problem text into the error message and the failed statement.
+        """Split a problem's text into the error message and the failed statement. This is the inverse of ``text``.
 
-        This is the inverse of ``text``. A ``Problem`` has no field for the statement, since its fields are stored keys.
+        Both share one string because a new field in ``Problem`` would change the JSON report format.
         """
         message, _, statement = text.partition(_STATEMENT_SEPARATOR)
         return cls(message, statement)
@@ -94,9 +94,9 @@ class ScriptError(RunError):
 def always_failing_operations(
     by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount], *, is_load: bool
 ) -> list[str]:
-    """Return the operations or load steps that have never succeeded, mostly because of script errors.
+    """Return the operations or load steps that never succeeded, and hit a script error in over half of their tries.
 
-    In a run, the list is empty if these operations are rare.
+    Outside a load, the list is empty if they make up less than ``RARE_OPERATION_FRACTION`` of all operations.
     """
     error_counts: Counter[str] = Counter()
     for error in errors:
@@ -140,9 +140,9 @@ def format_rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str,
 
 
 def _auto_increment_hint(errors: Iterable[ErrorCount], *, is_load: bool) -> str:
-    """Return a hint if a load hit a duplicate numeric key.
+    """Return a hint about ``AUTO_INCREMENT`` if a load failed on a duplicate numeric key; otherwise empty.
 
-    MySQL, MariaDB and TiDB generate an id for record 0, which then collides with the id of another record.
+    MySQL, MariaDB and TiDB replace an inserted id of 0 with a generated id, which then collides with another record.
     """
     if is_load and any(_DUPLICATE_NUMERIC_KEY_PATTERN.search(error.example) for error in errors):
         return "; if the key is AUTO_INCREMENT, insert draw.number + 1, because the server replaces the id 0"
@@ -160,15 +160,18 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
 
 
 def _source_location(message: str) -> str:
-    """Return the ``file:line`` with which a script error's message begins; other text if it has no location.
+    """Return the ``file:line`` prefix of a script error's message. Without a prefix, the result is other text.
 
-    Reports store the location only as part of ``ErrorCount.example``. Read it only through this function.
+    Reports have no separate field for the location, so it must be parsed from the message. Parse it only here.
     """
     return message.partition(": ")[0]
 
 
 def _format_with_source_line(bug: _ScriptErrorDetails, files: Sequence[str]) -> str:
-    """Format a script error with its source line, or with the failed statement if that line does not contain it."""
+    """Format a script error's message, with the scenario's source line below it.
+
+    If a statement failed and its text is not in that source line, the statement is shown instead.
+    """
     message, statement = bug
     file, _, line = _source_location(message).rpartition(":")
     source = ""

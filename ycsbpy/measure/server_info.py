@@ -56,7 +56,10 @@ class LivenessProbe:
 
 @dataclass(frozen=True, slots=True)
 class RegionCounts:
-    """The number of the benchmark tables' Region replicas and leaders on each store, from ``second`` onwards."""
+    """A snapshot of how the benchmark tables' Regions are distributed over the TiKV stores.
+
+    ``replicas`` and ``leaders`` map store ids to counts. ``second`` is the snapshot's time since the phase began.
+    """
 
     second: float
     replicas: Mapping[int, int]

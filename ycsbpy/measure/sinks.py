@@ -24,9 +24,10 @@ class WindowSink(Protocol):
         """Called when the phase starts, with the time in nanoseconds since 1970."""
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
-        """Receive the final histograms of a window. Times are in nanoseconds since the phase began.
+        """Called at the end of each time window with its latency histograms.
 
-        ``inner`` has the reads and updates inside read-modify-writes (see ``with_inner``).
+        Times are in nanoseconds since the phase began. ``inner`` has the latencies of the reads and updates inside
+        read-modify-writes.
         """
 
 
@@ -42,10 +43,17 @@ class Sinks:
     windows: tuple[WindowSink, ...] = ()
     samples_inner: bool = False
     keeps_time_line: bool = False
-    """Whether a sink stores all windows. If so, the summary keeps only the few windows needed for warnings."""
+    """Whether one of the sinks stores the complete time series.
+
+    If so, the phase's ``Summary`` needs no second copy, and keeps only the first and last time windows, for warnings.
+    """
 
     def begin(self, started_wall_ns: int, origin_ns: int, *, paced: bool) -> None:
-        """Pass the phase's start time to all sinks, by both the wall clock and the recorder's clock."""
+        """Notify all sinks that the phase has started.
+
+        ``started_wall_ns`` is the start time since 1970, and ``origin_ns`` is the same moment on the clock that times
+        operations.
+        """
         if self.samples is not None:
             self.samples.begin(started_wall_ns - origin_ns, paced=paced)
         for sink in self.windows:

@@ -13,8 +13,10 @@ THROUGHPUT_TITLES = {"tps": "TPS", "qps": "QPS", "tpmc": "tpmC (unofficial)"}
 
 
 def count_queries(calls: CallCounts) -> int:
-    """Count queries as sysbench does: each successful statement, also in an attempt that is retried, but not the
-    ``ROLLBACK`` after an error."""
+    """Count the successful statements, for a QPS value that is comparable to sysbench's.
+
+    Statements count even if their transaction is later retried. A ``ROLLBACK`` after an error does not count.
+    """
     successful = {text: each.count - each.failed for text, each in calls.statements.items()}
     if calls.transactions:  # otherwise each ROLLBACK is the scenario's own statement
         successful["ROLLBACK"] = min(successful.get("ROLLBACK", 0), calls.expected.get("rollback", 0))

@@ -53,7 +53,11 @@ def mean_target(points: Sequence[tuple[float, float]], start_ns: int, end_ns: in
 def compute_stage_metrics(
     points: Sequence[tuple[float, float]], windows: Iterable[Window], batch: int, *, service: bool = False
 ) -> tuple[StageFigures, ...]:
-    """Compute the metrics of each stage that has a window. The last stage includes operations that ended after it."""
+    """Compute the throughput and latencies for each stage of a target rate schedule.
+
+    ``points`` is the schedule, as (second, rate) pairs. Stages without measurements are omitted. Operations that ended
+    after the schedule count towards the last stage.
+    """
     starts_ns = [since * NS_PER_SECOND for (since, _), (until, _) in pairwise(points) if since < until]
     if not starts_ns:
         return ()

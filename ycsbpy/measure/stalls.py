@@ -1,4 +1,7 @@
-"""Detects stalls: periods in which operations waited and none got a response. More clients would not have helped."""
+"""Detects stalls: periods in which operations were waiting for the server and none got a response.
+
+Throughput lost in a stall must not be blamed on too few clients.
+"""
 
 from __future__ import annotations
 
@@ -25,9 +28,10 @@ __all__ = ["has_outage", "stall_warning", "total_stall_ns"]
 
 _MIN_STALL_NS = 0.9 * NS_PER_SECOND
 _CLIENT_PAUSE_THRESHOLD_NS = 1.5 * NS_PER_SECOND
-"""A window longer than this means that the client process itself was paused."""
+"""If a one-second measurement window lasts this long, the client process was paused, so it is not a server stall."""
 _STALL_LATENCY_FACTOR = 10
-"""A stall must last this many times as long as the fastest operation of its kind. Shorter gaps are normal latency."""
+"""A period without responses is a stall only if it lasts this many times the minimum latency of the waiting operations.
+A shorter period can be normal latency."""
 _NO_RESPONSE_ERRORS = ("timeout", "no_connection")
 _PROBE_TIMEOUT_NS = 0.9 * NS_PER_SECOND
 """How long a liveness probe must have gone without a response for the server to count as unresponsive."""
@@ -69,9 +73,9 @@ def stall_warning(summary: Summary) -> Problem | None:
 
 
 def _describe_stall_cause(summary: Summary) -> str:
-    """Describe the likely cause of a stall during which the server still responded to probes.
+    """Describe why operations probably stalled although the server responded to liveness checks.
 
-    The probes may have reached a new leader, or a router whose shard had no leader.
+    A failover is one possible cause: the checks may have reached the new leader, or a router whose shard had no leader.
     """
     counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     if counters is not None and counters.replaced:
@@ -183,10 +187,10 @@ def _has_slow_scenario_code(summary: Summary, operation: str) -> bool:
 
 
 def _response_gaps(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
-    """Yield each sequence of windows without a response, with the sum and maximum of its service times.
+    """Yield each period without a response, with the total and the longest time that operations waited in it.
 
-    The service times include the window right after the gap. They distinguish a stall from idle time between
-    operations, and from immediate errors.
+    The waits include operations that ended in the next time window. Long waits indicate a stall. Short waits mean that
+    the clients were idle, or that operations failed immediately.
     """
     start_ns, end_ns, waited_ns, max_wait_ns = None, 0, 0, 0
     index = index_windows(windows)

@@ -30,7 +30,7 @@ def wildcard_table_name(table: str) -> str:
 
 
 def group_key(text: str) -> str:
-    """Return a key that is equal for statements that differ only in their table numbers."""
+    """Return a statement with its table numbers replaced by ``*``, so that ``sbtest1`` and ``sbtest2`` match."""
     tables = set(_IDENTIFIER_PATTERN.findall(" ".join(_TABLE_NAME_PATTERN.findall(text))))
     return _IDENTIFIER_PATTERN.sub(lambda word: wildcard_table_name(word[0]) if word[0] in tables else word[0], text)
 
@@ -64,8 +64,10 @@ def sum_statement_groups(
 
 
 def _slow_outliers(group: Mapping[str, StatementCounts]) -> list[str]:
-    """The statements that are much slower than the rest of their group. The longest execution of each is ignored,
-    because a stall can hit any table."""
+    """Among copies of one statement for different tables, return those that are much slower than the median.
+
+    Each copy's slowest execution is ignored, because a server stall can hit any table by chance.
+    """
     usual_ns = median(each.sum_ns / max(1, each.count) for each in group.values())
     large_ns = _OUTLIER_TIME_FRACTION * sum(each.sum_ns for each in group.values())
     return [

@@ -22,11 +22,15 @@ _SQL_TOKEN_PATTERN = re.compile(
     re.VERBOSE | re.IGNORECASE,
 )
 _TIME_WRAPPER_KEYWORDS = ("convert_tz", "interval", "microsecond")
-"""Keywords to ignore when matching statements, because ycsbpy's driver adds them around time parameters."""
+"""Keywords that ycsbpy's driver wraps around time parameters. They are ignored when a scenario's statement is matched
+with the text that the server reports."""
 
 
 def statement_name(statement: str) -> str:
-    """Return a statement's name in results: its text on one line. ``↵`` marks the end of a line with a comment."""
+    """Return the label under which results list a statement: its text, joined into one line.
+
+    A line that may contain an SQL comment gets ``↵`` appended, to show where the comment ends.
+    """
     lines = (f"{line} ↵" if "--" in line or "#" in line else line for line in statement.split("\n"))
     name = " ".join(" ".join(lines).split()).removesuffix(" ↵")
     return name if len(name) <= _MAX_NAME_CHARS else name[:_MAX_NAME_CHARS] + TRUNCATION_SUFFIX

@@ -67,7 +67,7 @@ PERCENTILES = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
 _MAX_EXAMPLE_CHARS = 160
 _READ_MODIFY_WRITE = OpKind.READ_MODIFY_WRITE.name
 INTENDED = "Intended-"
-"""Prefix for series of response times in lists that also have service times, as in Java YCSB."""
+"""The name prefix for latencies measured from the scheduled start, as in Java YCSB's ``Intended-READ``."""
 
 
 def series_name(kind: int, outcome: int, names: Sequence[str] = KIND_NAMES) -> str:
@@ -77,7 +77,10 @@ def series_name(kind: int, outcome: int, names: Sequence[str] = KIND_NAMES) -> s
 
 
 class LostStore(NamedTuple):
-    """A store that cannot be reached, since when (on the monotonic clock), and how many operations it affected."""
+    """An unreachable TiKV store.
+
+    ``since_ns`` is when it became unreachable, on the monotonic clock. ``operations`` counts the affected operations.
+    """
 
     store_id: int
     address: str
@@ -138,7 +141,7 @@ def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Map
 
 
 def error_text(error: ErrorCount) -> str:
-    """Format an error count: ``7 x look failed: undefined_column (shop.py:5: column "nme" does not exist)``."""
+    """Format an error with its count, operation and example message: ``7 x READ failed: timeout (MESSAGE)``."""
     example = " ".join(error.example.split())
     if len(example) > _MAX_EXAMPLE_CHARS:
         example = f"{example[:_MAX_EXAMPLE_CHARS]}…"
@@ -163,7 +166,7 @@ class Interval:
     window_inner: Mapping[str, Series] = field(default_factory=dict)
     target: float | None = None
     block_sizes: Mapping[str, float] = field(default_factory=dict)
-    """The mean number of records per batch of each load step, in this interval."""
+    """For each step of a data load, the mean number of records per batch in this interval."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
     """The number of records that each load step has written since the phase began."""
 
@@ -267,8 +270,8 @@ class Summary:
 
     @property
     def block_sizes(self) -> dict[str, float]:
-        """The mean number of records in a successful batch of each load step. Only a scenario's batched load has
-        this."""
+        """For each step of a scenario's data load, the mean number of records per successful batch. Empty for phases
+        that do not load in batches."""
         return mean_batch_sizes(self.records_by_kind, self.series)
 
     @property
@@ -296,7 +299,7 @@ class Summary:
 
     @property
     def stages(self) -> tuple[StageFigures, ...]:
-        """The throughput and the latencies of each stage, if the target rate changed."""
+        """The throughput and latencies in each stage of the target rate schedule; empty without a schedule."""
         return compute_stage_metrics(self.targets, self.windows, self.batch)
 
     def target_at(self, second: float) -> float | None:
@@ -308,9 +311,10 @@ class Summary:
 
     @property
     def _scheduled_batch_shortfall(self) -> int:
-        """The number of records by which the scheduled batches fall short of full size.
+        """The amount to subtract from ``batches * batch size`` to get the number of scheduled records.
 
-        Unlike ``short_batch``, this excludes the records that a resumed load skipped, because they were scheduled.
+        Some batches are not full. Records that a resumed load skipped still count as scheduled, so unlike in
+        ``short_batch``, they are not part of this amount.
         """
         return self.short_batch - skipped_records(self.calls, self.records_by_kind)
 
@@ -346,8 +350,10 @@ class Summary:
 
     @property
     def last_service_ns(self) -> int:
-        """The longest service time in the phase's last two windows. A phase that keeps up can still end this much
-        late."""
+        """The longest service time in the phase's last two time windows.
+
+        A phase waits for its last operations, so it can overrun its schedule by this much without having fallen behind.
+        """
         last = (part.service.max_ns for window in self.windows[-2:] for part in window.series.values())
         return max(last, default=0)
 
@@ -370,7 +376,10 @@ class Summary:
         return _mean(self._latencies(name)) / 1e6
 
     def _why_no_success(self, name: str) -> str:
-        """Explain why an operation has no latencies. Return an empty string if its name is probably misspelt."""
+        """Explain why the operation ``name`` never succeeded, for an error message.
+
+        Return an empty string if other operations succeeded and this one never ran, which suggests a misspelt name.
+        """
         if matching_errors := [error for error in self.errors if error.kind == name]:
             return error_text(matching_errors[0])
         if self.accounting.ok and name not in self.by_kind:
@@ -447,8 +456,10 @@ class Summary:
         return points
 
     def merged(self, other: Summary) -> Summary:
-        """Merge the summaries of a phase that ran on two load generators at the same time. Counts and histograms are
-        added; the longer time is used."""
+        """Merge the summaries of a phase that ran on two load generators at the same time.
+
+        Counts and histograms are added. The elapsed time is the longer of the two.
+        """
         return summary_of(counts_of(self) + counts_of(other))
 
 

@@ -10,7 +10,10 @@ __all__ = ["ACTIVITY_LABELS", "LATENCY_PART_BY_ACTIVITY", "LOCK_ACTIVITIES", "Ac
 
 
 class Activity(StrEnum):
-    """The state of a server session in a sample. Reports store the values, and newer reports may have unknown ones."""
+    """What a server session was doing when it was sampled, such as running or waiting for a row lock.
+
+    Reports store the values. A report from a newer ycsbpy may contain values that are not listed here.
+    """
 
     RUNNING = "running"
     SCAN = "scan"
@@ -75,7 +78,10 @@ LATENCY_PART_BY_ACTIVITY: Mapping[str, str] = {
     Activity.BACKOFF: "retries",
     Activity.QUOTA: "quota",
 }
-"""Maps session activities to parts of the latency breakdown. In unlisted activities, no call is in progress."""
+"""The component of the latency breakdown that each session activity counts towards.
+
+Activities in which the session executes no statement, such as ``IDLE``, are not listed.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +120,9 @@ class Waits:
         return sum(wait.seconds for wait in self.waits if wait.activity in activities)
 
     def lock_holder_fraction(self, part: str) -> float:
-        """Return the fraction of sampled lock holders whose activity belongs to a latency component, such as
-        ``log``."""
+        """Return the fraction of sampled lock holders that were spending time in the latency component ``part``.
+
+        For example, ``log`` gives the fraction that held their lock while they waited for the log.
+        """
         found = sum(count for activity, count in self.holders.items() if LATENCY_PART_BY_ACTIVITY.get(activity) == part)
         return found / (sum(self.holders.values()) or 1)

@@ -1,6 +1,7 @@
-"""An in-memory index of the few per-window metrics that a result needs.
+"""An in-memory cache of a few metrics for each second of a phase, such as the success count and the p99.
 
-Reading three days of windows from their file takes seconds each time, so a phase updates the index while it runs.
+The full time series is in a temporary file, which takes seconds to read after a three-day run. The cache is filled
+during the run to avoid such reads.
 """
 
 from __future__ import annotations
@@ -61,7 +62,7 @@ class WindowIndex:
         self.stores = added((self.stores, window.stores))
 
     def p99_ns(self, name: str, *, service: bool) -> list[int | None]:
-        """The p99 of a successful series in each window; ``None`` for a window without that series."""
+        """Return the p99 of the operation ``name`` in each time window; ``None`` where it has no latencies."""
         return [None if value == _NO_LATENCY else value for value in self._padded_p99(name, service=service)]
 
     def _padded_p99(self, name: str, *, service: bool) -> array[int]:
@@ -71,7 +72,10 @@ class WindowIndex:
 
 
 def index_windows(windows: Sequence[Window]) -> WindowIndex:
-    """Return the index of these windows. A ``WindowLog`` keeps its index, so only its new windows are read."""
+    """Return a ``WindowIndex`` with the key metrics of each time window.
+
+    The index is cached on a ``WindowLog``, so a later call reads only the windows added since.
+    """
     index = WindowIndex()
     if isinstance(windows, WindowLog):
         index = vars(windows).setdefault("_index", index)

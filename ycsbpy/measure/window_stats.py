@@ -19,8 +19,10 @@ __all__ = ["WindowStats"]
 
 
 class WindowStats(Window):
-    """A window without histograms. ``stats`` has the service times of each series, and the response times under
-    ``Intended-<series>``."""
+    """One time window from an old report (schema 1), which has summary statistics instead of histograms.
+
+    ``stats`` has service times under names such as ``READ``, and response times under ``Intended-READ``.
+    """
 
     has_histograms = False
     stats: Mapping[str, LatencyStats]

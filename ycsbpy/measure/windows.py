@@ -29,7 +29,7 @@ _KEY_PERCENTILES = (50.0, 95.0, 99.0, 99.9)
 _FLUSH_THRESHOLD_BYTES = 1 << 20
 """Windows are buffered up to this many bytes, so short runs need no temporary file."""
 _MAX_BUFFER_BYTES = 256 << 20
-"""The maximum bytes of windows kept in memory if the file cannot be written: enough for about a day."""
+"""The memory limit for a phase's time series if its temporary file cannot be written. It suffices for about a day."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,7 +92,10 @@ class Window:
         return (self.end_ns - self.start_ns) / NS_PER_SECOND
 
     def get(self, name: str = TOTAL) -> WindowSeries | None:
-        """Return a series; ``None`` if the window has none. ``TOTAL`` has all successful operations."""
+        """Return the latencies recorded under a name such as ``READ`` or ``READ-FAILED``; ``None`` if there are none.
+
+        ``TOTAL`` combines all successful operations.
+        """
         if name != TOTAL:
             return self.series.get(name)
         parts = [part for name, part in self.series.items() if is_successful(name)]
@@ -230,10 +233,10 @@ def without_short_end(windows: Iterable[Window]) -> list[Window]:
 
 
 def merged_windows(ours: Sequence[Window], theirs: Sequence[Window]) -> Sequence[Window]:
-    """Merge the windows of a phase that ran on two load generators at the same time.
+    """Merge the time series of two load generators that ran at the same time.
 
-    Windows that end at about the same time become one window. If a load generator was late with a window, the windows
-    of the other one are joined, so that all counts are exact. Windows without histograms cannot be merged.
+    Windows that end at about the same time are added together. If one generator's window spans several windows of the
+    other, those are joined first, so that all counts stay exact. The result is empty if the windows have no histograms.
     """
     if not all(window.has_histograms for window in (*ours[:1], *theirs[:1])):
         return ()
