@@ -29,7 +29,7 @@ __all__ = [
 
 COLOUR_COUNT = 8
 BARS_WIDTH = 0.72
-"""The fraction of an axis step that a group of bars fills. Must match the constant in ``page.js``."""
+"""The width of a group of bars, as a fraction of the distance between x-axis labels. Must match ``page.js``."""
 _SIGNIFICANT_DIGITS = 3
 
 
@@ -205,7 +205,7 @@ def _line_to_json(line: ChartLine, panel: Panel, axes: _SharedXCoordinates) -> d
 
 
 def _rounded_value(value: float | None, *, exact: bool = False) -> float | None:
-    """Round a value, to keep a page small. Latencies and differences keep three digits, and counts all of them."""
+    """Round a chart value to keep the HTML small: to three significant digits, or with ``exact`` to one decimal."""
     if value is None:
         return None
     if exact:

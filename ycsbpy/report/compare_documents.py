@@ -45,7 +45,10 @@ __all__ = ["Comparison", "ComparisonRow", "FailOn", "NamedDocument", "compare_do
 
 COMPARED_PERCENTILES = (50.0, 99.0, 99.9)
 _LATENCY_SIGNIFICANCE = 0.02
-"""The significance level shared by all latencies that no ``--fail-on`` condition covers."""
+"""The accepted probability of falsely reporting a latency change. It is divided among the compared metrics.
+
+Metrics with a ``--fail-on`` condition use a separate significance level.
+"""
 _RECOMMENDED_DURATION_S = 120
 _MAX_ADVISED_RUNS = 30
 _MAX_DIFFERENCES_SHOWN = 12
@@ -158,9 +161,9 @@ def compare_documents(
 
 
 def condition_problems(comparison: Comparison, conditions: Sequence[FailOn]) -> list[Problem]:
-    """Return a problem for each condition that is violated or inconclusive.
+    """Return a problem for each ``--fail-on`` condition that the new runs violate, or that is inconclusive.
 
-    A new run that missed its target rate violates every condition.
+    A new run that missed a target rate which the old runs reached is a problem under any condition.
     """
     problems = list(comparison.behind) if conditions else []
     for condition in conditions:
@@ -240,7 +243,10 @@ def _overall_rows(
 def _capacity_rows(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument], conditions: Sequence[FailOn]
 ) -> list[ComparisonRow]:
-    """Compare the rates that capacity searches found. Return no row if the new searches found no rate."""
+    """Compare the maximum sustainable rates from old and new ``ycsbpy capacity`` reports.
+
+    The result has one row, or none if no rate met the SLOs in the new reports.
+    """
     for each in (*old, *new):
         if each.document.capacity is None:
             raise UsageError(f"{each.name} has no capacity; compare runs with runs, and searches with searches")
@@ -269,7 +275,7 @@ def _common_label(side: Sequence[NamedDocument]) -> str:
 
 
 def _worst_problem_of_run(named: NamedDocument) -> Problem | None:
-    """Return the worst problem of a failed run, or a warning if it had tolerated errors."""
+    """Return the worst problem of a failed run. For a run that passed, return a warning if any operation failed."""
     if worst := named.failure:
         return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
     if not named.has_metrics:

@@ -130,7 +130,10 @@ class Document:
 
     @property
     def is_embedded(self) -> bool:
-        """Whether the cluster was ycsbpy's embedded one. If it was given by address, PD's version reveals this."""
+        """Whether the run used ycsbpy's embedded test cluster instead of a real TiKV.
+
+        An embedded cluster that was started separately is recognised by ``+ycsbpy`` in its version.
+        """
         return self.cluster.get("kind") == "embedded" or "+ycsbpy" in self.cluster.get("version", "")
 
     @property
@@ -200,7 +203,8 @@ def environment(secret: Collection[str] = ()) -> dict[str, Any]:
 
 @cache
 def _versions() -> dict[str, str]:
-    """Return the versions of ycsbpy and its libraries. Cached, because reading them takes as long as a small load."""
+    """Return the installed versions of ycsbpy and its libraries. Cached, because the lookup takes as long as a small
+    benchmark load."""
     versions = {"ycsbpy": __version__}
     for name in _REPORTED_PACKAGES:
         try:
@@ -225,7 +229,7 @@ def write_document(document: Document, path: str) -> None:
 
 
 def _windows_text(windows: Sequence[Window]) -> Iterator[str]:
-    """Yield the JSON of a phase's windows, one line each. They are streamed, because a long run has many."""
+    """Yield a phase's time series as JSON text, one time window per line, so that a long run needs little memory."""
     gap = _WINDOWS_JSON_PREFIX
     for text in window_json_lines(windows):
         yield f"{gap}\n{text}"

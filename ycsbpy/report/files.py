@@ -187,7 +187,10 @@ def write_with_fallback(path: str, write: Callable[[str], object]) -> None:
 
 
 def _fallback_folders() -> Iterator[Path]:
-    """Create and yield private fallback folders, in locations that are often on different disks."""
+    """Create and yield folders in which to save a result if its own path cannot be written.
+
+    Only the owner can read them. Their locations are often on different disks, in case one disk is full.
+    """
     with suppress(OSError):
         state_folder().mkdir(0o700, parents=True, exist_ok=True)
     for parent in (state_folder(), None, "/var/tmp", "/dev/shm"):  # noqa: S108  mkdtemp is safe there
@@ -224,8 +227,10 @@ def _expand_home(path: str) -> Path:
 
 
 def _exists(path: Path) -> bool:
-    """Whether a file exists. Raises ``OSError`` if the name cannot be used, which ``Path.exists`` hides from Python
-    3.14 on."""
+    """Whether a file exists. Raises ``OSError`` for an invalid path, such as one that is too long.
+
+    ``Path.exists`` is not used, because it suppresses that error since Python 3.14.
+    """
     try:
         path.stat()
     except FileNotFoundError:

@@ -36,7 +36,10 @@ _MAX_LAG_FRACTION, _MAX_LAG_S = 0.02, 0.1
 
 
 def reconstruct_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[str, Any]:
-    """Rebuild the ``phases`` and ``problems`` fields of a schema 1 report, so that it has its original exit code."""
+    """Derive the problems of a report in the old JSON format (schema 1), so that it gives its original exit code.
+
+    Return the values for the ``Document`` fields ``phases`` and ``problems``.
+    """
     text = from_json_value(dict[str, str], data.get("everything"), "everything").get("allowerrors", "0")
     allowed = from_json_value(PROPERTY_TABLE["allowerrors"].parse, text, "everything", "allowerrors")
     assert isinstance(allowed, AllowedErrors)
@@ -106,7 +109,10 @@ def legacy_redis_warnings(drivers: Mapping[str, Mapping[str, str]]) -> Iterator[
 
 
 def legacy_unused_settings(warnings: Sequence[str]) -> dict[str, str]:
-    """Return a scenario's unused properties, which reports from before 0.7.0 name only in a warning."""
+    """Extract the properties that a scenario did not use from a report's warnings, each with the reason.
+
+    Reports from before ycsbpy 0.7.0 have no separate field for them.
+    """
     prefix = "the scenario does not use "
     lists = (warning.removeprefix(prefix) for warning in warnings if warning.startswith(prefix))
     return {name: "the scenario does not use it" for names in lists for name in names.split(", ")}

@@ -134,7 +134,10 @@ class NamedDocument:
 
     @cached_property
     def segments(self) -> Sequence[Window]:
-        """The run's windows, merged into a few equal segments. Empty if the report has no per-second histograms."""
+        """The run's time series, merged into up to 20 equal periods, whose variation gives the standard errors.
+
+        Empty if the report has no per-second histograms.
+        """
         windows, segments = self.run.windows, []
         if not self.has_window_histograms:
             return ()
@@ -149,7 +152,10 @@ class NamedDocument:
         return segments
 
     def rate(self) -> Estimate:
-        """Estimate the run's throughput, including "not found" results, or the rate that a capacity search found."""
+        """Estimate the run's throughput with its standard error. Operations that found no record count too.
+
+        For a capacity search, the value is the highest rate that met the SLOs.
+        """
         if (capacity := self.document.capacity) is not None:
             error = math.log(capacity.high / capacity.low) / 4 if capacity.high and capacity.low else 0.0
             found = Estimate(math.log(capacity.rate), error, at_least=capacity.high is None)
@@ -206,7 +212,10 @@ def fill_default_session_variables(settings: Sequence[Mapping[str, str]]) -> lis
 
 
 def differing_settings(settings: Sequence[Mapping[str, str]]) -> list[str]:
-    """Return the names of the settings whose values differ. A setting missing from an older report is no difference."""
+    """Return the names of the settings whose values differ between runs.
+
+    Each setting is compared only among the runs that have it, because older reports lack newer settings.
+    """
     settings = fill_default_session_variables(settings)
     names = sorted({name for each in settings for name in each})
     return [name for name in names if len({each[name] for each in settings if name in each}) > 1]

@@ -32,13 +32,18 @@ __all__ = ["summary_from_json", "summary_to_json", "validate_summary"]
 register_field_types(Recovery, Verdict, Window)
 
 _MAX_SERIES = 2048
-"""The maximum number of series in a stored phase. Each takes half a megabyte of memory, however short its JSON is."""
+"""The maximum number of latency series (``READ``, ``READ-FAILED``, …) accepted per phase when reading a report.
+
+This limits memory use: a few bytes of JSON can decode to a histogram of half a megabyte.
+"""
 _MAX_DURATION_NS = 10 * 366 * 86_400 * NS_PER_SECOND
 
 
 def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]:
-    """Convert a summary to JSON data, adding the derived throughputs, ``stages`` and ``is_limit`` for external
-    tools."""
+    """Convert a phase's summary to JSON data.
+
+    Computed values, such as the throughput, TPS and per-stage metrics, are included for tools that read the JSON.
+    """
     load = summary.client_load
     return dataclass_to_json(
         summary,
@@ -96,7 +101,7 @@ def _read_verdicts(data: object) -> tuple[Verdict, ...]:
 
 
 def _read_windows(data: list[Any]) -> Sequence[Window]:
-    """Read the windows of a phase. A long run has many, so they are kept in a temporary file if possible."""
+    """Parse a phase's per-second time series from JSON. A long series is kept in a temporary file if possible."""
     is_schema_1 = from_json_value(list, data) and len(data[0]) == 3
     kind = WindowStats if is_schema_1 else Window
 

@@ -68,7 +68,7 @@ _SPREADSHEET_UNSAFE_PATTERN = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s
 """Matches text that a spreadsheet would misread as a formula, a date or a different number."""
 _URL_PATTERN = re.compile(r".*?://(.*@)?(?P<place>(?P<address>(?P<host>\[.*?\]|[^:/?]*)[^/?]*)/?(?P<path>.*))")
 _TREND_BASELINE_RUNS = 10
-"""The number of earlier runs with which the latest is compared, when one configuration is tracked over time."""
+"""When reports track one configuration over time, the latest run is compared with up to this many earlier runs."""
 
 
 @dataclass(frozen=True, repr=False)
@@ -98,7 +98,7 @@ class SweepResult:
 
     @property
     def best(self) -> list[Variant]:
-        """The best variant for each test and data size, where its lead is statistically significant."""
+        """The best variant for each workload and data size. A variant is listed only if it is significantly ahead."""
         return [each.best for each in self._winner_decisions if each.best is not None]
 
     @property
@@ -278,7 +278,7 @@ class SweepResult:
             yield make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones")
 
     def _engine_mismatch_problems(self) -> Iterator[Problem]:
-        """Yield a warning for each test whose variants ran partly in the native engine and partly in Python."""
+        """Yield a warning if some variants of a workload ran in the native engine and others in Python."""
         for rivals in group_by_test([row for row in self.rows if row.figures]):
             if paths := engine_mismatch_warning(
                 (row.name, run_info_of(point).client_engine) for row in rivals for point in row.points
@@ -369,7 +369,10 @@ def with_server_names(result: SweepResult) -> SweepResult:
 
 
 def _short_server_names(urls: Collection[str]) -> dict[str, str]:
-    """Map each URL to the first component (host, address, path) that is unique among them; empty if none is."""
+    """Map server URLs to short display names: their hosts, or else their ``host:port`` or paths.
+
+    The first choice that distinguishes all URLs is used. The result is empty if no choice does.
+    """
     matches = [match for url in urls if (match := _URL_PATTERN.match(url))]
     for part in ("host", "address", "path", "place"):
         if len({match[part] for match in matches} - {""}) == len(urls):
@@ -383,7 +386,7 @@ def traffic_by_variant(rows: Sequence[Variant]) -> list[tuple[str, str]]:
 
 
 def _bottlenecks_text(rows: Sequence[Variant]) -> str:
-    """Count the variants that had each bottleneck; empty if nothing was measured."""
+    """Format a line such as ``Limited by: This client (2 variants)``; empty if nothing was measured."""
     counts = Counter(row.limit for row in rows if row.limit)
     text = "; ".join(f"{limit} ({format_count(count, 'variant')})" for limit, count in counts.most_common())
     return text and f"Limited by: {text}"

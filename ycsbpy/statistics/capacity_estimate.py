@@ -23,20 +23,23 @@ __all__ = ["CapacityEstimator", "CapacityQuantiles", "StepCounts"]
 
 _CANDIDATE_SLOPES = [0.3 * 500 ** (position / 17) for position in range(18)]
 _FINE_GRID_STEP, _COARSE_GRID_STEP = 0.003, 0.015
-"""The spacing of candidate rates, in natural logarithms. The coarse grid locates the range for the fine one."""
-_LOG_LIKELIHOOD_CUTOFF = 12.0
-"""Candidate rates that are e¹² times less likely than the best are excluded."""
-_MAX_LOG_SLO_MISS_RATIO = 3.0
-"""The limit for ``|log(late / allowed)|``, where *late* counts the operations that missed the SLO.
+"""The spacing of the candidate capacities that the estimator tries, on a natural log scale (0.003 is 0.3 %).
 
-The model is valid only within this range, so more extreme ratios are clamped.
+A coarse pass finds the plausible range, and a fine pass searches within that range.
+"""
+_LOG_LIKELIHOOD_CUTOFF = 12.0
+"""A candidate capacity is discarded if its log-likelihood is this far below that of the best candidate."""
+_MAX_LOG_SLO_MISS_RATIO = 3.0
+"""The limit for ``|log(SLO misses / allowed misses)|`` at a tested rate.
+
+The capacity model is valid only within this range, so more extreme ratios are clamped.
 """
 _DEFAULT_BURST_SIZE = 20.0
 
 
 @dataclass(slots=True)
 class StepCounts:
-    """The number of operations, and of those that missed the SLO, in each second of a step at one rate."""
+    """The per-second counts measured at one target rate: all operations, and those that missed the SLO."""
 
     rate: float
     operations: list[int] = field(default_factory=list)
@@ -58,8 +61,8 @@ class CapacityQuantiles(NamedTuple):
 class _StepObservation(NamedTuple):
     """The measurement at one tested rate, as input for the capacity model.
 
-    ``slo_misses`` operations missed the SLO, which permits ``allowed_misses``. ``log_miss_ratio`` is ``log(late /
-    allowed)``.
+    ``slo_misses`` operations missed the SLO, which permits ``allowed_misses``. ``log_miss_ratio`` is ``log(slo_misses /
+    allowed_misses)``.
     """
 
     log_rate: float
@@ -69,7 +72,10 @@ class _StepObservation(NamedTuple):
 
 
 class CapacityEstimator:
-    """Estimates the rate above which too many operations miss an SLO. Append each measured step to ``steps``."""
+    """Estimates the rate above which too many operations miss an SLO.
+
+    Append the counts measured at each tested rate to ``steps``, then call ``estimate``.
+    """
 
     def __init__(self, allowed_fraction: float) -> None:
         self.allowed_fraction = allowed_fraction
@@ -78,7 +84,7 @@ class CapacityEstimator:
 
     @property
     def lowest_missed_rate(self) -> float:
-        """The lowest rate at which every step missed the SLO; infinite if there is none."""
+        """The lowest rate that missed the SLO every time it was tested; infinite if there is none."""
         met = {step.rate for step in self.steps if self.slo_miss_ratio(step) <= 1}
         return min((step.rate for step in self.steps if step.rate not in met), default=math.inf)
 
@@ -87,14 +93,15 @@ class CapacityEstimator:
         return sum(step.slo_misses) / max(self.allowed_fraction * sum(step.operations), 1e-9)
 
     def is_conclusive(self, step: StepCounts) -> bool:
-        """Whether a step has already shown that its rate is much too high or too low."""
+        """Whether the counts so far show that the tested rate is far above or below the capacity, so measuring can
+        stop."""
         late, allowed = sum(step.slo_misses), self.allowed_fraction * sum(step.operations)
         return late > 4 * max(allowed, self._miss_burst_size) or (
             late < allowed / 4 and allowed > 6 * self._miss_burst_size
         )
 
     def estimate(self) -> CapacityQuantiles:
-        """Estimate the rate at which the SLO is first missed, from all steps so far."""
+        """Estimate the capacity, the rate above which the SLO is missed, from all measurements so far."""
         self._miss_burst_size = self._estimate_miss_burst_size()
         evidence = [self._to_observation(step) for step in self.steps]
         highest = max(step.rate for step in self.steps)
@@ -122,11 +129,14 @@ class CapacityEstimator:
         return [self._log_likelihood(steps, crossing, slope) for slope in _CANDIDATE_SLOPES]
 
     def _log_likelihood(self, steps: Sequence[_StepObservation], crossing: float, slope: float) -> float:
-        """Return the log-likelihood of the steps, given a slope and the logarithm of a candidate capacity.
+        """Return how well a candidate capacity explains the measured SLO misses, as a log-likelihood.
 
-        Late operations come in bursts, so their number varies more than that of independent events. Steps far from the
-        candidate count less, because the model is only roughly right there. The loss grows slowly with the deviance, so
-        that one odd step cannot decide the result.
+        ``crossing`` is the logarithm of the capacity, and ``slope`` is how steeply the misses grow with the rate. The
+        model is Poisson, with three adjustments:
+
+        - The variance is larger, because misses come in bursts.
+        - Rates far from the capacity get less weight, because the model is only approximate there.
+        - Large deviations are damped, so that one outlier cannot decide the result.
         """
         fit = 0.0
         for log_rate, allowed, late, log_excess in steps:
@@ -152,7 +162,10 @@ class CapacityEstimator:
 
 
 def _variance_over_mean(steps: Sequence[StepCounts], seconds: int) -> float:
-    """Return the variance-to-mean ratio of SLO misses per period of ``seconds``; 0 with too few periods."""
+    """Measure how bursty SLO misses are, as the variance-to-mean ratio of their counts per period of ``seconds``.
+
+    Independent misses give 1. Return 0 if there are too few periods, or no misses.
+    """
     squares = mean = 0.0
     freedom = 0
     for step in steps:

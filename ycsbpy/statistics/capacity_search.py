@@ -1,22 +1,22 @@
 """Searches for the highest rate at which a cluster meets all SLOs.
 
-``CapacitySearch`` only chooses the rates. Its caller runs each step, and counts the *late* operations, which miss an
-SLO::
+``CapacitySearch`` only chooses the rates. Its caller runs the workload at each rate (a *step*), and counts the *late*
+operations, which miss an SLO::
 
-    search = CapacitySearch([0.01], first_rate=1000)       # one SLO: at most 1 % late operations
+    search = CapacitySearch([0.01], first_rate=1000)  # one SLO: at most 1 % late operations
     while (step := search.next_step()) is not None:
-        ...                                                # run at step.rate, and ignore the first step.settle seconds
+        ...  # run at step.rate, and ignore the first step.warmup_seconds
         while not search.add_second([(operations, late)]):
-            ...                                            # count another second
+            ...  # count another second
     result = search.result()
 
 The search doubles the rate until an SLO is missed. Then it runs steps at the estimated capacity until the estimate is
-narrow, and sustains the resulting rate for half a minute. No step decides alone: all contribute to one estimate (see
+precise, and sustains the resulting rate for half a minute. All steps contribute to one estimate (see
 ``capacity_estimate.py``).
 
-If most late operations fall into a few seconds, a last step at a lower rate finds out why. A cluster that is merely
-saturated has hardly any late operations there. A cluster that stalls now and then still has them, and the result then
-depends on how many stalls occurred during the search.
+If most late operations fall into a few seconds, a last step at a lower rate finds out why. A cluster that was merely
+saturated has hardly any late operations at the lower rate. A cluster that stalls now and then still has them, and the
+result then depends on how many stalls occurred during the search.
 """
 
 from __future__ import annotations
@@ -37,15 +37,18 @@ if TYPE_CHECKING:
 __all__ = ["CapacitySearch", "SearchEndReason", "SearchResult", "SearchStep"]
 
 _DEFAULT_SEARCH_S = 180
-"""The default time budget in seconds. Nearly all searches with the step lengths below end within it."""
+"""The default time budget of a capacity search, in seconds. Nearly all searches end within it."""
 _REFINE_STEP_S, _CONFIRM_STEP_S, _REFINE_BUDGET_S = 10, 30, 115
 _RATE_DOUBLING_TIMEOUT_S = 2 * _DEFAULT_SEARCH_S
-"""The time limit for the first stage, which doubles the rate until an SLO is missed. Slow clusters need long steps."""
+"""The time limit for doubling the rate until an SLO is missed, with which a capacity search begins.
+
+The limit is generous, because a slow cluster needs long to complete enough operations at each rate.
+"""
 _MIN_MEASURED_S = 3
 _NEAR_RATE_TOLERANCE, _MIN_SECONDS_NEAR_RESULT = 0.03, 15
 """A capacity estimate counts as precise only after 15 seconds were measured at rates within 3 % of it."""
 _CLEAR_MISS_FACTOR = 10
-"""A step clearly misses an SLO if its late operations exceed the allowed number by this factor."""
+"""A rate that had this many times the allowed number of SLO misses is rejected without a second test."""
 _STALL_CHECK_THRESHOLD_S = 10
 _STALL_CHECK_RATE_FACTOR, _STALL_CHECK_STEP_S = 0.85, 20
 
@@ -145,7 +148,10 @@ class CapacitySearch:
                     del estimator.steps[number]
 
     def add_second(self, counts: Sequence[tuple[int, int]]) -> bool:
-        """Record one second as (operations, late operations) for each SLO. Return True if the step is over."""
+        """Record one second of measurements, and return whether the current rate has been measured long enough.
+
+        ``counts`` has a pair for each SLO: the number of operations, and how many of them missed the SLO.
+        """
         assert self._step is not None
         for step, (operations, late) in zip(self._counts, counts, strict=True):
             step.operations.append(operations)
@@ -229,10 +235,10 @@ class CapacitySearch:
         return max(1, round(seconds * self._duration_scale))
 
     def _probe_rate(self, rate: float) -> Iterator[SearchStep]:
-        """Yield the steps that test whether ``rate`` meets the SLOs, while the search is still doubling the rate.
+        """Yield one or two measurement steps that test whether ``rate`` meets the SLOs.
 
-        If time permits, a step has so many operations that the strictest SLO allows ten of them to miss it. A narrow
-        failure is tested again, because a single stall must not end the doubling.
+        If time permits, a step runs long enough for the strictest SLO to allow ten misses: 1,000 operations for a p99.
+        A narrow failure is tested again, so that a single stall does not stop the search from trying higher rates.
         """
         needed = 10 / min(estimator.allowed_fraction for estimator in self._estimators) / rate
         step = SearchStep(rate, 2, min(self._scale_duration(30), max(5, round(needed))))
@@ -241,7 +247,8 @@ class CapacitySearch:
             yield step
 
     def _estimate(self) -> tuple[int, CapacityQuantiles]:
-        """Estimate the capacity. Return the index of the limiting SLO, and the rate at which it is first missed."""
+        """Estimate the capacity under each missed SLO. Return the SLO's index and the estimate for the lowest
+        capacity."""
         missed = [index for index, estimator in enumerate(self._estimators) if estimator.lowest_missed_rate < math.inf]
         estimates = [(index, self._estimators[index].estimate()) for index in missed]
         return min(estimates, key=lambda estimate: estimate[1].median)
@@ -261,7 +268,7 @@ class CapacitySearch:
     # ---- the current step
 
     def _commit_step_counts(self) -> None:
-        """Add the current step's counts to the estimate, unless no second was measured."""
+        """Pass the counts measured at the current rate to the capacity estimators. Do nothing if there are none."""
         if self._step is not None and self._counts[0].slo_misses:
             for estimator, counts in zip(self._estimators, self._counts, strict=True):
                 estimator.steps.append(counts)
@@ -269,15 +276,17 @@ class CapacitySearch:
             self.repeat_step()
 
     def _early_verdict(self) -> tuple[bool, bool]:
-        """Return whether an SLO is clearly missed in the current step, and whether all are clearly met."""
+        """Return two flags for the rate being measured: (an SLO is clearly missed, all SLOs are clearly met)."""
         pairs = list(zip(self._estimators, self._counts, strict=True))
         clear = [estimator.is_conclusive(counts) for estimator, counts in pairs]
         missed = [estimator.slo_miss_ratio(counts) > 1 for estimator, counts in pairs]
         return any(map(min, clear, missed)), all(clear) and not any(missed)
 
     def _worst_slo_miss_ratio(self) -> float:
-        """Return the last step's SLO misses divided by the allowed number, for the worst SLO. Above 1, the step
-        failed."""
+        """Return actual misses divided by allowed misses at the last tested rate, for the SLO with the highest ratio.
+
+        A value above 1 means that the rate missed an SLO.
+        """
         return max(estimator.slo_miss_ratio(estimator.steps[-1]) for estimator in self._estimators)
 
     def _worst_slo_index(self) -> int:

@@ -55,19 +55,26 @@ MetricKey = str | float
 EQUIVALENCE_MARGIN = 0.1
 """The verdict is "no difference" only if the relative change is known to be smaller than this."""
 THROUGHPUT_SIGNIFICANCE = 0.02
-"""The significance level that all throughput comparisons in a report share.
+"""The accepted probability that a report falsely shows any change in throughput.
 
-The budget for false positives is 5 % per report. The rest of it is for latencies and unmodelled noise.
+A report may have a false positive with 5 % probability in total. The other 3 % are reserved for latencies and for noise
+that the model does not cover.
 """
 SEGMENTS_PER_RUN, MIN_SEGMENTS = 20, 5
 _MIN_OPERATIONS = 20
 _ASSUMED_BURST_SIZE = 10
-"""The assumed burst size of slow operations, if a run is too short to measure it."""
+"""How many slow operations are assumed to occur together, if a run is too short to measure this.
+
+Bursts increase the standard error of a percentile.
+"""
 _MIN_STANDARD_ERROR = 0.003
 """The lower limit for a metric's relative standard error."""
 
 _STEADY_RUN_STDDEV, _STEADY_TAIL_STDDEV, MAX_RUN_STDDEV = 0.02, 0.1, 0.3
-"""The prior run-to-run standard deviations: for steady runs, for their tail percentiles, and the maximum."""
+"""The assumed relative standard deviations between repeated runs.
+
+In order: for the throughput and median of a steady run, for its tail percentiles, and the upper limit for any metric.
+"""
 _POWER_Z_SCORE = NormalDist().inv_cdf(0.8)
 """The z-score for a statistical power of 80 %."""
 
@@ -84,9 +91,11 @@ class WindowHistogram(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class RunWindows:
-    """The input for estimating a run's metrics: each window's latencies and rate, and the whole run's percentiles.
+    """The time series of one run, from which its metrics and their standard errors are estimated.
 
-    Latencies are in nanoseconds. Response times include dropped operations; the rates do not.
+    ``windows`` and ``rates`` have the latency histogram and the throughput of each time window. ``percentile_ns``
+    returns a latency percentile of the whole run. Operations that were scheduled but never started count in response
+    times, but not in the throughput.
     """
 
     windows: Sequence[WindowHistogram]
@@ -147,29 +156,31 @@ class Change:
 
     @property
     def detectable_factor(self) -> float:
-        """The smallest ratio between two builds that these runs could detect with 80 % power."""
+        """The smallest true difference that these runs could detect with 80 % probability, as a factor (1.1 is 10
+        %)."""
         if self.low <= -1:
             return math.inf
         return math.pow((1 + self.high) / (1 + self.low), (1 + _POWER_Z_SCORE / _critical_z(self._level)) / 2)
 
     def runs_to_show(self, share: float) -> float:
-        """Estimate the runs per build needed to detect a relative change of ``share`` with 80 % power.
+        """Estimate how many runs of each build are needed to detect a relative change of ``share`` (0.05 is 5 %).
 
-        The last term is Guenther's correction for a variance that is estimated from the same runs.
+        This is the usual sample size formula for 80 % power. It adds Guenther's correction, ``z**2 / 4``, because the
+        variance is estimated from the same runs.
         """
         z = _critical_z(self._level)
         return 2 * ((z + _POWER_Z_SCORE) * self.noise / math.log1p(share)) ** 2 + z**2 / 4 if share > 0 else math.inf
 
     def shown_by(self, runs: int) -> float:
-        """Estimate the smallest relative change that this many runs per build detect with 80 % power."""
+        """Estimate the smallest relative change that ``runs`` runs of each build would detect with 80 % probability."""
         return math.expm1((_critical_z(self._level) + _POWER_Z_SCORE) * self.noise * math.sqrt(2 / runs))
 
 
 def significance_level(kinds: int, gated: int = 0) -> float:
-    """Return the two-sided significance level for each interval, corrected for multiple comparisons.
+    """Return the two-sided significance level for each compared metric, with Bonferroni's correction.
 
-    5 % is divided among the ``kinds`` of operations, or, if that is stricter, among the one-sided tests of the
-    ``gated`` metrics, which ``--fail-on`` checks.
+    The overall 5 % is divided by ``kinds``, the number of operation types, or by ``gated / 2`` if that is larger.
+    ``gated`` is the number of metrics that ``--fail-on`` checks. It is halved because those tests are one-sided.
     """
     return 0.05 / max(kinds, gated / 2, 1)
 
@@ -178,7 +189,10 @@ def significance_level(kinds: int, gated: int = 0) -> float:
 
 
 def estimate_run_metrics(run: RunWindows, ranks: Sequence[float], level: float) -> dict[MetricKey, Estimate]:
-    """Estimate a run's rate and percentiles, with errors that suit the significance ``level``."""
+    """Estimate a run's throughput and latency percentiles, each with its standard error.
+
+    A percentile's standard error is derived from its confidence interval at the significance ``level``.
+    """
     count = min(SEGMENTS_PER_RUN, len(run.windows))
     parts = [slice(*ends) for ends in pairwise(len(run.windows) * segment // count for segment in range(count + 1))]
     segments = _RunSegments([run.windows[part] for part in parts], run.percentile_ns)
@@ -215,8 +229,9 @@ class _RunSegments:
     def estimate(self, rank: float, level: float) -> Estimate:
         """Estimate a latency percentile and its standard error.
 
-        The fraction of operations above a percentile is uncertain, so the true value could be that of a lower rank. The
-        distance to that value gives the error. Higher ranks are not used, because they rest on few or no operations.
+        Because of sampling noise, the true p99 could be as low as, say, the measured p98.5. The standard error is
+        derived from the gap between those two latencies. The gap to a higher percentile is not used, because too few
+        operations are that slow.
         """
         z = _critical_z(level)
         t = critical_value(level, len(self._segments) - 1) if self._has_enough_segments else z
@@ -242,7 +257,10 @@ class _RunSegments:
         return max(by_chance, math.sqrt(squares * len(below) / (len(below) - 1)) / self.total)
 
     def _median_stddev(self) -> float:
-        """Return the standard deviation of the log median between segments. Whole runs are expected to vary as much."""
+        """Return the standard deviation of log(median latency) between the run's time segments.
+
+        It serves as an estimate of how much the median varies between runs.
+        """
         if not self._has_enough_segments:
             return MAX_RUN_STDDEV / 2
         shares = (part / total for part, total in zip(self._counts_below_percentile(50), self._totals, strict=True))
@@ -260,10 +278,10 @@ class _RunSegments:
 
 
 class PooledNoise:
-    """Pools the evidence on one metric's run-to-run variance over all rows of a sweep.
+    """Estimates a metric's run-to-run variance from all tests of a sweep, because each test has only a few runs.
 
-    A row has the runs of one test, with a group for each server. Rows must be independent, so two metrics of the same
-    runs cannot be two rows.
+    Each entry of ``rows`` is one test (a combination of settings), with a list of runs for each server. The entries
+    must be independent, so do not pass two metrics of the same runs.
     """
 
     def __init__(self, rows: Iterable[Sequence[Sequence[Estimate]]]) -> None:
@@ -280,10 +298,9 @@ class PooledNoise:
         self._prior = SpreadPrior(likelihoods)
 
     def prior_for(self, sides: Sequence[Sequence[Estimate]]) -> list[float]:
-        """Return the prior distribution of run-to-run noise for these groups of runs, learned from the sweep's other
-        tests.
+        """Return the prior distribution of the run-to-run standard deviation for the runs being compared.
 
-        The result has a probability for each of the ``SPREAD_FACTORS``.
+        The prior is learned from the sweep's other runs. It has a probability for each of the ``SPREAD_FACTORS``.
         """
         return self._prior.excluding_rows({self._row_of[key] for key in map(_values, sides) if key in self._row_of})
 
@@ -354,9 +371,9 @@ class _GroupFit(NamedTuple):
     def standard_error_of_difference(self, other: _GroupFit) -> float:
         """Return the standard error of ``self.mean - other.mean``, for testing whether this group's mean is higher.
 
-        ``other.mean`` may be too low by chance. Its own variance can understate that risk, because a percentile's error
-        is estimated only from lower ranks. Equal builds vary alike, so ``other`` is assumed to vary at least as much as
-        this group.
+        The runs in ``other`` are assumed to vary at least as much as this group's, as they would if both builds were
+        equal. Their own variance can be too small for this test: a percentile's error measures only how much lower the
+        true value could be, not how much higher.
         """
         alike = self.variance * self.runs / other.runs
         return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_STDDEV**2 / other.runs)))
@@ -392,7 +409,11 @@ def _posterior_fits(
 
 
 def _interval_half_width(errors: Sequence[float], weights: Sequence[float], level: float) -> float:
-    """Return the interval half-width of a mixture of normal distributions with these standard deviations."""
+    """Return the half-width of a confidence interval whose standard error is itself uncertain.
+
+    ``errors`` has the candidate standard errors, and ``weights`` their probabilities. ``level`` is the significance
+    level.
+    """
     low, high = 0.0, _critical_z(level) * max(errors)
     while high - low > 1e-3 * high:
         middle = (low + high) / 2

@@ -1,12 +1,12 @@
-"""A hierarchical prior for the *spread* (standard deviation) between runs, pooled over the rows of a sweep.
+"""Estimates how much repeated runs of one test vary, with the help of the other tests in a sweep.
 
-Three runs per server reveal little about one row's spread, but many rows do if they are alike. A moderated t-test
-assumes that they are. This model also allows that they are not, so that one noisy test neither gets the narrow interval
-of the steady ones nor hides a change in them.
+Three runs per server reveal little about a test's run-to-run standard deviation, its *spread*. Pooling many tests helps
+if they are similarly noisy, as a moderated t-test assumes. This hierarchical prior also allows for outliers. A noisy
+test therefore keeps a wide confidence interval, without widening the intervals of the steady tests.
 
-A row's spread is its expected spread times one of the ``SPREAD_FACTORS``. A *hypothesis* is a distribution of these
-factors over the rows: a typical factor with one of the ``_DISTRIBUTION_SHAPES``. ``test_error_rates.py`` has the
-simulations by which the numbers were chosen.
+A test's spread is its expected spread times one of the ``SPREAD_FACTORS``. A *hypothesis* is a distribution of these
+factors over the tests: a typical factor with one of the ``_DISTRIBUTION_SHAPES``. The constants were chosen with the
+simulations in ``test_error_rates.py``.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ __all__ = ["SPREAD_FACTORS", "SpreadPrior", "normalize_log_weights"]
 
 
 class _DistributionShape(NamedTuple):
-    """A hypothesis on how much run-to-run noise differs between a sweep's tests, with its prior ``probability``.
+    """One assumption about how much the run-to-run noise differs between the tests of a sweep.
 
-    ``deviation`` is the standard deviation of the log noise among ordinary tests. ``outlier_fraction`` is the fraction
-    of tests that can be far noisier.
+    ``probability`` is the prior probability of the assumption. ``deviation`` is the standard deviation of log(noise)
+    among ordinary tests. ``outlier_fraction`` is the fraction of tests that can be far noisier.
     """
 
     probability: float
@@ -45,13 +45,15 @@ _DISTRIBUTION_SHAPES = (
 )
 _HYPOTHESES = tuple(product(_LOG_FACTORS, _DISTRIBUTION_SHAPES))
 _TYPICAL_LOG_FACTOR_STDDEV = 0.65
-"""The prior standard deviation of log(actual noise / expected noise). The ratio is within 0.5 to 2 in about 2 of 3
-cases."""
+"""How far the actual run-to-run noise may be from the expected noise, as the standard deviation of their log ratio.
+
+With this value, the actual noise is between half and twice the expected noise in about two of three cases.
+"""
 _OUTLIER_LOG_FACTOR_STDDEV = 1.0
 
 
 class SpreadPrior:
-    """The prior distribution of run-to-run noise for one test (row) of a sweep, learned from its other tests."""
+    """The prior distribution of a test's run-to-run standard deviation, learned from the other tests in a sweep."""
 
     def __init__(self, rows: Sequence[Sequence[float]]) -> None:
         """Build the prior. ``rows`` has, for each test, the likelihood of its runs at each noise level in
@@ -86,7 +88,10 @@ def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
 
 @cache
 def _factor_distributions_by_hypothesis() -> list[list[float]]:
-    """Return the probability of each of the ``SPREAD_FACTORS`` under each hypothesis."""
+    """Return a probability distribution of the run-to-run noise for each model in ``_HYPOTHESES``.
+
+    Each distribution has a probability for every ratio of actual to expected noise in ``SPREAD_FACTORS``.
+    """
     distributions = []
     for typical, shape in _HYPOTHESES:
         ordinary = normalize_log_weights(_log_density(at, typical, shape.deviation) for at in _LOG_FACTORS)

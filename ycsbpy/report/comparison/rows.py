@@ -35,7 +35,7 @@ _FAIL_ON_PATTERN = re.compile(
 )
 _UNITS = {RATE: "1/s", CAPACITY: "1/s", "tps": "1/s", "qps": "1/s", "tpmc": "1/min"}
 _MAX_INTERVAL_RATIO = 100
-"""An interval whose bounds differ by more than this factor is too wide to show."""
+"""A confidence interval is too wide to show if its upper bound is more than this many times its lower bound."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,7 +109,10 @@ class Check(NamedTuple):
 
     @property
     def result(self) -> Literal["passed", "failed", "inconclusive"]:
-        """The outcome of the check. It is inconclusive if the change's interval spans the allowed limit."""
+        """Whether the metric stayed within the ``--fail-on`` limit.
+
+        The result is ``inconclusive`` if the limit lies inside the confidence interval of the metric's change.
+        """
         change = self.row.change
         min_regression, max_regression = (
             (-change.high, -change.low) if self.row.rank is None else (change.low, change.high)
@@ -138,7 +141,7 @@ def interval_text(change: Change) -> str:
 
 
 def format_max_change(*changes: Change) -> str:
-    """Format the largest change in either direction that any of the intervals allows, in percent."""
+    """Format the largest absolute bound of the changes' confidence intervals: ``4%`` for -4 % to +2 %."""
     return f"{max(0.01, *(max(-each.low, each.high) for each in changes)):.0%}"
 
 

@@ -42,8 +42,10 @@ def select_baseline_runs(
 
 
 def failed_report_path(path: str) -> str:
-    """Return an unused file name such as ``old.failed.json``, which ``select_baseline_runs`` excludes from
-    baselines."""
+    """Return an unused path for saving a failed run beside its baseline, such as ``old.failed.json``.
+
+    ``select_baseline_runs`` skips files with such names.
+    """
     stem = path.removesuffix(".gz").removesuffix(".json")
     names = chain([f"{stem}.failed.json"], (f"{stem}.failed-{number}.json" for number in count(2)))
     return next(name for name in names if not os.path.lexists(os.path.expanduser(name)))  # noqa: PTH111

@@ -33,7 +33,10 @@ def workload_defining_parameters(document: Document) -> tuple[str, ...]:
 
 
 def changed_statement_warnings(settings: Sequence[Mapping[str, str]]) -> list[str]:
-    """Return a warning for each built-in scenario whose statements differ between the runs with these settings."""
+    """Return a warning for each built-in scenario that sent different SQL in different runs.
+
+    This happens if only some runs were made before ycsbpy 0.7.0. ``settings`` has the properties of each run.
+    """
     checksums = {each.get(CHECKSUM_PROPERTY) for each in settings}
     return [
         f"{scenario} sent other statements before ycsbpy 0.7.0, which changes the results; repeat the earlier runs"
@@ -43,7 +46,10 @@ def changed_statement_warnings(settings: Sequence[Mapping[str, str]]) -> list[st
 
 
 def changed_load_warnings(settings: Sequence[Mapping[str, str]], varied: Collection[str]) -> list[str]:
-    """Return a warning for each built-in scenario whose load settings differ, apart from the ``varied`` ones."""
+    """Return a warning for each built-in scenario whose tables were loaded with different settings in different runs.
+
+    ``settings`` has the properties of each run. The properties in ``varied`` differ on purpose, and are ignored.
+    """
     warnings = []
     for scenario, identity in BUILTIN_IDENTITIES.items():
         load_parameters = {*identity.table_parameters, *dict(identity.legacy_values)} - {*varied}

@@ -21,15 +21,16 @@ if TYPE_CHECKING:
 __all__ = ["RunGroupCalls", "blocking_command", "describe_largest_change"]
 
 _MIN_CHANGE_FRACTION = 0.1
-"""A statement's change is reported only if it is at least this fraction of the time of all calls."""
+"""A change in a statement's time is reported only if it is at least this fraction of the total time in database
+calls."""
 _MAX_STATEMENT_CHARS = 160
 
 
 class RunGroupCalls(NamedTuple):
-    """The summed database calls of one group of runs in a comparison.
+    """The database call statistics of one side of a comparison, summed over its runs.
 
-    ``name`` labels the group's values, as in ``2 ms before``. ``blocking_command`` is the command that blocked all
-    others in the server, if any.
+    ``name`` labels the side in messages, such as ``before`` or ``now``. ``blocking_command`` is the command that the
+    server's own timing identified as the bottleneck, if any.
     """
 
     name: str
@@ -48,8 +49,10 @@ class RunGroupCalls(NamedTuple):
 
     @property
     def timed_statements(self) -> dict[str, StatementCounts]:
-        """The counts and times of each statement. Names are truncated as before 0.7.0, so that they match older
-        reports."""
+        """The execution count and latency of each statement.
+
+        Statement texts are truncated to 300 characters, so that they match those in reports from before ycsbpy 0.7.0.
+        """
         timed = timed_calls(self.calls).items()
         return sum_statement_groups(added({legacy_statement_name(text): each} for text, each in timed), keep_slow=False)
 
@@ -65,7 +68,10 @@ def blocking_command(run: Summary) -> str:
 
 
 def describe_largest_change(sides: Sequence[RunGroupCalls], *, min_factor: float) -> str:
-    """Describe the statement whose time differs most between the groups; empty if none differs by ``min_factor``."""
+    """Describe the statement whose time per operation differs most between the compared sets of runs.
+
+    Return an empty string if no statement's time differs by a factor of at least ``min_factor``.
+    """
     sides = [side for side in sides if side.operations and side.timed_statements]
     if len(sides) < 2:
         return ""
@@ -90,7 +96,10 @@ def describe_largest_change(sides: Sequence[RunGroupCalls], *, min_factor: float
 
 
 def _format_statement_time(side: RunGroupCalls, text: str, both: Sequence[RunGroupCalls]) -> str:
-    """Format a statement's mean time, with its executions per operation if these differ between the groups."""
+    """Format a statement's mean latency on one side of a comparison.
+
+    If the two sides sent it a different number of times per operation, that number is included: ``3 x 2 ms``.
+    """
     counts = side.timed_statements.get(text)
     if counts is None:
         return "not sent"

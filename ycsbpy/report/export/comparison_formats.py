@@ -34,7 +34,10 @@ _MAX_COLUMN_TITLE_CHARS = 12
 _MARKDOWN_SYNTAX_PATTERN = re.compile(r"[\\`*_\[\]|~$#!]|^[-+=]|(?<=\d)[.)](?= )")
 _HTML_ESCAPES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
 _AUTOLINK_PATTERN = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
-"""Matches text that GitHub turns into a mention or link even if escaped. An invisible character prevents that."""
+"""Matches text that GitHub turns into a mention or link even if it is escaped.
+
+``_escape_markdown`` inserts an invisible character after each match to prevent the link.
+"""
 
 
 def comparison_lines(comparison: Comparison) -> list[str]:
@@ -145,9 +148,9 @@ def comparison_header(comparison: Comparison) -> Sequence[str]:
 
 
 def comparison_cells(row: ComparisonRow) -> Sequence[str]:
-    """Format a row of the comparison table: name, old value, new value, change, interval and verdict.
+    """Format a row of the comparison table: name, old value, new value, change, confidence interval and verdict.
 
-    An unproven change is left blank, because readers would quote it.
+    The change is left blank unless it is statistically significant, so that readers do not mistake noise for a result.
     """
     change = row.change
     old, new = format_latency(change.old), format_latency(change.new)

@@ -37,10 +37,10 @@ def properties_lines(properties: Mapping[str, str]) -> list[str]:
 def interval_lines(
     interval: Interval, show: Latency = Latency.BOTH, settings: OutputSettings = _DEFAULT_SETTINGS
 ) -> list[str]:
-    """Format the metrics of each series at the end of a reporting interval.
+    """Format the periodic status output in go-ycsb's style, with a row per operation type.
 
-    As in go-ycsb, plain lines are cumulative. Tables and JSON cover only the interval. ``show`` selects the latencies
-    of a run with a target.
+    As in go-ycsb, the plain style shows totals since the start. The table and JSON styles cover only the last interval.
+    With a target rate, ``show`` selects service times, response times or both.
     """
     if settings.style == "plain" or settings.as_go_ycsb:
         series, seconds = with_inner(interval.total, interval.total_inner), interval.end_ns / NS_PER_SECOND

@@ -56,10 +56,11 @@ def series_rows(
     ranks: Sequence[float],
     batch_sizes: Mapping[str, float] | None = None,
 ) -> list[SeriesRow]:
-    """Return a row of statistics for each series, sorted by name.
+    """Return a row of latency statistics for each operation type and outcome, sorted by name.
 
-    ``show`` selects the latencies of a run with a target. Response times include dropped operations; the count and the
-    rate do not. With ``batch_sizes``, successful batches are counted in records.
+    With a target rate, ``show`` selects service times, response times or both. Response times include operations that
+    were scheduled but never started; the count and the rate do not. With ``batch_sizes``, the count of successful
+    batches is converted to records.
     """
     shown: dict[str, LatencyStats] = {}
     for name, entry in series.items():
@@ -72,7 +73,10 @@ def series_rows(
 
 
 def count_records(name: str, series: Mapping[str, Series], batch_sizes: Mapping[str, float]) -> int:
-    """Return a series' operation count, or its record count for the successful batches of a load."""
+    """Return the count to print for ``name``, such as ``READ``: its number of operations.
+
+    If the operations are the successful batches of a load, return the number of records in them instead.
+    """
     if name == TOTAL and batch_sizes:
         return sum(count_records(kind, series, batch_sizes) for kind in batch_sizes if kind in series)
     return round(series[name].count * batch_sizes.get(name, 1))
@@ -166,7 +170,7 @@ def _format_go_ycsb_json(rows: Sequence[SeriesRow], ranks: Sequence[float]) -> s
 
 
 def _format_json(rows: Sequence[SeriesRow], ranks: Sequence[float]) -> str:
-    """Return JSON with numbers instead of text, and latencies with three decimal places."""
+    """Format rows as JSON with numeric values, where go-ycsb has strings. Latencies have three decimal places."""
     titles = column_titles(ranks)
     objects = []
     for row in rows:

@@ -69,8 +69,10 @@ def _summary_entries(summary: Summary, show: Latency, ranks: Sequence[float]) ->
 def _status_count_entries(
     series: Mapping[str, Series], batch_sizes: Mapping[str, float]
 ) -> dict[str, list[ExportEntry]]:
-    """Count the operations of each kind by outcome. Java counts only calls of the database, so read-modify-writes are
-    omitted."""
+    """Build Java YCSB's ``Return=OK``, ``Return=ERROR`` and similar entries for each operation type.
+
+    Read-modify-writes get no entries, because Java YCSB counts only their individual reads and updates.
+    """
     by_kind: dict[str, list[ExportEntry]] = {}
     kinds = sorted({kind_of(name) for name in series} - {OpKind.READ_MODIFY_WRITE.name})
     for kind in kinds:

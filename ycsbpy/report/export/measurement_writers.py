@@ -125,12 +125,12 @@ class MeasurementWriters:
             write_file(self._settings.tables_file, format_final_metrics(self._settings, summary, self._latency_mode))
 
     def stop_waiting(self) -> None:
-        """Make ``finish`` and ``close`` stop waiting if the raw output's pipe is blocked. Thread-safe."""
+        """Make ``finish`` and ``close`` give up if raw latencies go to a pipe that nobody is reading. Thread-safe."""
         if self._raw is not None:
             self._raw.stop_waiting()
 
     def close(self) -> None:
-        """Close and discard the files that ``finish`` has not completed. Existing files are kept."""
+        """Close and discard any unfinished output files. Files from an earlier run at the same paths are kept."""
         while self._open_writers:
             close, files = self._open_writers.pop()
             with suppress(RunError):  # a more important exception is being raised

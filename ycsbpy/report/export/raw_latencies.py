@@ -75,7 +75,10 @@ class RawLatencyWriter:
 
 
 def _operation_labels(kinds: Sequence[str], *, as_go_ycsb: bool) -> list[list[tuple[str, str, bool]]]:
-    """Return a table by operation kind and outcome, with (operation label, outcome label, counts towards ``TOTAL``)."""
+    """Build the labels for raw latency lines, indexed by ``[operation type][outcome]``.
+
+    Each entry has the operation's label, the outcome's label, and whether the operation counts towards ``TOTAL``.
+    """
     name = _go_ycsb_labels if as_go_ycsb else _default_labels
     return [[name(kind, outcome) for outcome in Outcome] for kind in kinds]
 

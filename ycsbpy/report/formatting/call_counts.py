@@ -29,7 +29,8 @@ __all__ = [
 ]
 
 _MIN_SHOWN_CONFLICT_FRACTION = 0.05
-"""Failed compare-and-swaps and transaction retries are mentioned only above this fraction."""
+"""Failed compare-and-swaps and transaction retries are reported only if they exceed this fraction of all
+compare-and-swaps or transactions."""
 _MIN_SHOWN_SCENARIO_TIME_FRACTION = 0.2
 _MIN_SHOWN_SCENARIO_TIME_NS = 1_000_000
 _MIN_SHOWN_MB_PER_S = 1.0
@@ -100,9 +101,10 @@ def event_rows(summary: Summary) -> list[list[str]]:
 
 
 def statement_rows(summary: Summary) -> list[list[str]]:
-    """Return the table of statements: a header, and a row per statement or command in order of first use.
+    """Return a table with the count and latency of each statement or command, in order of first use.
 
-    The share is relative to the time of all statements in the same operation. Without statements, the table is empty.
+    The first row is the header. The column "share" is the statement's percentage of all statement time in its
+    operation. Without statements, the table is empty.
     """
     rows = []
     for name, counts in sorted(summary.calls.items()):

@@ -74,7 +74,7 @@ def describe_capacity(capacity: Capacity) -> list[str]:
 
 
 def explain_rejected_rate(capacity: Capacity) -> list[str]:
-    """Explain why a higher rate that met the SLOs is not the result. Return no lines if there was no such rate."""
+    """Explain why the reported capacity is lower than a tested rate that met the SLOs; empty if it is not lower."""
     met = max((point for point in capacity.points if point.met), key=lambda point: point.rate, default=None)
     if met is None or met.rate <= capacity.rate or rounded_rate(met.rate) == rounded_rate(capacity.rate):
         return []
@@ -121,7 +121,7 @@ class _LogScale:
         self.title = f"{'':{self._limit}}│ {format_latency(limit_ns)}"
 
     def bar(self, latency_ns: float) -> str:
-        """Draw a latency as a bar, followed by the limit's marker if the bar does not cover it."""
+        """Draw a latency as a text bar. If the bar ends before the SLO's limit, a ``│`` marks the limit."""
         length = self._bar_length(latency_ns)
         return "█" * length if length > self._limit else f"{'█' * length:{self._limit}}│"
 

@@ -33,7 +33,8 @@ __all__ = [
 
 _MIN_RUNS_FOR_VARIANCE = 3
 _TYPICAL_REGRESSION_FRACTION = 0.05
-"""The relative slowdown for which reports advise a repetition count. It is typical between two database releases."""
+"""A typical slowdown between two database releases. Reports state how many repetitions could detect a slowdown of this
+size."""
 _MAX_ADVISED_RUNS = 30
 _MAX_HIT_RATIO_DIFFERENCE = 0.02
 _MAX_NAMES_SHOWN = 4
@@ -74,7 +75,8 @@ def engine_mismatch_warning(runs: Iterable[tuple[str, ClientEngine]]) -> str:
 
 
 def engine_threads_warning(runs: Iterable[Summary]) -> str:
-    """Return a warning if runs with equally many clients differ in their engine threads; otherwise an empty string."""
+    """Return a warning if runs with the same client count used different numbers of native engine threads; otherwise an
+    empty string."""
     threads_by_clients: dict[int, list[int]] = {}
     for run in runs:
         if run.engine == "native" and run.client_load is not None:

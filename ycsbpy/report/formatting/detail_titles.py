@@ -1,4 +1,7 @@
-"""The titles of the result details that HTML reports treat specially, for example by giving them a section."""
+"""Titles of the detail lines below a result, such as "Errors" and "Server".
+
+HTML reports recognise a line by its title, for example to move it into a section of its own.
+"""
 
 from __future__ import annotations
 

@@ -73,7 +73,8 @@ def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[
 
 
 def _shard_lines(summary: Summary) -> list[tuple[str, str]]:
-    """Return one summary line for all load generators, and a line for each of the slowest outliers."""
+    """Return (title, text) pairs on the client processes of a run: a summary, and one for each unusually slow
+    process."""
     generators = [
         replace(one, load=None) if is_too_short_to_diagnose(summary) else one for one in summary.load_generators
     ]
@@ -102,7 +103,7 @@ def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:
 
 
 def document_details(document: Document) -> list[tuple[str, str]]:
-    """Return (title, text) pairs for the checks that passed after the run, followed by the run's context."""
+    """Return (title, text) pairs for the end of a result: the data checks, the measured server and the seed."""
     return [*(("Proven", proof) for proof in document.proofs), *run_context_lines(document)]
 
 
@@ -136,7 +137,10 @@ def measured_servers(document: Document) -> list[tuple[str, str]]:
 
 
 def stop_reason(summary: Summary) -> str:
-    """Return the display text for why a phase ended early. Reports store ``stopped_by``, so its values are fixed."""
+    """Return the reason why a phase ended early, worded for display.
+
+    The values of ``stopped_by`` cannot be reworded themselves, because JSON reports store them.
+    """
     reworded = {
         "a missed objective": "a missed SLO",
         "a refused call": "a rejected call",

@@ -81,9 +81,10 @@ _MAX_SOURCE_LOCATIONS = 3
 
 
 class DiagnosisIntro(NamedTuple):
-    """The opening text of a diagnosis, on where the time went.
+    """The first sentences of a bottleneck diagnosis, which say where operations spent their time.
 
-    ``statement`` is shown on its own line, between ``text_before_statement`` and ``text_after_statement``.
+    ``statement`` is the statement that took the most time, if any. It is shown on its own line, between the other two
+    texts.
     """
 
     text_before_statement: str
@@ -103,9 +104,9 @@ def diagnosis_lines(summary: Summary) -> list[tuple[str, str]]:
 
 
 def describe_measurement_gap(summary: Summary) -> str:
-    """Describe what the diagnosis could not measure, if that matters; otherwise empty.
+    """Describe the measurements that the bottleneck diagnosis lacked.
 
-    It matters if no cause was found and at least half of the latency is unattributed.
+    Return an empty string if they were not needed: a root cause was found, or most of the latency is explained.
     """
     diagnosis = summary.diagnosis
     if diagnosis is None or any(each.rule not in _RULES_WITHOUT_ROOT_CAUSE for each in diagnosis.findings):
@@ -130,7 +131,10 @@ def is_too_short_to_diagnose(summary: Summary) -> bool:
 
 
 def shown_findings(summary: Summary) -> list[Finding]:
-    """Return the findings that are not already reported as problems, such as a restart or too few clients."""
+    """Return the diagnosed bottlenecks to list under "Why".
+
+    Those already shown as problems at the top of the result, such as a server restart, are omitted.
+    """
     reported = {rule for rule, kind in PROBLEM_KIND_BY_RULE.items() if has_problem(summary.problems, kind)}
     if has_problem(summary.problems, ProblemKind.TARGET_MISSED):
         reported.add(FEW_CLIENTS)
@@ -226,7 +230,7 @@ def _format_breakdown(breakdown: Breakdown, rate: str) -> str:
 
 
 def _format_latency_category(breakdown: Breakdown, group: str) -> str:
-    """Format one group of latency parts, as in ``27 ms waiting in the server for locks``."""
+    """Format the time spent in one latency category, as in ``27 ms waiting in the server for locks``."""
     ns, largest = (
         _sum_parts_ns(breakdown, _LATENCY_CATEGORIES[group]),
         max(_LATENCY_CATEGORIES[group], key=breakdown.of),

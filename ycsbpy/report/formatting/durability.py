@@ -102,7 +102,10 @@ def _quoted_layout(layout: str) -> str:
 
 
 def differing_server_settings(setups: Sequence[Setup | None]) -> dict[str, list[str]]:
-    """Return the settings that differ between servers, with their values. An absent setting is no difference."""
+    """Return the settings that differ between servers, with their values.
+
+    Each setting is compared only among the servers that report it.
+    """
     values: dict[str, dict[str, None]] = {}
     for setup in filter(None, setups):
         for name, value in {**setup.write_settings, **setup.settings}.items():

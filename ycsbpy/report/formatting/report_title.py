@@ -26,7 +26,10 @@ _YCSB_WORKLOADS = {
     "E": ("zipfian", {"scan": "0.95", "insert": "0.05"}),
     "F": ("zipfian", {"read": "0.5", "readmodifywrite": "0.5"}),
 }
-"""The definitions of YCSB's workloads A to F. They identify a report's workload, whose file name is not stored."""
+"""The key distribution and operation mix of YCSB's workloads A to F.
+
+Reports do not store the workload's file name, so the workload is recognised by these properties.
+"""
 
 
 class Subject(NamedTuple):

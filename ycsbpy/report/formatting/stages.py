@@ -15,7 +15,7 @@ __all__ = ["stage_lines", "stage_rows"]
 
 
 def stage_rows(summary: Summary, *, service: bool = False) -> list[list[str]]:
-    """Return a header and a row of metrics for each stage; empty if the run has no stages."""
+    """Return a header, and a row of metrics for each stage of the target rate schedule; empty without a schedule."""
     stages = compute_stage_metrics(summary.targets, summary.windows, summary.batch, service=service)
     if not stages:
         return []

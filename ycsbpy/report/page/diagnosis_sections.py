@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 __all__ = ["diagnosis_section", "key_heat_map_section", "sessions_section", "store_settings_section"]
 
 _MIN_LEGEND_FRACTION = 0.01
-"""Parts of a latency bar below this fraction appear only in a tooltip, not in the legend."""
+"""A latency component below this fraction of the total is omitted from the chart's legend, and has only a tooltip."""
 _HEAT_MAP_SHADES, _HEAT_MAP_ROW_PX, _HEAT_MAP_LABEL_COUNT = 12, 9, 6
 
 

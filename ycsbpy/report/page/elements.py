@@ -24,7 +24,8 @@ def page_title(subject: str, result: str, kind: str) -> str:
 
 
 def verdict_list(lines: Iterable[tuple[str, str]]) -> str:
-    """Render (kind, sentence) pairs as a list. The kind, ``bad``, ``warn`` or ``good``, selects the icon."""
+    """Render (CSS class, sentence) pairs as an HTML list. The class, ``bad``, ``warn`` or ``good``, selects the
+    icon."""
     items = "\n".join(f'<li class="{kind}">{escape(text)}</li>' for kind, text in lines)
     return f'<ul class="verdict">\n{items}\n</ul>'
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 __all__ = ["percentile_chart", "percentile_points"]
 
 _POINTS_PER_DECADE = 16
-"""The number of points between 90 % and 99 %, between 99 % and 99.9 %, and so on."""
+"""The number of points that the percentile chart plots between p90 and p99, between p99 and p99.9, and so on."""
 
 
 def percentile_chart(name: str, summary: Summary) -> str:

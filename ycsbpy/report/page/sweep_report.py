@@ -47,7 +47,8 @@ _MAX_COMMANDS_SHOWN = 5
 _MAX_TITLE_CHARS = 110
 _METRIC_TITLES = {RATE: "Operations per second", "p99": "p99", "p50": "p50"}
 _LOG_AXIS_MIN_RATIO = 4
-"""If the rates of lines differ by this factor, their axis is logarithmic. Otherwise the slow ones would overlap."""
+"""The throughput axis becomes logarithmic if the highest value exceeds the lowest by this factor. On a linear axis, the
+lines of the slow variants would overlap."""
 _COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
 """The palette indexes of successive chart lines. The palette has two blues, so one of them is used last."""
 
@@ -180,9 +181,9 @@ def _charts_by_varied_value(variants: Sequence[Variant]) -> list[str]:
 
 
 def _latency_throughput_chart(groups: Mapping[str, Sequence[Variant]]) -> str:
-    """Chart latency against throughput, with a line through the variants of each group.
+    """Chart the p99 latency against throughput, with a point per variant and a line per entry of ``groups``.
 
-    For capacity sweeps, each variant's last search is a separate curve.
+    If the runs were capacity searches, each variant gets its own curve, from its last search.
     """
     variants = [variant for group in groups.values() for variant in group if variant.figures]
     searches = {each.name: point.capacity for each in variants for point in each.points if point.capacity}

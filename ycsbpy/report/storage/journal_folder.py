@@ -40,7 +40,10 @@ _JOURNAL_MARKER = ".unfinished-"
 
 
 class JournalFolder:
-    """The folder that journals one run's partial results. Its path begins with ``prefix``. Raises ``OSError``."""
+    """A folder in which a running job regularly saves its results, so that they survive a crash.
+
+    The folder's path is ``prefix`` plus a random suffix. Raises ``OSError`` if it cannot be created.
+    """
 
     def __init__(self, prefix: Path) -> None:
         prefix.parent.mkdir(0o700, parents=True, exist_ok=True)
@@ -52,7 +55,7 @@ class JournalFolder:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
     def save(self, document: Document, windows: Sequence[Window]) -> None:
-        """Save the partial report, and append the new windows.
+        """Save the results so far: replace the saved report, and append ``windows`` to the saved time series.
 
         Raises ``OSError`` or ``RunError``, after which this method must not be called again.
         """
@@ -64,13 +67,16 @@ class JournalFolder:
         self._saved_bytes = os.fstat(self._fd).st_size
 
     def copy_windows(self, earlier: JournalFolder) -> None:
-        """Copy the saved windows from an earlier journal that became unwritable or was deleted."""
+        """Copy the time series from the run's previous journal folder, which became unwritable or was deleted."""
         with (self._folder / "windows").open("ab") as file:
             for offset in range(0, earlier._saved_bytes, MIB):
                 file.write(os.pread(earlier._fd, min(MIB, earlier._saved_bytes - offset), offset))
 
     def save_document(self, document: Document) -> None:
-        """Replace the journal's report. A final report includes its windows. Raises ``RunError``."""
+        """Replace the report saved in the journal folder. Raises ``RunError``.
+
+        The report of a finished run must include its time series, because recovery then ignores the ``windows`` file.
+        """
         write_document(document, str(self._folder / "document"))
 
     def remove(self) -> None:
@@ -80,7 +86,10 @@ class JournalFolder:
 
 
 def journal_path_prefixes(report: str) -> list[Path]:
-    """Return the possible path prefixes of a report's journal, the preferred one first. ``report`` may be empty."""
+    """Return the locations where a run can save its partial results, as path prefixes, the preferred one first.
+
+    ``report`` is the path of the run's report, or empty if the run writes none.
+    """
     spare = state_folder() / "unfinished"
     if not report:
         return [spare / f"run{_JOURNAL_MARKER}"]

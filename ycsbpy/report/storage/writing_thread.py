@@ -14,7 +14,10 @@ __all__ = ["WritingThread"]
 _FINAL_JOIN_TIMEOUT_S = 1.0
 """How long ``finish`` waits for a slow reader after ``stop_waiting``."""
 _SIGNAL_POLL_S = 0.2
-"""How often ``finish`` lets Python handle signals. A signal that arrives just before a wait does not end that wait."""
+"""How often ``finish`` wakes up so that Python can handle signals such as Ctrl-C.
+
+Without a timeout, a signal that arrived just before the wait began would not be handled until the wait ended.
+"""
 
 
 class WritingThread:

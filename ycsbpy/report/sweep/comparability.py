@@ -1,4 +1,7 @@
-"""Decides which variants of a sweep are comparable: the same test and data size, but different effective settings."""
+"""Decides which variants of a sweep can be compared fairly.
+
+They must run the same workload on the same amount of data, and differ in a setting that has an effect.
+"""
 
 from __future__ import annotations
 
@@ -62,14 +65,20 @@ def group_by_test(variants: Sequence[Variant]) -> list[list[Variant]]:
 
 
 def describe_work_difference(variants: Sequence[Variant]) -> str:
-    """Describe how variants of the same test differed in their statements or hit ratios, or return an empty string."""
+    """Explain why variants of the same workload did unequal work: their SQL or their hit ratios differed.
+
+    Return an empty string if the work was equal.
+    """
     if has_changed_statements(variants):
         return "the runs sent different statements"
     return hit_ratio_warning([run_info_of(point).hit_ratio for point in each.points] for each in variants)
 
 
 def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
-    """Find variants that differ from another only in ineffective settings. Return the reason by variant name."""
+    """Find the sweep variants that differ from another one only in settings that had no effect.
+
+    Return a mapping from each such variant's name to an explanation.
+    """
     points = {variant.name: (variant, point) for variant in variants for point in variant.points if point.figures}
     reasons = {name: text for _, point in points.values() for name, text in run_info_of(point).unused_settings.items()}
     groups: dict[object, dict[str, dict[str, str]]] = {}
@@ -88,7 +97,7 @@ def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
 
 
 def server_variable(variants: Sequence[Variant]) -> str:
-    """Return the name of the sweep variable that selects the server, or an empty string."""
+    """Return the name of the varied setting that selects the server, such as ``database``; empty if there is none."""
     varied = differing_settings([variant.values for variant in variants])
     names = [
         name for name in varied if name in ("database", SERVER_VARIABLE) or name.endswith((".pd", ".host", ".port"))

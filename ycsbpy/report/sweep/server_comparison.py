@@ -1,4 +1,5 @@
-"""Compares each server in a sweep with the first one, for each combination of the other variables."""
+"""Compares the servers in a sweep. The first server is the baseline, and only runs with otherwise equal settings are
+compared."""
 
 from __future__ import annotations
 
@@ -35,9 +36,10 @@ __all__ = [
 
 
 class ServerChange(NamedTuple):
-    """The change of one metric between two variants that differ only in their server, which ``variable`` selects.
+    """The comparison of one metric between two servers that ran with otherwise equal settings.
 
-    If the variants cannot be compared, ``change`` is ``None`` and ``verdict`` has the reason.
+    ``variable`` names the varied setting that selects the server. If the runs cannot be compared, ``change`` is
+    ``None`` and ``verdict`` has the reason.
     """
 
     variable: str

@@ -45,7 +45,7 @@ __all__ = [
 
 WORKLOAD_VARIABLE = "workload"
 SERVER_VARIABLE = "server"
-"""The variable that replaces ``database`` in displayed results, with values such as ``MariaDB 10.11``."""
+"""The name shown for a varied ``database`` setting once its URLs are replaced by names such as ``MariaDB 10.11``."""
 _PERCENTILES = (50.0, 99.0, 99.9)
 SIGNIFICANCE_LEVEL = 0.05
 _CAPACITY_LIMIT_LABELS = {Limit.CLIENT: "This client", Limit.MAX_RATE: "--max-rate"}
@@ -76,7 +76,10 @@ class Point:
     is_private: bool = False
     subject: Subject | None = field(default=None, repr=False)
     _build_signature: tuple[str, ...] = field(default=(), repr=False)
-    """Identifies the ycsbpy build: its version, and the names of its properties, which can change within a version."""
+    """The ycsbpy version and its known property names, used to detect runs made by different builds.
+
+    The names are included because two builds with the same version can have different properties.
+    """
     _run_info: RunInfo = field(default_factory=RunInfo, repr=False)
     limit_rule: str = field(default="", repr=False)
     """The diagnosis rule that found the bottleneck, if any."""
@@ -126,7 +129,7 @@ class Point:
 
 
 def run_info_of(point: Point) -> RunInfo:
-    """Return a run's environment and server settings, which are not part of the public API."""
+    """Return a run's environment and server settings. This accessor keeps them out of ``Point``'s public API."""
     return point._run_info  # noqa: SLF001
 
 
@@ -154,7 +157,11 @@ def _find_bottleneck(named: NamedDocument) -> tuple[str, str]:
 
 @dataclass(frozen=True)
 class Variant:
-    """The runs (``points``) of one combination of varied ``values``. ``missing`` counts the runs still to do."""
+    """The results for one combination of a sweep's varied settings.
+
+    ``values`` has the settings, and ``points`` has the result of each repetition. ``missing`` counts the repetitions
+    that have not run yet.
+    """
 
     values: Mapping[str, str]
     points: tuple[Point, ...]
@@ -201,7 +208,7 @@ def format_metric(name: str, value: float) -> str:
 
 
 def has_changed_statements(variants: Sequence[Variant]) -> bool:
-    """Whether the variants' runs span releases between which a built-in scenario's statements changed."""
+    """Whether the runs were made with ycsbpy releases that send different SQL for the same built-in scenario."""
     return bool(changed_statement_warnings([point.settings for variant in variants for point in variant.points]))
 
 
@@ -212,10 +219,10 @@ def variant_name(values: Mapping[str, str]) -> str:
 
 
 def group_into_variants(points: Sequence[Point]) -> tuple[Variant, ...]:
-    """Group separate runs into variants by the settings in which they differ.
+    """Group runs that were not made by a sweep, so that runs with equal settings form one variant.
 
-    The ``label`` property counts as such a setting only if every label has several runs. A label that occurs once may
-    just name a nightly build.
+    Runs are also split by their ``label`` property, but only if every label has several runs. A label that occurs once
+    may just name a nightly build.
     """
     points = sorted(points, key=lambda point: point.started_s)
     names = differing_settings([point.settings for point in points])

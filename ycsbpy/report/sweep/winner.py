@@ -29,7 +29,10 @@ _NUMBER_WITH_UNIT_PATTERN = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kKMGT])i?B?|([^\d
 
 
 class WinnerDecision(NamedTuple):
-    """The best variant of one test, or ``None`` if no lead is proven, with an explanation."""
+    """The outcome of ranking the sweep variants that ran the same workload.
+
+    ``best`` is the winner, or ``None`` if no variant is significantly ahead. ``text`` explains the outcome.
+    """
 
     best: Variant | None
     text: str
@@ -39,7 +42,7 @@ class WinnerDecision(NamedTuple):
 
 
 def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
-    """Pick the best variant for each test and data size. Variants with a failed run are excluded."""
+    """Pick the best sweep variant for each workload and data size. Variants with a failed run are excluded."""
     measured = [variant for variant in variants if variant.points and not variant.failures]
     contests = group_by_test(measured)
     if len(contests) == len(measured) > 1:
@@ -127,7 +130,10 @@ def _sync_modes(variant: Variant) -> set[bool | None]:
 
 
 def _notes_if_best_at_range_edge(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
-    """Yield a note for each setting whose best value is at the edge of the tested range, so a better one may exist."""
+    """Yield a note for each setting whose best value was the largest or smallest one tested.
+
+    A value outside the tested range may be better still.
+    """
     for name, value in best.values.items():
         sizes = _parse_amounts({each.values[name] for each in rivals})
         if name == "label" or len(set(sizes.values())) < 2:
