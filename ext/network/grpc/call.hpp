@@ -18,7 +18,8 @@
 
 namespace ycsbpy::grpc {
 
-/// The header of a request. Encode it once per method and store, and then reuse the bytes.
+/// The values for the HTTP/2 headers of a gRPC request. Encode them once per method and server with `request_head`, and
+/// reuse the encoded block.
 struct Request {
     std::string_view path;  ///< /package.Service/Method
     std::string_view authority;
@@ -67,7 +68,7 @@ class Call {
     /// How the call ended. Valid only after it has finished.
     [[nodiscard]] const Status& status() const noexcept { return _status; }
 
-    /// The error code for resetting the stream after the call has finished.
+    /// The error code for the RST_STREAM frame that closes the HTTP/2 stream if it is still open after the call ends.
     [[nodiscard]] http2::ErrorCode reset_code() const noexcept {
         return _status.origin == Origin::client ? http2::ErrorCode::cancel : http2::ErrorCode::no_error;
     }

@@ -21,7 +21,8 @@ using Bytes = std::span<const std::byte>;
 inline constexpr std::size_t kPrefixSize = 5;
 inline constexpr std::uint32_t kDefaultMessageLimit = 256U << 20;
 
-/// Write the prefix of a message of `size` bytes. The caller has reserved `kPrefixSize` bytes before the message.
+/// Write the 5-byte gRPC prefix (compression flag and length) for a message of `size` bytes. `out` must have space for
+/// `kPrefixSize` bytes. Returns where the message starts.
 inline std::byte* write_prefix(std::byte* out, std::uint32_t size) noexcept {
     *out = std::byte{0};
     return http2::store32(out + 1, size);
@@ -31,7 +32,7 @@ class MessageReader {
   public:
     explicit MessageReader(std::uint32_t limit = kDefaultMessageLimit) noexcept : _limit(limit) {}
 
-    /// Start reading a new stream. Keeps the buffer.
+    /// Reset the parser for a new HTTP/2 stream, keeping its allocated buffer.
     void restart() noexcept {
         _prefix_bytes = 0;
         _message_size = 0;

@@ -76,7 +76,8 @@ enum class ClosedBy : std::uint8_t {
     connection,  ///< the connection has ended
 };
 
-/// Why a stream has ended abnormally, other than by `reset`.
+/// Why a stream was closed abnormally. Passed to the handler's `on_closed`, which is not called for streams that the
+/// caller resets itself.
 struct Closed {
     ClosedBy by;
     ErrorCode code;
@@ -119,7 +120,7 @@ class Connection : public ConnectionCore {
         return _phase != Phase::closed;
     }
 
-    /// Report that `count` of the bytes from the last `gather` have been written. `count` may be 0.
+    /// Call this after a socket write, with the number of bytes from `gather` that the socket accepted (possibly 0).
     void wrote(std::size_t count) {
         _sender.wrote(count, [this](std::uint32_t slot) { on_end_stream_sent(slot); });
         notify_released_buffers();
@@ -221,7 +222,8 @@ class Connection : public ConnectionCore {
         _delivering = false;
     }
 
-    /// Charge one frame to the flood limit (`FloodGuard`), and fail the connection if the limit is exceeded.
+    /// Count a frame without data, such as a PING, against the rate limit for such frames. Fails the connection and
+    /// returns false if the peer has sent too many.
     [[nodiscard]] bool take_token() {
         return _flood.take_token(_now_ns) || fail({ErrorCode::enhance_your_calm, "too many frames that carry nothing"});
     }
@@ -345,7 +347,8 @@ class Connection : public ConnectionCore {
         return PayloadAction::data;
     }
 
-    /// Count a DATA frame in the stream's window. Returns an error if the frame is not allowed.
+    /// Subtract a received DATA frame from its stream's flow control window. Returns an error if the frame exceeds the
+    /// window, or is not allowed in the stream's state.
     [[nodiscard]] Failure account_data_frame(std::uint32_t slot, const FrameHeader& header) {
         Stream& stream = _streams.at(slot);
         if (!next(stream.state, StreamInput::receive_data)) {

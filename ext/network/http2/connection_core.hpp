@@ -86,8 +86,8 @@ class ConnectionCore {
         return queue(id, SliceKind::data, bytes, tag, end_stream);
     }
 
-    /// Send trailers and end the stream. They must be kept unchanged like data (see `send`). Also returns false if they
-    /// do not fit in one frame.
+    /// Send trailers and end the stream. The caller must keep `trailers` unchanged until `on_released(tag, ...)`.
+    /// Returns false if the stream is closed or was ended, or if the trailers do not fit in one frame.
     bool send_trailers(std::uint32_t id, const hpack::Block& trailers, std::uint64_t tag) {
         return trailers.bytes().size() <= kMinMaxFrameSize &&
                queue(id, SliceKind::trailers, trailers.bytes(), tag, true);
@@ -99,7 +99,8 @@ class ConnectionCore {
         return slot == kNone ? 0 : _streams.at(slot).queued;
     }
 
-    /// How many bytes the peer allows this side to send, on a stream and on the connection. May be negative.
+    /// The flow control window of stream `id`: how many more bytes the peer allows this side to send. May be negative.
+    /// The overload without `id` returns the connection's window.
     [[nodiscard]] std::int64_t send_window(std::uint32_t id) const noexcept {
         const std::uint32_t slot = _streams.find(id);
         return slot == kNone ? 0 : _streams.at(slot).send_window.size();

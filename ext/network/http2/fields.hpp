@@ -55,7 +55,7 @@ inline constexpr std::array<bool, 256> kNameCharacters = make_name_characters();
            name == "upgrade" || (name == "te" && field.value != "trailers");
 }
 
-/// Why a regular field is invalid; null if it is valid.
+/// Validate a header field other than a pseudo-header. Returns an error message, or null if the field is valid.
 [[nodiscard]] inline const char* check_field(const hpack::Field& field) noexcept {
     if (!is_valid_field_name(field.name)) {
         return "a field's name has a character that it may not have";
@@ -81,7 +81,7 @@ inline constexpr std::array<bool, 256> kNameCharacters = make_name_characters();
     return true;
 }
 
-/// Check the fields after the pseudo-fields.
+/// Validate the header fields that follow the pseudo-headers. Stores any error and the content-length in `head`.
 inline void check_regular_fields(std::span<const hpack::Field> fields, Head& head) noexcept {
     for (const hpack::Field& field : fields) {
         if (const char* const wrong = check_field(field)) {

@@ -98,7 +98,8 @@ struct FrameRule {
     std::uint32_t max_length;
 };
 
-/// Rules by frame type. `check_frame` has three additional rules: two for SETTINGS and one for padding.
+/// For each frame type, whether it needs a stream id, and its minimum and maximum payload length. `check_frame` also
+/// validates SETTINGS and padding.
 inline constexpr std::array<FrameRule, kFrameTypeCount> kFrameRules{{
     {StreamIdRule::always, 0, kMaxMaxFrameSize},  // DATA
     {StreamIdRule::always, 0, kMaxMaxFrameSize},  // HEADERS
@@ -113,8 +114,9 @@ inline constexpr std::array<FrameRule, kFrameTypeCount> kFrameRules{{
     {StreamIdRule::either, 0, kMaxMaxFrameSize},  // unknown
 }};
 
-/// Check a frame header without regard to the state. In the RFC, a wrong length of PRIORITY is an error of its stream
-/// only. This function treats it as an error of the connection, which section 5.4.1 allows.
+/// Validate a frame header's length and stream id, independently of the connection's state. Any failure closes the
+/// connection. RFC 9113 requires only a stream error for a PRIORITY frame of the wrong length, but section 5.4.1 allows
+/// the stricter handling.
 [[nodiscard]] constexpr Failure check_frame(const FrameHeader& header, std::uint32_t max_frame_size) noexcept {
     const FrameRule& rule = kFrameRules[static_cast<std::size_t>(header.type)];
     if (header.length > max_frame_size) {

@@ -78,7 +78,7 @@ class Decoder {
         return _list_size > _list_limit ? Decoded::too_large : Decoded::ok;
     }
 
-    /// The fields of the last block, if `decode` returned `ok`.
+    /// The header fields of the most recently decoded header block. Valid only if `decode` returned `ok`.
     [[nodiscard]] std::span<const Field> fields() const noexcept { return _fields; }
     [[nodiscard]] const char* reason() const noexcept { return _reason; }
     [[nodiscard]] const DynamicTable& table() const noexcept { return _table; }
@@ -173,7 +173,7 @@ class Decoder {
         return value == nullptr || copy(_table.value(age), *value);
     }
 
-    /// Read an integer with a prefix of `bits` bits (section 5.1).
+    /// Read an HPACK variable-length integer that starts in the low `bits` bits of the next byte (RFC 7541, 5.1).
     [[nodiscard]] std::optional<std::uint32_t> read_integer(unsigned bits) noexcept {
         const std::uint32_t mask = (1U << bits) - 1;
         std::uint32_t number = static_cast<std::uint32_t>(*_next++) & mask;
@@ -244,7 +244,8 @@ class Decoder {
         return true;
     }
 
-    /// The memory for strings that were compressed or copied from the dynamic table. Many connections need none.
+    /// Return the buffer for header strings that are Huffman-decoded or copied from the dynamic table. It is allocated
+    /// on first use, because many connections never need it.
     [[nodiscard]] char* arena() {
         if (_arena == nullptr) {
             _arena = std::make_unique_for_overwrite<char[]>(_arena_size);
@@ -252,9 +253,9 @@ class Decoder {
         return _arena.get();
     }
 
-    /// Ensure that the next header field fits into the string arena. The arena has three times `list_limit` bytes: one
-    /// for the fields so far, and two for the next field. Once the header list exceeds the limit, its fields are
-    /// dropped and the arena is reused.
+    /// Empty the buffer for decoded strings if the header list has exceeded `list_limit`, since its fields are
+    /// discarded anyway. The next field then always fits: the buffer has `list_limit` bytes each for the earlier
+    /// fields, the next name and the next value.
     void ensure_capacity() noexcept {
         if (_list_size > _list_limit) {
             _arena_used = 0;

@@ -53,7 +53,8 @@ class Sender {
         return _partial_frame.left() != 0 || !_control.empty() || (_next_ring_slot != kNone && !_stopped);
     }
 
-    /// The tags of the send buffers that are no longer needed. The caller clears this list.
+    /// The caller's send buffers that the queue no longer references, each identified by the tag that it was queued
+    /// with. The caller clears this list after processing it.
     [[nodiscard]] std::vector<Released>& released() noexcept { return _released; }
 
     /// The number of control frame bytes written to the socket so far. `control_bytes_total` adds those still queued.
@@ -125,8 +126,8 @@ class Sender {
         return used;
     }
 
-    /// Report that `count` of the bytes from `gather` have been written. Calls `ended(slot)` for each stream whose last
-    /// frame was among them.
+    /// Advance the send queue after the socket has accepted `count` of the bytes from `gather`. Calls `ended(slot)` for
+    /// each stream whose END_STREAM frame was among those bytes.
     template <class Ended>
     void wrote(std::size_t count, Ended&& ended) {
         count -= advance_partial_frame(count);
@@ -157,7 +158,8 @@ class Sender {
         _plan.clear();
     }
 
-    /// Release everything that is left after the connection has ended. All streams must have been dropped before.
+    /// Discard unsent control frames and any partially written frame after the connection has closed. Call `drop` for
+    /// every stream first.
     void abandon() {
         if (_partial_frame.left() != 0 && _partial_frame.finishes) {
             release(_partial_frame.slice, Sent::part);

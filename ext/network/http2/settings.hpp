@@ -77,7 +77,7 @@ struct PeerSettings {
     }
 };
 
-/// The settings of this side, and its limits against misbehaving peers.
+/// The local HTTP/2 settings of a connection, and limits that protect it from a misbehaving peer.
 struct Config {
     std::uint32_t stream_window = 16U << 20;      ///< receive window of each stream, in bytes
     std::uint32_t connection_window = 32U << 20;  ///< receive window of the connection; at least 65,535 in effect

@@ -50,7 +50,7 @@ inline constexpr auto kPhaseTable = make_phase_table();
 
 }  // namespace detail
 
-/// The connection error if a frame of this type is not allowed in this phase.
+/// Return a protocol error if the connection's state does not allow this frame type, such as DATA before SETTINGS.
 [[nodiscard]] constexpr Failure check_phase(Phase phase, FrameType type) noexcept {
     if (detail::kPhaseTable[static_cast<std::size_t>(phase)][static_cast<std::size_t>(type)]) [[likely]] {
         return {};
@@ -161,7 +161,7 @@ inline constexpr auto kStreamTable = make_stream_table();
 
 }  // namespace detail
 
-/// The state after `input`, or nothing if `input` is not allowed.
+/// Return a stream's next state after the event `input`, or `std::nullopt` if HTTP/2 forbids that event in `state`.
 [[nodiscard]] constexpr std::optional<StreamState> next(StreamState state, StreamInput input) noexcept {
     const detail::Transition& to =
         detail::kStreamTable[static_cast<std::size_t>(state)][static_cast<std::size_t>(input)];
@@ -201,7 +201,8 @@ enum class MessageState : std::uint8_t {
 
 enum class MessageInput : std::uint8_t { informational, head, data, trailers };
 
-/// The message's state after `input`, or nothing if the message is malformed.
+/// Return the next state of an incoming HTTP message after headers, data or trailers have arrived. Returns
+/// `std::nullopt` if they arrived out of order.
 [[nodiscard]] constexpr std::optional<MessageState> next(MessageState part, MessageInput input) noexcept {
     constexpr std::array<std::array<std::optional<MessageState>, 4>, 3> kTable{{
         // informational, head, data, trailers

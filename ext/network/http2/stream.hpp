@@ -24,7 +24,7 @@ namespace ycsbpy::http2 {
 
 inline constexpr std::uint32_t kNone = std::numeric_limits<std::uint32_t>::max();
 
-/// Identifies a stream to the handler.
+/// A stream's id and user data, as passed to the connection's event callbacks.
 struct StreamRef {
     std::uint32_t id = 0;
     std::uint64_t context = 0;  ///< the caller's value, from `open` or `set_context`
@@ -53,7 +53,7 @@ struct Stream {
     [[nodiscard]] StreamRef ref() const noexcept { return {id, context}; }
 };
 
-/// The most recent streams that one side has reset.
+/// The ids of the last 256 streams that one endpoint has reset, kept to recognise frames that arrive after a reset.
 class RecentResets {
   public:
     void add(std::uint32_t id) noexcept {
@@ -81,7 +81,7 @@ class StreamTable {
     [[nodiscard]] Stream& at(std::uint32_t slot) noexcept { return _slots[slot]; }
     [[nodiscard]] const Stream& at(std::uint32_t slot) const noexcept { return _slots[slot]; }
 
-    /// The slot of an open stream, or `kNone`.
+    /// Return the index (slot) of the open stream `id` in this table, or `kNone` if there is no such stream.
     [[nodiscard]] std::uint32_t find(std::uint32_t id) const noexcept {
         for (std::size_t bucket = home_bucket(id); _buckets[bucket].id != 0;
              bucket = (bucket + 1) & (_buckets.size() - 1)) {
@@ -135,7 +135,8 @@ class StreamTable {
         return slot;
     }
 
-    /// Remember that a stream was reset. Call this before erasing it, or if it was refused and never added.
+    /// Record that this endpoint has reset a stream, so that late frames on it are ignored. Call this before erasing
+    /// the stream, and also for a refused stream that was never added.
     void remember_reset_by_us(std::uint32_t id) noexcept { _resets_by_us.add(id); }
     void remember_reset_by_peer(std::uint32_t id) noexcept { _resets_by_peer.add(id); }
     void skip_peer_stream_id(std::uint32_t id) noexcept { _last_peer_id = std::max(_last_peer_id, id); }

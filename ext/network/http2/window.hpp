@@ -41,12 +41,12 @@ class SendWindow {
 
 class ReceiveWindow {
   public:
-    /// Create a window of `size` bytes, which WINDOW_UPDATE frames keep at `target`.
+    /// Create a receive window of `size` bytes. It is replenished whenever half of `target` bytes have been received.
     constexpr ReceiveWindow(std::uint32_t size, std::uint32_t target) noexcept : _size(size), _target(target) {}
 
     [[nodiscard]] constexpr std::int64_t size() const noexcept { return _size; }
 
-    /// Count received bytes. Returns false if the peer has exceeded the window.
+    /// Subtract received bytes from the flow control window. Returns false if the peer has sent more than allowed.
     [[nodiscard]] constexpr bool take(std::uint32_t bytes) noexcept {
         _size -= bytes;
         _unacknowledged += bytes;

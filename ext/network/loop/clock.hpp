@@ -16,11 +16,11 @@ namespace ycsbpy::loop {
 
 #ifdef YCSBPY_VIRTUAL_CLOCK
 
-/// The virtual time. Only `wait_for_events` advances it.
+/// The simulated time in nanoseconds, for tests. Only `wait_for_events` advances it.
 [[nodiscard]] std::int64_t now_ns() noexcept;
 
-/// Replaces `Poller::wait`, but takes a deadline (-1: none) instead of a timeout. Returns the number of events written
-/// to `buffer`. If it returns 0, the virtual time is `deadline_ns`.
+/// Wait for socket events in simulated time, until `deadline_ns` (-1: no limit). Tests implement this in place of
+/// `Poller::wait`. Returns the number of events written to `buffer`; 0 means that the clock has reached the deadline.
 [[nodiscard]] std::size_t wait_for_events(Poller& poller, std::span<Event> buffer, std::int64_t deadline_ns);
 
 #else

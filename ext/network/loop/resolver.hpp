@@ -15,10 +15,10 @@
 
 namespace ycsbpy::loop {
 
-/// A lookup of one host. Several connections may wait for the same lookup.
+/// An asynchronous DNS lookup of one host. Several connections may wait for the same lookup.
 class Lookup {
   public:
-    /// Signal `waiting` when the lookup has finished. Returns false if it has already finished.
+    /// Register a waker to be notified when the DNS lookup finishes. Returns false if the lookup has already finished.
     [[nodiscard]] bool join(const std::shared_ptr<const Waker>& waiting) {
         const std::lock_guard lock(_mutex);
         if (!_is_done) {

@@ -27,8 +27,8 @@ inline constexpr std::uint32_t kReadable = EPOLLIN;
 inline constexpr std::uint32_t kWritable = EPOLLOUT;
 inline constexpr std::uint32_t kFailed = EPOLLERR | EPOLLHUP;
 
-/// Waits for events of sockets. Each socket has an id, which its events carry in `data.u64`. A socket that was closed
-/// without `remove` is forgotten when another one is added with its id.
+/// Waits for socket events with epoll. The caller gives each socket an id, which its events carry in `data.u64`. The id
+/// of a closed socket can be reused without calling `remove`.
 class Poller {
   public:
     Poller() : _fd(epoll_create1(EPOLL_CLOEXEC)) {

@@ -33,8 +33,8 @@ inline constexpr std::uint32_t kReadable = POLLIN;
 inline constexpr std::uint32_t kWritable = POLLOUT;
 inline constexpr std::uint32_t kFailed = POLLERR | POLLHUP | POLLNVAL;
 
-/// Waits for events of sockets. Each socket has an id, which its events carry in `data.u64`. A socket that was closed
-/// without `remove` is forgotten when another one is added with its id.
+/// Waits for socket events with poll(2). The caller gives each socket an id, which its events carry in `data.u64`. The
+/// id of a closed socket can be reused without calling `remove`.
 class Poller {
   public:
     void add(int fd, std::uint32_t events, std::uint64_t id) {

@@ -257,7 +257,7 @@ class TlsSession {
         return taken != 0 ? static_cast<std::ptrdiff_t>(taken) : kConnectionLost;
     }
 
-    /// Whether encrypted data waits for the socket.
+    /// Whether encrypted data is still buffered because the socket has not accepted it yet.
     [[nodiscard]] bool has_unsent() const noexcept { return BIO_ctrl_pending(SSL_get_wbio(_ssl.get())) != 0; }
 
     /// The server's certificate in DER, after the handshake; empty if it has sent none.

@@ -42,7 +42,7 @@ class Wire {
         return is_plain() ? write_some(_fd.get(), iovecs) : _tls->write(_fd.get(), iovecs);
     }
 
-    /// Whether data accepted by `write` still waits for the socket.
+    /// Whether data from an earlier `write` is still in the TLS buffer, waiting for the socket to become writable.
     [[nodiscard]] bool has_unsent() const noexcept { return !is_plain() && _tls->has_unsent(); }
 
     /// The server's certificate in DER; empty without TLS.
