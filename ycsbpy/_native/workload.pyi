@@ -376,7 +376,7 @@ class ReadResultDecoder(Generic[_Item]):
     def to_result(self, value: bytes | None, fields: Sequence[str] | None) -> _Item: ...
 
 class DispenserBase:
-    """Hands out operation numbers to the clients of a phase. The native base of ``runner.dispenser.OperationDispenser``."""
+    """Hands out operation numbers to the clients of a phase. The native base class of ``OperationDispenser``."""
 
     count: Final[int | None]
     shard: Any
