@@ -56,7 +56,7 @@ OPEN_SECONDS = 10.0
 longer."""
 
 RETRY_SECONDS = 5.0
-"""How long ``open`` retries after a transient failure."""
+"""How long the driver keeps retrying to connect to the cluster after transient errors."""
 
 _CONNECT_RETRY_PAUSE_S = 0.1
 _NOT_FOUND_RESULT = Result(Outcome.NOT_FOUND)

@@ -77,8 +77,8 @@ class RegionRoute(NamedTuple):
 
 
 class Disk(NamedTuple):
-    """A TiKV store's disk capacity and free space in bytes, as last reported to PD. Several stores can share one
-    disk."""
+    """A TiKV store's disk capacity and free space in bytes, as last reported to PD. ``sharers`` is the number of stores
+    on the same disk."""
 
     store: int
     capacity: int
@@ -145,7 +145,7 @@ class PdDirectory:
         return [route for route in routes if route is not None]
 
     def scan(self, ranges: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
-        """Fetch the Regions of sorted key ranges from PD, and pass each unparsed response to a callback.
+        """Fetch the Regions of sorted key ranges from PD, and pass each unparsed response to the callback ``learn``.
 
         The native engine parses the responses, because Python would take seconds for 100,000 Regions.
         """
@@ -300,7 +300,7 @@ class PdDirectory:
         return response.failed_regions_id or regions  # old versions do not name them
 
     def changing(self, regions: Sequence[int]) -> list[int]:
-        """Return the IDs in ``regions`` for which a PD operator is still running."""
+        """Return the IDs of the given Regions that PD is still changing, for example by moving a replica."""
         with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
             return list(compress(regions, pool.map(self._has_running_operator, regions)))
 
