@@ -49,6 +49,12 @@ SERVERS: dict[str, Any] = {
 PLACEMENTS = ("shared", "pinned")
 ROWS = 100_000
 LIMITS: dict[tuple[str, str, str], dict[int, tuple[float, float]]] = {
+    ("point_select", "shared", "mariadb"): {4: (0.75, 1.35), 16: (0.8, 1.25), 64: (0.8, 1.05), 256: (0.95, 0.85)},
+    ("point_select", "shared", "postgresql"): {4: (0.7, 1.5), 16: (0.8, 0.95), 64: (1.0, 0.8), 256: (1.4, 0.55)},
+    ("point_select", "shared", "tidb"): {4: (0.7, 1.4), 16: (0.8, 1.55), 64: (0.85, 1.05), 256: (0.85, 1.05)},
+    ("point_select", "pinned", "mariadb"): {4: (0.8, 2.45), 16: (0.7, 1.6), 64: (0.8, 0.95), 256: (0.85, 0.75)},
+    ("point_select", "pinned", "postgresql"): {4: (0.8, 1.4), 16: (0.75, 1.5), 64: (0.65, 1.25), 256: (1.05, 0.85)},
+    ("point_select", "pinned", "tidb"): {4: (0.7, 1.45), 16: (0.95, 1.6), 64: (0.95, 0.55), 256: (0.65, 0.8)},
     ("read_write", "shared", "mariadb"): {32: (0.7, 1.5)},
     ("read_write", "shared", "tidb"): {32: (0.7, 1.6)},
     ("read_write", "shared", "postgresql"): {32: (0.8, 1.0)},
@@ -98,7 +104,7 @@ class Ycsbpy:
 
 
 @contextmanager
-def placed_server(name: str, placement: str) -> Iterator[Server]:
+def placed_server(name: str, placement: str) -> Iterator[Any]:
     """Start a server. If it is pinned, commands inside the block run on the other half of the cores."""
     cores = sorted(os.sched_getaffinity(0))
     half = len(cores) // 2
