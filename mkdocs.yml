@@ -25,7 +25,7 @@ plugins:
 markdown_extensions:
   - tables
   - toc: {permalink: true}
-  - pymdownx.highlight
+  - pymdownx.highlight: {pygments_lang_class: true}
   - pymdownx.superfences
 validation:
   nav: {omitted_files: warn, not_found: warn}

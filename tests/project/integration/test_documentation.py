@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import pytest
 from click.testing import CliRunner
+from manual import join_lines
 from servers import MariaDB, PostgreSQL, Redis
 
 from ycsbpy import load
@@ -49,7 +50,7 @@ INSTEAD = {
     '"$BUILD"': "tonight",
     "maxexecutiontime=60 ": "maxexecutiontime=2 ",
     "'30s:1000, 2m:5000, 0s:2000, 1m:2000, 30s:0'": "'1s:100, 0s:50, 1s:50'",
-    "--target 20000 \\\n    --slo 'READ.p99<5ms' --slo 'errors<0.1%' --slo 'rate>=99%'":
+    "--target 20000 --slo 'READ.p99<5ms' --slo 'errors<0.1%' --slo 'rate>=99%'":
         "--target 200 --slo 'READ.p99<50s' --slo 'errors<0.1%' --slo 'rate>=1%'",
     "--slo 'READ.p99 < 200ms'": "--slo 'READ.p99 < 1s' --minutes 0.5 --max-rate 100",
     "tikv.pd=127.0.0.1:2379": "tikv.pd={pd}",
@@ -141,7 +142,7 @@ def blocks_of(path: Path) -> Iterator[Block]:
     fence = re.compile(r"^```(\w*)\n(.*?)^```$(?:\n\nprints\n\n```text\n(.*?)^```$)?", re.MULTILINE | re.DOTALL)
     for found in fence.finditer(text):
         line = text.count("\n", 0, found.start()) + 2
-        yield Block(path.relative_to(PROJECT).as_posix(), line, found[1], found[2], found[3] or "")
+        yield Block(path.relative_to(PROJECT).as_posix(), line, found[1], join_lines(found[2]), found[3] or "")
 
 
 def joined(blocks: list[Block]) -> list[Block]:

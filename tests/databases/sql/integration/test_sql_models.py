@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from manual import join_lines
 from mysql_family import MySQL
 from pgbouncer import PgBouncer
 from processes import until
@@ -206,7 +207,7 @@ def test_a_load_that_inserts_zero_into_an_auto_increment_key_says_what_works(ser
 @pytest.mark.release
 def test_the_lesson_of_the_manual(server, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    lesson = MANUAL.read_text().partition("## The parts of a scenario")[0]
+    lesson = join_lines(MANUAL.read_text()).partition("## The parts of a scenario")[0]
     instead = {
         "10_000": "30",
         "bench@db1/test": f"root@{server.address}/postgres",
