@@ -153,12 +153,12 @@ def test_a_slow_clock_is_a_warning(tmp_path: Path) -> None:
 def test_folders_that_cannot_be_written_are_a_failure(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     access = os.access
     monkeypatch.setattr("os.access", lambda path, mode: access(path, mode) and (mode, path) != (os.W_OK, tmp_path))
-    checks = doctor_checks.check_folders(tmp_path / "not" / "made" / "yet")
+    checks = doctor_checks.check_writable_folders(tmp_path / "not" / "made" / "yet")
     assert (checks[0].state, checks[0].exit_code) == (CheckStatus.FAIL, 4)
     assert checks[1].details["folder"] == tempfile.gettempdir()
-    assert doctor_checks.check_folders(Path(os.devnull) / ".local")[0].state is CheckStatus.FAIL
+    assert doctor_checks.check_writable_folders(Path(os.devnull) / ".local")[0].state is CheckStatus.FAIL
     monkeypatch.setattr("shutil.disk_usage", lambda _path: type("Usage", (), {"free": 5 << 20}))
-    assert "only 5 MiB free" in doctor_checks.check_folders(tmp_path)[1].text
+    assert "only 5 MiB free" in doctor_checks.check_writable_folders(tmp_path)[1].text
 
 
 def test_programs_are_asked_for_their_version(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -170,7 +170,7 @@ def test_programs_are_asked_for_their_version(monkeypatch: pytest.MonkeyPatch, t
     broken.write_text("#!/no/such/interpreter\n")
     broken.chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path))
-    checks = doctor_checks.check_programs()
+    checks = doctor_checks.check_tikv_programs()
     assert named(checks, "tikv-server").details["version"] == "7.5.1"
     assert named(checks, "pd-server").details["version"] == "v7.5.1"
     assert named(checks, "tiup").state is CheckStatus.WARN
@@ -179,12 +179,12 @@ def test_programs_are_asked_for_their_version(monkeypatch: pytest.MonkeyPatch, t
 
 def test_variables_that_stand_for_nothing_are_a_warning() -> None:
     given = {"YCSBPY_THREDS": "1", "YCSBPY_TABLE": "a", "YCSBPY_DEBUG": "1", "HOME": "/"}
-    checks = doctor_checks.check_environment(["YCSBPY_THREADS", "YCSBPY_TABLE"], given)
+    checks = doctor_checks.check_env_vars(["YCSBPY_THREADS", "YCSBPY_TABLE"], given)
     assert [(one.name, one.state) for one in checks] == [
         ("YCSBPY_THREDS", CheckStatus.WARN),
         ("environment", CheckStatus.OK),
     ]
-    assert doctor_checks.check_environment(["YCSBPY_THREADS"], {"HOME": "/"}) == []
+    assert doctor_checks.check_env_vars(["YCSBPY_THREADS"], {"HOME": "/"}) == []
 
 
 @pytest.mark.skipif(not (Path(__file__).parents[2] / "setup.py").is_file(), reason="needs a checkout")
@@ -194,7 +194,7 @@ def test_the_variables_in_the_documentation_are_known() -> None:
     names = {file.name: re.findall(r"YCSBPY_[A-Z0-9_]+", file.read_text(encoding="utf-8")) for file in files}
     of_flags = names.pop("cli.md")
     others = dict.fromkeys([name for found in names.values() for name in found], "1")
-    assert [check.name for check in doctor_checks.check_environment(of_flags, others)] == ["environment"]
+    assert [check.name for check in doctor_checks.check_env_vars(of_flags, others)] == ["environment"]
 
 
 @pytest.mark.release

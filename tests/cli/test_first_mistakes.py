@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.cli.subcommands.playground import _notify
+from ycsbpy.cli.subcommands.playground import _print_message
 from ycsbpy.cli.terminal.echo import wrap_for_terminal
 
 
@@ -100,9 +100,9 @@ def test_a_duration_of_0_says_how_to_run_longer(flags, warns):
 
 def test_the_messages_of_a_playground_fit_the_terminal(monkeypatch, capfd):
     monkeypatch.setattr(os, "get_terminal_size", lambda _: os.terminal_size((20, 24)))
-    _notify("Playground t1 runs in the background.")
+    _print_message("Playground t1 runs in the background.")
     assert capfd.readouterr().out == "Playground t1 runs\n  in the background.\n"
-    _notify("File:   /a/very/long/path")
+    _print_message("File:   /a/very/long/path")
     assert capfd.readouterr().out == "File:\n  /a/very/long/path\n"
 
 

@@ -13,7 +13,7 @@ from ycsbpy.cli.shell.language import (
     QuitCommand,
     TableCommand,
     escape_bytes,
-    parse,
+    parse_command_line,
     quote_bytes,
     split_words,
 )
@@ -47,7 +47,7 @@ from ycsbpy.errors import UsageError
     ],
 )
 def test_commands(line: str, command: object) -> None:
-    assert parse(line) == command
+    assert parse_command_line(line) == command
 
 
 @pytest.mark.parametrize(
@@ -96,7 +96,7 @@ def test_words(line: str, found: list[bytes]) -> None:
 )  # fmt: skip
 def test_mistakes(line: str, message: str) -> None:
     with pytest.raises(UsageError) as caught:
-        parse(line)
+        parse_command_line(line)
     assert message in str(caught.value)
     assert "\n" not in str(caught.value)
 

@@ -15,7 +15,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy._native.workload import StrictData
 from ycsbpy.cli.app import app
-from ycsbpy.cli.flags.options import FILE_TYPE, PATH_TYPE
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE, PATH_TYPE
 from ycsbpy.config import PROPERTY_TABLE, make_config
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.values import Kind
@@ -135,7 +135,7 @@ def file_flags(command):
     files = [
         one.opts
         for one in options
-        if isinstance(one.type, type(FILE_TYPE) | type(PATH_TYPE) | click.File)
+        if isinstance(one.type, type(FILE_NAME_TYPE) | type(PATH_TYPE) | click.File)
         or re.search("FILE|PEM|DIR", one.metavar or "")
     ]
     if len(files) > 1 and not all(flags[0] in ("--ca", "--cert", "--key") for flags in files):

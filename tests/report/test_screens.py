@@ -18,7 +18,12 @@ import pytest
 import reportkit
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.cli.terminal.printers import HumanReadablePrinter, MachineReadablePrinter, ResultPrinter, printer_for
+from ycsbpy.cli.terminal.printers import (
+    HumanReadablePrinter,
+    MachineReadablePrinter,
+    ResultPrinter,
+    make_result_printer,
+)
 from ycsbpy.config import make_config
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import Problem
@@ -126,7 +131,7 @@ def shown(name: str) -> str:
         )
         printer.interval(Interval(0, 30 * SECOND, phase.series, phase.series))
         printer.print_result(document)
-        if not printer.shows_problems:
+        if not printer.prints_failure_reason:
             printer.print_warnings(document)
     text = f"{out.getvalue()}--- standard error\n{err.getvalue()}" if where == "pipe" else out.getvalue()
     return "".join(f"{line.rstrip()}\n" for line in text.splitlines())
@@ -163,7 +168,7 @@ def test_people_read_terminals(terminal: bool, properties: dict[str, str], kind:
     job = Job.from_config("run", "tikv", make_config({"recordcount": 1, "operationcount": 1, **properties}))
     with mock.patch("sys.stdout") as stdout:
         stdout.isatty.return_value = terminal
-        assert type(printer_for(job, None, verbose=False)) is kind
+        assert type(make_result_printer(job, None, verbose=False)) is kind
 
 
 if __name__ == "__main__":

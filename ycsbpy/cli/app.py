@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import click
 
 from ycsbpy.cli.flags.env_vars import assign_env_vars
-from ycsbpy.cli.flags.help_pages import SHORT_HELP_KEY, group_flags
+from ycsbpy.cli.flags.help_pages import SHORT_HELP_KEY, enable_grouped_help
 from ycsbpy.cli.terminal.echo import CliError, CliUsageError
 from ycsbpy.errors import DriverError, Interrupted, UsageError, YcsbpyError
 
@@ -119,7 +119,7 @@ class LazyGroup(click.Group):
         with _translate_missing_native_module():
             command: click.Command = getattr(import_module(module), attribute)
         assign_env_vars(command, [cmd_name])
-        group_flags(command)
+        enable_grouped_help(command)
         return command
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -141,9 +141,9 @@ class LazyGroup(click.Group):
         if args[:1] == ["help"] and args[1:]:
             args = [*args[1:], "--help"]
         if args and args[0] not in COMMANDS and not ctx.resilient_parsing:
-            from ycsbpy.cli.flags.hints import command_hint
+            from ycsbpy.cli.flags.hints import unknown_command_hint
 
-            ctx.fail(f'unknown command "{args[0]}"{command_hint(args[0], COMMANDS)}')
+            ctx.fail(f'unknown command "{args[0]}"{unknown_command_hint(args[0], COMMANDS)}')
         name, command, rest = super().resolve_command(ctx, args)
         flags = {flag for parameter in command.params for flag in parameter.opts} if command else set()
         for word in (word.partition("=")[0] for word in rest if not ctx.resilient_parsing):

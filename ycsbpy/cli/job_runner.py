@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.terminal.printers import printer_for
+from ycsbpy.cli.terminal.printers import make_result_printer
 from ycsbpy.cli.terminal.signals import exit_immediately, ignore_first_interrupt, sigterm_as_interrupt
 from ycsbpy.cli.terminal.streams import tolerate_output_errors
 from ycsbpy.errors import ClusterError
@@ -54,12 +54,12 @@ def execute_load(arguments: BenchArguments, workers: str | None, *, resume: bool
         return
     try:
         job = build_resume_job(arguments.database, arguments.config())
-        run_and_report(job, arguments, make_worker_executor(workers), format_opening_message=_resume_message)
+        run_and_report(job, arguments, make_worker_executor(workers), format_opening_message=_format_resume_position)
     except LoadComplete:
         click.echo("the load is complete; nothing was written")
 
 
-def _resume_message(job: Job) -> str:
+def _format_resume_position(job: Job) -> str:
     return f"--resume: the load begins at {job.config._format_load_position(job.config.integer('insertstart'))}"  # noqa: SLF001  ours
 
 
@@ -105,7 +105,7 @@ def _announce_written_files(job: Job, document: Document, notify: Callable[[str]
         notify(line)
 
 
-def _close_journal(job: Job, document: Document, *, was_printed: bool) -> None:
+def _keep_or_remove_recovery_journal(job: Job, document: Document, *, was_printed: bool) -> None:
     """Remove the run's crash-recovery file, or store the final result in it if printing failed.
 
     ``ycsbpy report`` can then recover the result. If a report file was written, the recovery file is already gone.
@@ -122,11 +122,11 @@ def _save_and_print_result(
 ) -> Document:
     def show(result: Document, comparison: list[str]) -> None:
         if _script_errors_if_sole_cause(result):
-            printer.print_invalid_result(result)
+            printer.print_after_script_error(result)
         else:
             printer.print_result(result)
             if comparison:
-                click.echo("\n" + "\n".join(comparison), err=not printer.shows_problems)
+                click.echo("\n" + "\n".join(comparison), err=not printer.prints_failure_reason)
         if show_before_saving and (job.json_file or job.html_file):
             printer.notify("writing the report …")
 
@@ -155,7 +155,7 @@ def run_and_report(
     """
     job = with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     line = make_live_progress()
-    printer = printer_for(job, line, verbose=arguments.verbose, summary=arguments.summary)
+    printer = make_result_printer(job, line, verbose=arguments.verbose, summary=arguments.summary)
 
     unprinted_warnings = list(job.config.warnings)
 
@@ -190,13 +190,13 @@ def run_and_report(
         document = _save_and_print_result(job, document, printer, show_before_saving=is_long)
         if not (script_errors := _script_errors_if_sole_cause(document)):
             _announce_written_files(job, document, printer.notify)
-    _close_journal(job, document, was_printed=not output_errors)
+    _keep_or_remove_recovery_journal(job, document, was_printed=not output_errors)
     if script_errors:
         raise ScriptError(script_errors, job.config.files)
     reasons = [error.strerror for error in output_errors if error.errno not in _CLOSED_OUTPUT_ERRNOS]
     problems = [file_write_problem(f"standard output: {reason}") for reason in reasons]
     has_unprinted_problem = is_long and has_problem(document.problems, ProblemKind.FILE_NOT_WRITTEN)
-    if printer.shows_problems and not (problems or has_unprinted_problem):
+    if printer.prints_failure_reason and not (problems or has_unprinted_problem):
         raise click.exceptions.Exit(document.exit_code)
     document = replace(document, problems=(*document.problems, *problems))
     printer.print_warnings(document)

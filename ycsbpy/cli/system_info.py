@@ -44,7 +44,7 @@ def version_lines() -> list[str]:
     lines = [
         f"ycsbpy {__version__}",
         f"python    {python}, {sys.executable}",
-        f"platform  {platform.system()} {platform.machine()}, {_c_library()}",
+        f"platform  {platform.system()} {platform.machine()}, {_libc_version()}",
         f"native    {', '.join(built) or 'nothing'}{by}",
     ]
     return lines + [f"not built {module.name}: {module.missing_reason}" for module in modules if not module.built]
@@ -52,10 +52,10 @@ def version_lines() -> list[str]:
 
 def native_modules(folder: Path = _NATIVE_FOLDER) -> list[NativeModule]:
     """Return the build status of every native module."""
-    return [_native_module(name, folder) for name in NATIVE_MODULE_NAMES]
+    return [_inspect_native_module(name, folder) for name in NATIVE_MODULE_NAMES]
 
 
-def _native_module(name: str, folder: Path) -> NativeModule:
+def _inspect_native_module(name: str, folder: Path) -> NativeModule:
     for suffix in EXTENSION_SUFFIXES:
         file = folder / f"{name}{suffix}"
         if file.is_file():
@@ -80,6 +80,6 @@ def _detect_compiler(file: Path) -> str:
     return ""
 
 
-def _c_library() -> str:
+def _libc_version() -> str:
     name, version = platform.libc_ver()
     return f"{name} {version}".strip() or platform.release()

@@ -11,7 +11,7 @@ from ycsbpy.errors import UsageError
 
 __all__ = ["find_user_properties"]
 
-FILE_NAME = "ycsbpy.properties"
+USER_PROPERTIES_FILE_NAME = "ycsbpy.properties"
 
 
 def find_user_properties() -> Path | None:
@@ -24,7 +24,7 @@ def find_user_properties() -> Path | None:
 
     named = click.get_current_context().find_root().params.get("config_file")
     if named is None and "YCSBPY_CONFIG" not in os.environ:  # click ignores an empty variable, but here it means none
-        default = config_folder() / FILE_NAME
+        default = config_folder() / USER_PROPERTIES_FILE_NAME
         return default if os.access(default, os.F_OK) else None
     if named and not os.access(named, os.F_OK):
         raise UsageError(f"--config {printable(named)}: no such file")

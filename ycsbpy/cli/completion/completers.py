@@ -43,14 +43,14 @@ def complete_databases(_ctx: click.Context, _parameter: click.Parameter, prefix:
     """Complete the DB argument with ``tikv`` and the driver names."""
     from ycsbpy.drivers.registry import driver_names
 
-    return _complete_from(driver_names(), prefix)
+    return _matching_completions(driver_names(), prefix)
 
 
 def complete_property_files(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``-P`` with built-in workloads and file paths."""
     from ycsbpy.config.builtin_workloads import builtin_workload_names
 
-    return [*_complete_from(builtin_workload_names(), prefix), *_complete_path(prefix)]
+    return [*_matching_completions(builtin_workload_names(), prefix), *_complete_path(prefix)]
 
 
 def complete_files(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
@@ -68,7 +68,7 @@ def complete_properties(ctx: click.Context, _parameter: click.Parameter, prefix:
         values = [] if entry is None else _complete_property_value(ctx, entry, value)
         return [CompletionItem(f"{name}={item.value}", type=item.type, help=item.help) for item in values]
     return [
-        CompletionItem(f"{entry.name}=", type=NO_TRAILING_SPACE, help=_short_help(entry))
+        CompletionItem(f"{entry.name}=", type=NO_TRAILING_SPACE, help=_property_summary(entry))
         for entry in (*PROPERTIES, *_driver_properties(prefix))
         if entry.name.startswith(prefix) and not entry.name.endswith(".*") and not entry.ignored
     ]
@@ -91,37 +91,39 @@ def complete_property_names(_ctx: click.Context, _parameter: click.Parameter, pr
     from ycsbpy.config.properties import PROPERTIES
 
     return [
-        CompletionItem(entry.name, help=_short_help(entry)) for entry in PROPERTIES if entry.name.startswith(prefix)
+        CompletionItem(entry.name, help=_property_summary(entry))
+        for entry in PROPERTIES
+        if entry.name.startswith(prefix)
     ]
 
 
 def complete_tables(ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--table`` with tables from the given properties, the user's defaults and the shell history."""
-    return _complete_from(_known_tables(ctx), prefix)
+    return _matching_completions(_known_tables(ctx), prefix)
 
 
 def complete_backends(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--backend`` with the backend names."""
     from ycsbpy.cluster.backends import AUTO_BACKEND, BACKEND_NAMES
 
-    return _complete_from((AUTO_BACKEND, *BACKEND_NAMES), prefix)
+    return _matching_completions((AUTO_BACKEND, *BACKEND_NAMES), prefix)
 
 
 def complete_tags(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--tag`` and the arguments of ``clean`` with the names of the user's playgrounds."""
     from ycsbpy.cluster import statedir
 
-    return _complete_from([home.tag for home in statedir.list_playgrounds()], prefix)
+    return _matching_completions([home.tag for home in statedir.list_playgrounds()], prefix)
 
 
 def complete_pd_addresses(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--pd`` with the addresses of running playgrounds and PD's default address."""
-    return _complete_from(_known_pd_addresses(), prefix)
+    return _matching_completions(_known_pd_addresses(), prefix)
 
 
 def complete_shells(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete the argument of ``ycsbpy completion`` with the supported shells."""
-    return _complete_from(COMPLETION_BY_SHELL, prefix)
+    return _matching_completions(COMPLETION_BY_SHELL, prefix)
 
 
 def _complete_property_value(ctx: click.Context, entry: Property, prefix: str) -> list[CompletionItem]:
@@ -137,10 +139,10 @@ def _complete_property_value(ctx: click.Context, entry: Property, prefix: str) -
         "tikv.driver": lambda: _tikv_driver_names(entry),
     }
     if entry.name in by_name:
-        return _complete_from(by_name[entry.name](), prefix)
+        return _matching_completions(by_name[entry.name](), prefix)
     if entry.kind is Kind.BOOL:
-        return _complete_from(("true", "false"), prefix)
-    return _complete_from(entry.choices or ([entry.default] if entry.default and not prefix else []), prefix)
+        return _matching_completions(("true", "false"), prefix)
+    return _matching_completions(entry.choices or ([entry.default] if entry.default and not prefix else []), prefix)
 
 
 def _tikv_driver_names(entry: Property) -> list[str]:
@@ -173,12 +175,12 @@ def _known_pd_addresses() -> list[str]:
     return list(dict.fromkeys([*endpoints, DEFAULT_PD_ADDRESS]))
 
 
-def _short_help(entry: Property) -> str:
+def _property_summary(entry: Property) -> str:
     sentence = entry.meaning.partition(". ")[0].rstrip(".")
     return sentence if len(sentence) <= MAX_HELP_CHARS else f"{sentence[:MAX_HELP_CHARS]} …"
 
 
-def _complete_from(candidates: Iterable[str], prefix: str) -> list[CompletionItem]:
+def _matching_completions(candidates: Iterable[str], prefix: str) -> list[CompletionItem]:
     return [CompletionItem(word) for word in candidates if word.startswith(prefix)]
 
 

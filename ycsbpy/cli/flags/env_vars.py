@@ -60,7 +60,9 @@ def assign_env_vars(command: click.Command, path: Sequence[str]) -> None:
     for option in command.params:
         if isinstance(option, click.Option) and (not option.hidden or option.callback):  # includes deprecated flags
             shared = isinstance(option, SharedOption)
-            option.envvar = "_".join([ENV_PREFIX, *([] if shared else map(_to_env_name, path)), _env_suffix(option)])
+            option.envvar = "_".join(
+                [ENV_PREFIX, *([] if shared else map(_to_env_name, path)), _env_var_suffix(option)]
+            )
             option.show_envvar = True
     if isinstance(command, click.Group):
         for name, below in command.commands.items():
@@ -88,7 +90,7 @@ def with_env_origin(name: str, value: str) -> str:
     return Placed(value, variable)
 
 
-def _env_suffix(option: click.Option) -> str:
+def _env_var_suffix(option: click.Option) -> str:
     longest = max(option.opts, key=len)
     return _to_env_name(longest.lstrip("-"))
 

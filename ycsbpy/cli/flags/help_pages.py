@@ -6,7 +6,7 @@ from functools import partial
 
 import click
 
-__all__ = ["SHORT_HELP_KEY", "group_flags"]
+__all__ = ["SHORT_HELP_KEY", "enable_grouped_help"]
 
 SHORT_HELP_KEY = "ycsbpy.short_help"
 """The key in click's ``Context.meta`` that records whether the user passed ``-h``."""
@@ -25,7 +25,7 @@ _FLAG_GROUPS = {
     "--pd.binpath --kv.binpath --pd.config --kv.config --tiup --wait",
 }
 """The help sections and their flags. Unlisted flags appear under "Options", after the first section."""
-_RARE_FLAGS = (
+_FLAGS_HIDDEN_IN_SHORT_HELP = (
     "--seed --ignore-manifest --lenient --force --stages --arrivals --catchup --give-up-after --interval --verbose "
     "--exporter --hlog --hgrm --metrics-listen --no-diagnosis --no-events --fail-inconclusive --slo-abort --junit "
     "--shard --start-at --log --history --pd.port --kv.port --pd.binpath --kv.binpath --pd.config --kv.config --tiup "
@@ -36,12 +36,12 @@ _MAX_UNGROUPED_FLAGS = 12
 _MAX_FLAG_COLUMN_WIDTH = 22
 
 
-def group_flags(command: click.Command) -> None:
+def enable_grouped_help(command: click.Command) -> None:
     """Make a command and its subcommands group the flags in their help."""
     command.format_options = partial(_format_options, command)  # type: ignore[method-assign]
     if isinstance(command, click.Group):
         for subcommand in command.commands.values():
-            group_flags(subcommand)
+            enable_grouped_help(subcommand)
 
 
 def _format_options(command: click.Command, ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -49,7 +49,7 @@ def _format_options(command: click.Command, ctx: click.Context, formatter: click
     is_short = bool(ctx.meta.get(SHORT_HELP_KEY))
     shown = options
     if is_short and len(options) > _MAX_UNGROUPED_FLAGS:
-        shown = [one for one in options if _long_flag_name(one) not in _RARE_FLAGS.split()]
+        shown = [one for one in options if _long_flag_name(one) not in _FLAGS_HIDDEN_IN_SHORT_HELP.split()]
     groups = _group_options(shown) if len(options) > _MAX_UNGROUPED_FLAGS else {_DEFAULT_GROUP_TITLE: shown}
     for title, members in groups.items():
         if members:

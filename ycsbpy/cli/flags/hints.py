@@ -23,7 +23,7 @@ from ycsbpy.drivers.registry import driver_names
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-__all__ = ["command_hint", "with_hint"]
+__all__ = ["unknown_command_hint", "with_hint"]
 
 _COMMAND_SYNONYMS = {
     "load": "prepare init initialize populate",
@@ -32,7 +32,7 @@ _COMMAND_SYNONYMS = {
     "compare": "diff",
     "--version": "version",
 }
-_SUGGEST_URL = "URL"
+_USE_URL_SENTINEL = "URL"
 _FLAG_SYNONYMS = {
     "--threads": "-c --connections",
     "--target": "-R --tx-rate",
@@ -52,7 +52,7 @@ _FLAG_SYNONYMS = {
     "-p test=select_only with -P tpcb": "--select-only",
     "-p weight.OPERATION=N with -P tpcc": "--weight",
     "-p txn.retries=N": "--max-tries",
-    _SUGGEST_URL: "-H -U -db --host --port --user --username --password --db "
+    _USE_URL_SENTINEL: "-H -U -db --host --port --user --username --password --db "
     "--dbname --database --db-driver --url --server "
     "--driver",
 }
@@ -61,7 +61,7 @@ _FLAG_SYNONYMS = {
 A short flag is listed only if it means the same in all those tools.
 """
 _FLAG_SYNONYMS_BY_SCENARIO = {
-    "tpcc": {"--threads": "-T", "-p warehouses=N": "-s --scale --table-size --warehouses", _SUGGEST_URL: "-d -D"},
+    "tpcc": {"--threads": "-T", "-p warehouses=N": "-s --scale --table-size --warehouses", _USE_URL_SENTINEL: "-d -D"},
     "tpcb": {
         "--duration": "-T",
         "-p recordcount=N with 100000 times the scale": "-s --scale",
@@ -92,7 +92,7 @@ _EXTRA_ARGUMENTS_PATTERN = re.compile(r"Got unexpected extra arguments? \((\S+).
 _MIN_TYPO_SIMILARITY = 0.82
 
 
-def command_hint(word: str, commands: Collection[str]) -> str:
+def unknown_command_hint(word: str, commands: Collection[str]) -> str:
     """Return a suggestion to append to the error message for an unknown command."""
     for equivalent, others in _COMMAND_SYNONYMS.items():
         if word.lower() in others.split():
@@ -112,7 +112,7 @@ def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.Usag
     command = error.ctx.command
     if isinstance(error, click.NoSuchOption):
         flag = error.option_name
-        return click.UsageError(f"No such option '{flag}'{_flag_hint(flag, command, arguments)}", error.ctx)
+        return click.UsageError(f"No such option '{flag}'{_unknown_flag_hint(flag, command, arguments)}", error.ctx)
     extra = _EXTRA_ARGUMENTS_PATTERN.fullmatch(error.message)
     if (
         extra is not None
@@ -127,11 +127,11 @@ def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.Usag
     return error
 
 
-def _flag_hint(flag: str, command: click.Command, arguments: Collection[str]) -> str:
+def _unknown_flag_hint(flag: str, command: click.Command, arguments: Collection[str]) -> str:
     usages = _usage_by_flag(command)
     meant = _translate_foreign_flag(flag, arguments)
-    if meant == _SUGGEST_URL:
-        return _connection_hint(usages)
+    if meant == _USE_URL_SENTINEL:
+        return _server_address_hint(usages)
     if usage := _flag_usage(command, meant):
         return f"; write {usage}"
     if flag.startswith("--"):
@@ -154,7 +154,7 @@ def _translate_foreign_flag(flag: str, arguments: Collection[str]) -> str:
             if flag.replace("_", "-") in others.split():
                 return equivalent
     if _CONNECTION_FLAG_PATTERN.fullmatch(flag):
-        return _SUGGEST_URL
+        return _USE_URL_SENTINEL
     if _OLTP_PARAMETER_PATTERN.fullmatch(parameter := flag.lstrip("-").replace("-", "_")):
         return f"-p {parameter}=… with -P oltp"
     entry = PROPERTY_TABLE.get(guess_property(flag.lstrip("-"), PROPERTY_TABLE))
@@ -174,7 +174,7 @@ def _flag_usage(command: click.Command, equivalent: str) -> str:
     return usages.get(equivalent, equivalent)
 
 
-def _connection_hint(usages: Collection[str]) -> str:
+def _server_address_hint(usages: Collection[str]) -> str:
     if "-P" in usages:
         return "; name the server by a URL after the command, such as postgres://USER@HOST:PORT/DB, or TiKV by --pd"
     return "; write --pd HOST:PORT" if "--pd" in usages else ""

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.observe.pd_http import PdHttp
 
 __all__ = [
-    "FILE_TYPE",
+    "FILE_NAME_TYPE",
     "MEASUREMENT_FLAGS",
     "PATH_TYPE",
     "BenchArguments",
@@ -38,12 +38,12 @@ __all__ = [
     "connect_to_pd",
     "database_options",
     "fail_on_option",
+    "override_flag_help",
     "pd_option",
     "playground_options",
     "pre_split_option",
     "remove_options",
     "report_option",
-    "set_help",
     "warmup_option",
     "warn_of_wrong_extension",
     "workers_option",
@@ -77,7 +77,7 @@ class _FileNameType(click.ParamType):  # type: ignore[type-arg]  # only later ve
         return completers.complete_files(ctx, param, incomplete)
 
 
-FILE_TYPE = _FileNameType()
+FILE_NAME_TYPE = _FileNameType()
 
 
 @dataclass(frozen=True, slots=True)
@@ -242,7 +242,7 @@ def report_option(command: Callable[..., None]) -> Callable[..., None]:
         "--report",
         "html_file",
         metavar="FILE",
-        type=FILE_TYPE,
+        type=FILE_NAME_TYPE,
         callback=partial(warn_of_wrong_extension, "an HTML report"),
         help="Write a report with charts to this HTML file.",
     )(command)
@@ -345,7 +345,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--json",
         "json_file",
         metavar="FILE",
-        type=FILE_TYPE,
+        type=FILE_NAME_TYPE,
         callback=partial(warn_of_wrong_extension, "JSON"),
         help="Write the full report, histograms included, as JSON.",
     )
@@ -377,19 +377,19 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     @click.option(
         "--hlog",
         metavar="FILE",
-        type=FILE_TYPE,
+        type=FILE_NAME_TYPE,
         help="Write an HdrHistogram interval log, tagged by operation.",
     )
     @click.option(
         "--hgrm",
         metavar="PREFIX",
-        type=FILE_TYPE,
+        type=FILE_NAME_TYPE,
         help="Write latency distributions to PREFIX + OPERATION.hgrm.",
     )
     @click.option(
         "--history",
         metavar="FILE",
-        type=FILE_TYPE,
+        type=FILE_NAME_TYPE,
         help="Record every call and its response, for verify history.",
     )
     @wraps(command)
@@ -427,7 +427,7 @@ def remove_options(command: click.Command, *names: str) -> None:
     command.params = [one for one in command.params if one.name not in names or keep_old_flag(command, one)]
 
 
-def set_help(command: click.Command, **texts: str) -> None:
+def override_flag_help(command: click.Command, **texts: str) -> None:
     """Override the help text of the named flags for one command."""
     for option in command.params:
         if isinstance(option, click.Option):
@@ -461,7 +461,7 @@ def ack_log_option(command: Callable[..., None]) -> Callable[..., None]:
     return click.option(
         "--log",
         metavar="FILE",
-        type=FILE_TYPE,
+        type=FILE_NAME_TYPE,
         help="Log the acknowledged writes, for verify data --log. Needs dataintegrity=strict.",
     )(command)
 

@@ -16,16 +16,16 @@ if TYPE_CHECKING:
 
 __all__ = ["tls_options"]
 
-_EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 def tls_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add the TLS options to a command, which receives ``tls`` as ``TlsFiles`` or None. Raises ``UsageError`` for
     invalid combinations or files."""
 
-    @click.option("--ca", type=_EXISTING_FILE, metavar="PEM", help="CA certificate of the cluster; turns on TLS.")
-    @click.option("--cert", type=_EXISTING_FILE, metavar="PEM", help="Client certificate, if PD requires one.")
-    @click.option("--key", type=_EXISTING_FILE, metavar="PEM", help="Private key of the client certificate.")
+    @click.option("--ca", type=_EXISTING_FILE_TYPE, metavar="PEM", help="CA certificate of the cluster; turns on TLS.")
+    @click.option("--cert", type=_EXISTING_FILE_TYPE, metavar="PEM", help="Client certificate, if PD requires one.")
+    @click.option("--key", type=_EXISTING_FILE_TYPE, metavar="PEM", help="Private key of the client certificate.")
     @wraps(command)
     def with_tls(*arguments: Any, ca: Path | None, cert: Path | None, key: Path | None, **others: Any) -> None:
         from ycsbpy.config.tls import TlsFiles

@@ -62,7 +62,7 @@ class ShellDatabase:
                 raise KeyboardInterrupt
             self._driver, self._loop, self._closing = self._opened.result()
         except BaseException:
-            self._cancel_open()
+            self._cancel_connecting()
             raise
         return self
 
@@ -106,7 +106,7 @@ class ShellDatabase:
             self._existing_tables.add(table)
         return await function(table, *arguments)
 
-    def _cancel_open(self) -> None:
+    def _cancel_connecting(self) -> None:
         """Cancel opening the database and wait until everything started for it has been cleaned up."""
         self._open_cancelled = True
         task = self._loop_task

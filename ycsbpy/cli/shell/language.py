@@ -22,9 +22,9 @@ __all__ = [
     "HelpCommand",
     "QuitCommand",
     "TableCommand",
-    "canonical_name",
+    "canonical_command_name",
     "escape_bytes",
-    "parse",
+    "parse_command_line",
     "quote_bytes",
     "split_words",
 ]
@@ -36,7 +36,7 @@ _WHITESPACE = " \t\r\n"
 _BYTE_BY_ESCAPE = {"n": b"\n", "t": b"\t", "r": b"\r"}
 _ESCAPE_BY_CHAR = {"\n": "\\n", "\t": "\\t", "\r": "\\r", "\\": "\\\\"}
 _HEX_ESCAPE_PATTERN = re.compile(r"x([0-9A-Fa-f]{2})")
-_COUNT_PATTERN = re.compile(r"[0-9]{1,9}")
+_SCAN_COUNT_PATTERN = re.compile(r"[0-9]{1,9}")
 
 
 class DriverCommand(NamedTuple):
@@ -83,14 +83,14 @@ class CommandSyntax:
     build_command: Callable[[Sequence[bytes]], ShellCommand]
 
 
-def parse(line: str) -> ShellCommand | None:
+def parse_command_line(line: str) -> ShellCommand | None:
     """Parse a line. Returns ``None`` for an empty line or a comment (``#``). Raises ``UsageError``."""
     if line.lstrip(_WHITESPACE).startswith("#"):
         return None
     line_words = split_words(line)
     if not line_words:
         return None
-    name = canonical_name(_decode_word(line_words[0], "a command"))
+    name = canonical_command_name(_decode_word(line_words[0], "a command"))
     syntax = COMMANDS.get(name)
     if syntax is None:
         raise UsageError(f'unknown command "{name}"{did_you_mean(name, COMMANDS)}')
@@ -100,7 +100,7 @@ def parse(line: str) -> ShellCommand | None:
     return syntax.build_command(args)
 
 
-def canonical_name(name: str) -> str:
+def canonical_command_name(name: str) -> str:
     """Return a command's name in lower case, with aliases resolved; ``exit`` is ``quit``, as in go-ycsb's shell."""
     return {"exit": "quit", "?": "help"}.get(name.lower(), name.lower())
 
@@ -189,7 +189,7 @@ def _parse_field_names(args: Sequence[bytes]) -> tuple[str, ...] | None:
 
 def _parse_scan_count(word: bytes) -> int:
     text = escape_bytes(word)
-    if not (_COUNT_PATTERN.fullmatch(text) and 1 <= int(text) <= MAX_SCAN_RECORDS):
+    if not (_SCAN_COUNT_PATTERN.fullmatch(text) and 1 <= int(text) <= MAX_SCAN_RECORDS):
         raise UsageError(f"the number of records must be from 1 to {MAX_SCAN_RECORDS:,}, not {text[:40]!r}")
     return int(text)
 
@@ -208,7 +208,7 @@ def _parse_field_values(args: Sequence[bytes]) -> dict[str, bytes]:
 
 
 def _parse_help(args: Sequence[bytes]) -> HelpCommand:
-    name = canonical_name(_decode_word(args[0], "a command")) if args else ""
+    name = canonical_command_name(_decode_word(args[0], "a command")) if args else ""
     if name and name not in COMMANDS:
         raise UsageError(f'unknown command "{name}"{did_you_mean(name, COMMANDS)}')
     return HelpCommand(name)

@@ -10,7 +10,7 @@ import contextlib
 import os
 from typing import TYPE_CHECKING
 
-from ycsbpy.cli.shell.language import COMMANDS, canonical_name, quote_bytes, split_words
+from ycsbpy.cli.shell.language import COMMANDS, canonical_command_name, quote_bytes, split_words
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.cli.shell.shell import Shell
 
-__all__ = ["ShellHistory", "completion_candidates", "history_file", "prompt_lines", "tables_in_history"]
+__all__ = ["ShellHistory", "completion_candidates", "history_file", "read_prompt_lines", "tables_in_history"]
 
 MAX_HISTORY_LINES = 2_000
 """The number of lines kept in the history."""
@@ -35,7 +35,7 @@ def history_file() -> Path:
     return state_folder() / "shell_history"
 
 
-def prompt_lines(shell: Shell) -> Iterator[str]:
+def read_prompt_lines(shell: Shell) -> Iterator[str]:
     """Read lines until Ctrl-D. Ctrl-C discards the current line."""
     history = ShellHistory(_import_readline(), history_file())
     history.load()
@@ -110,7 +110,7 @@ def completion_candidates(shell: Shell, before: str, text: str) -> list[str]:
         return [f"{name} " for name in COMMANDS if name.startswith(text.lower())]
     return [
         candidate
-        for candidate in _argument_candidates(shell, canonical_name(previous_words[0]), previous_words[1:])
+        for candidate in _argument_candidates(shell, canonical_command_name(previous_words[0]), previous_words[1:])
         if candidate.startswith(text)
     ]
 

@@ -7,7 +7,14 @@ from typing import TYPE_CHECKING, Protocol
 
 import click
 
-from ycsbpy.cli.shell.language import DriverCommand, HelpCommand, QuitCommand, TableCommand, parse, quote_bytes
+from ycsbpy.cli.shell.language import (
+    DriverCommand,
+    HelpCommand,
+    QuitCommand,
+    TableCommand,
+    parse_command_line,
+    quote_bytes,
+)
 from ycsbpy.cli.shell.output import format_record, format_records, format_result_json, help_lines
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
@@ -60,7 +67,7 @@ class Shell:
         Raises ``UsageError`` for an invalid line and ``RunError`` for a failed command. The shell can be used
         afterwards.
         """
-        match parse(line):
+        match parse_command_line(line):
             case QuitCommand():
                 return False
             case HelpCommand(name):
@@ -81,7 +88,7 @@ class Shell:
     def _call_driver(self, call: DriverCommand) -> None:
         method, key, arguments = call
         if arguments:
-            self._check_fields(arguments[-1] or ())
+            self._reject_unknown_fields(arguments[-1] or ())
         started = time.perf_counter_ns()
         try:
             result = self._database.call(method, self.table, key, *arguments)
@@ -90,7 +97,7 @@ class Shell:
             doubt = "; the outcome is unknown" if wrote else ""
             raise RunError(f"{method} {quote_bytes(key)}: interrupted{doubt}") from None
         taken = f" ({(time.perf_counter_ns() - started) / _NS_PER_MS:.1f} ms)" if self.width is not None else ""
-        self._remember_keys(key, result)
+        self._save_keys_for_completion(key, result)
         if self._as_json:
             _print_lines([format_result_json(method, self.table, key, result)])
         elif result.outcome is Outcome.OK or (result.outcome is Outcome.NOT_FOUND and method != "update"):
@@ -98,13 +105,13 @@ class Shell:
             _print_lines([*lines[:-1], lines[-1] + taken])
         self._raise_if_failed(method, key, result)
 
-    def _check_fields(self, names: Iterable[str]) -> None:
+    def _reject_unknown_fields(self, names: Iterable[str]) -> None:
         for name in names:
             if name not in self.fields:
                 near = did_you_mean(name, self.fields)
                 raise UsageError(f'unknown field "{name}"; the fields are {_format_field_range(self.fields)}{near}')
 
-    def _remember_keys(self, key: bytes, result: Result) -> None:
+    def _save_keys_for_completion(self, key: bytes, result: Result) -> None:
         if result.outcome is Outcome.OK:
             self.keys |= dict.fromkeys([key] if result.rows is None else result.keys or ())
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from ycsbpy.cli.flags.duration_type import DurationRange
-from ycsbpy.cli.flags.options import bench_options, remove_options, set_help, workers_option
+from ycsbpy.cli.flags.options import bench_options, override_flag_help, remove_options, workers_option
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.subcommands.load_run import ci_options
 from ycsbpy.commands.find_capacity import capacity_job, capacity_search
@@ -51,7 +51,7 @@ def capacity(
 
 
 remove_options(capacity, *_RUN_ONLY_FLAGS)
-set_help(
+override_flag_help(
     capacity,
     threads="Concurrent clients at the start, if more than 64. Higher rates get more.",
     arrivals="Start operations at random (poisson) or at fixed intervals (uniform). [default: poisson]",

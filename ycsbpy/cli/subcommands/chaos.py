@@ -9,7 +9,7 @@ from typing import Any
 import click
 
 from ycsbpy.cli.flags.duration_type import DurationRange
-from ycsbpy.cli.flags.options import FILE_TYPE, BenchArguments, playground_options, report_option
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE, BenchArguments, playground_options, report_option
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.subcommands.verify import verify_logged_writes
 from ycsbpy.cli.terminal import echo
@@ -25,7 +25,7 @@ POSITIVE_INT = click.IntRange(1)
 
 
 @click.command()
-@click.argument("scenario", type=FILE_TYPE, required=False)
+@click.argument("scenario", type=FILE_NAME_TYPE, required=False)
 @click.option("-p", "--prop", "given", multiple=True, metavar="NAME=VALUE", help="Set a property of the scenario.")
 @playground_options
 @click.option("--seconds", type=DurationRange(5), default=60.0, show_default=True, help="Duration of the run.")
@@ -40,7 +40,7 @@ POSITIVE_INT = click.IntRange(1)
 )
 @click.option("--transactions", is_flag=True, help="Use transactions, and also transfer money.")
 @click.option("--history", type=click.Path(path_type=Path), metavar="FILE", help="Keep the history of all calls.")
-@click.option("--json", "json_file", type=FILE_TYPE, metavar="FILE", help="Write the full report as JSON.")
+@click.option("--json", "json_file", type=FILE_NAME_TYPE, metavar="FILE", help="Write the full report as JSON.")
 @report_option
 def chaos(
     seconds: float, records: int | None, threads: int, seed: int | None, transactions: bool, history: Path | None,

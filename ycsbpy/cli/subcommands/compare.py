@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli.flags.options import FILE_TYPE, fail_on_option, report_option
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE, fail_on_option, report_option
 from ycsbpy.cli.terminal import echo
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
@@ -39,12 +39,12 @@ def _with_repeated_flags(arguments: Sequence[str]) -> Iterator[str]:
 
 
 @click.command(cls=_MultiFileCommand)
-@click.argument("files", nargs=-1, metavar="[OLD.json NEW.json]", type=FILE_TYPE)
+@click.argument("files", nargs=-1, metavar="[OLD.json NEW.json]", type=FILE_NAME_TYPE)
 @click.option(
-    "--old", multiple=True, metavar="FILE…", help="Reports of the old build, or their folder.", type=FILE_TYPE
+    "--old", multiple=True, metavar="FILE…", help="Reports of the old build, or their folder.", type=FILE_NAME_TYPE
 )
 @click.option(
-    "--new", multiple=True, metavar="FILE…", help="Reports of the new build, or their folder.", type=FILE_TYPE
+    "--new", multiple=True, metavar="FILE…", help="Reports of the new build, or their folder.", type=FILE_NAME_TYPE
 )
 @click.option("--last", type=click.IntRange(1), metavar="N", help="Use only the N latest old reports. [default: all]")
 @fail_on_option
@@ -52,8 +52,10 @@ def _with_repeated_flags(arguments: Sequence[str]) -> Iterator[str]:
     "--fail-inconclusive", is_flag=True, help="Also exit with code 5 if such a regression cannot be ruled out."
 )
 @click.option("--markdown", is_flag=True, help="Print Markdown, for a pull request.")
-@click.option("--json", "json_file", metavar="FILE", type=FILE_TYPE, help="Write the result as JSON.")
-@click.option("--junit", "junit_file", metavar="FILE", type=FILE_TYPE, help="Write the result as JUnit XML, for CI.")
+@click.option("--json", "json_file", metavar="FILE", type=FILE_NAME_TYPE, help="Write the result as JSON.")
+@click.option(
+    "--junit", "junit_file", metavar="FILE", type=FILE_NAME_TYPE, help="Write the result as JUnit XML, for CI."
+)
 @report_option
 def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], markdown: bool, **rest: Any) -> None:
     """Compare new runs with old ones to detect regressions and improvements.

@@ -63,13 +63,13 @@ def _run_all_checks(ctx: click.Context, endpoints: tuple[str, ...], tls: TlsFile
     return [
         *doctor_checks.check_installation(),
         user_file_check,
-        *([] if names is None else doctor_checks.check_environment(names)),
+        *([] if names is None else doctor_checks.check_env_vars(names)),
         *doctor_checks.check_drivers(config),
         doctor_checks.check_open_files(),
         doctor_checks.check_cores(),
         doctor_checks.check_clock(),
-        *doctor_checks.check_folders(state_folder()),
-        *doctor_checks.check_programs(),
+        *doctor_checks.check_writable_folders(state_folder()),
+        *doctor_checks.check_tikv_programs(),
         *asyncio.run(doctor_checks.check_pd(endpoints, config, tls)),
     ]
 

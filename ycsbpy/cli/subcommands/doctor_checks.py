@@ -40,13 +40,13 @@ __all__ = [
     "check_clock",
     "check_cores",
     "check_drivers",
-    "check_environment",
-    "check_folders",
+    "check_env_vars",
     "check_installation",
     "check_open_files",
     "check_pd",
-    "check_programs",
+    "check_tikv_programs",
     "check_user_properties",
+    "check_writable_folders",
 ]
 
 MIN_OPEN_FILES = 1024
@@ -56,7 +56,7 @@ MIN_FREE_BYTES = 1 << 30
 SLOW_CLOCK_SOURCES = ("hpet", "acpi_pm", "jiffies", "refined-jiffies", "pit")
 VERSION_FLAG_BY_PROGRAM = {"tiup": "--version", "pd-server": "-V", "tikv-server": "-V"}
 """The programs that playgrounds run, each with the flag that prints its version."""
-CLOCK_SAMPLES = 2_000
+CLOCK_READING_COUNT = 2_000
 NON_FLAG_ENV_VARS = (
     "YCSBPY_OWN_CLUSTERS", "YCSBPY_PORT_OFFSET", "YCSBPY_SUPERVISOR",
     "YCSBPY_COVERAGE", "YCSBPY_DEBUG", "YCSBPY_PORTABLE", "YCSBPY_SANITIZE", "YCSBPY_STATIC",
@@ -163,7 +163,7 @@ def check_user_properties(user_file: Path | None) -> tuple[DoctorCheck, Config]:
     return DoctorCheck("settings", CheckStatus.OK, f"{user_file} sets {', '.join(written) or 'nothing'}"), config
 
 
-def check_environment(variables: Iterable[str], environ: Mapping[str, str] = os.environ) -> list[DoctorCheck]:
+def check_env_vars(variables: Iterable[str], environ: Mapping[str, str] = os.environ) -> list[DoctorCheck]:
     """List the ``YCSBPY_*`` environment variables that are set, and warn about unknown ones."""
     known = sorted({*variables, *NON_FLAG_ENV_VARS})
     ours = sorted(name for name in environ if name.startswith("YCSBPY_"))
@@ -251,8 +251,8 @@ def check_clock(folder: Path = Path("/sys/devices/system/clocksource/clocksource
         source = (folder / "current_clocksource").read_text().strip()
     except OSError:
         source = ""
-    readings = [time.monotonic_ns() for _ in range(CLOCK_SAMPLES)]
-    cost = (readings[-1] - readings[0]) / (CLOCK_SAMPLES - 1)
+    readings = [time.monotonic_ns() for _ in range(CLOCK_READING_COUNT)]
+    cost = (readings[-1] - readings[0]) / (CLOCK_READING_COUNT - 1)
     steps = [later - earlier for earlier, later in pairwise(readings) if later > earlier]
     details: dict[str, Any] = {
         "clocksource": source,
@@ -270,7 +270,7 @@ def check_clock(folder: Path = Path("/sys/devices/system/clocksource/clocksource
     return DoctorCheck("clock", CheckStatus.OK, text, details)
 
 
-def check_folders(state_dir: Path) -> list[DoctorCheck]:
+def check_writable_folders(state_dir: Path) -> list[DoctorCheck]:
     """Check that the state folder and the temporary folder are writable and have enough space."""
     checks = []
     for name, folder in (("state folder", state_dir), ("temporary folder", Path(tempfile.gettempdir()))):
@@ -290,7 +290,7 @@ def check_folders(state_dir: Path) -> list[DoctorCheck]:
     return checks
 
 
-def check_programs() -> list[DoctorCheck]:
+def check_tikv_programs() -> list[DoctorCheck]:
     """Check for TiUP and TiKV programs on PATH, and show which backend a playground would use."""
     from ycsbpy.cluster.backends import choose_backend
     from ycsbpy.cluster.topology import Spec

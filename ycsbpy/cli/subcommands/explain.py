@@ -12,9 +12,9 @@ from ycsbpy.cli.flags.options import (
     MEASUREMENT_FLAGS,
     BenchArguments,
     bench_options,
+    override_flag_help,
     pre_split_option,
     remove_options,
-    set_help,
     warmup_option,
 )
 from ycsbpy.cli.terminal import echo
@@ -63,7 +63,7 @@ def explain_command(arguments: BenchArguments) -> None:
 
 
 remove_options(explain_command, *MEASUREMENT_FLAGS, "arrivals")
-set_help(explain_command, json_file="Write these estimates and all split keys as JSON.")
+override_flag_help(explain_command, json_file="Write these estimates and all split keys as JSON.")
 
 
 def dry_run(
@@ -114,7 +114,7 @@ def print_explanation(jobs: dict[Command, Job | UsageError], arguments: BenchArg
     operations = _format_operation_mix(plan) if "run" in jobs else []
     splits = [key.decode(errors="backslashreplace") for key in _pre_split_keys(jobs, workload)]
     lines = [
-        *_format_record_sizes(plan, has_regions=_is_tikv(usable[0])),
+        *_format_record_sizes(plan, has_regions=_targets_tikv(usable[0])),
         *_format_split_keys(splits),
         *(_format_job(name, job) for name, job in jobs.items()),
         *operations,
@@ -144,7 +144,7 @@ def _may_be_tidb(job: Job) -> bool:
     return capabilities_of(driver_class(job.database)).may_be_tidb
 
 
-def _is_tikv(job: Job) -> bool:
+def _targets_tikv(job: Job) -> bool:
     return job.database == DATABASE_TIKV or capabilities_of(driver_class(job.database)).needs_tikv
 
 
@@ -171,7 +171,7 @@ def _pre_split_keys(jobs: dict[Command, Job | UsageError], workload: Workload) -
     The cluster is not contacted, so ``--pre-split auto`` assumes a typical number of stores.
     """
     load = jobs.get("load")
-    if not isinstance(load, Job) or not load.pre_splits or not (_is_tikv(load) or _may_be_tidb(load)):
+    if not isinstance(load, Job) or not load.pre_splits or not (_targets_tikv(load) or _may_be_tidb(load)):
         return []
     return region_boundaries(
         workload, load.settings.pre_split or suggested_regions(workload, stores=DEFAULT_STORE_COUNT)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ycsbpy.cli.flags.options import (
-    FILE_TYPE,
+    FILE_NAME_TYPE,
     BenchArguments,
     ack_log_option,
     bench_options,
@@ -31,11 +31,11 @@ dry_run_option = click.option("--dry-run", is_flag=True, help="Only show what wo
 def ci_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flags for CI regression checks. The command receives ``baseline`` and ``junit_file``."""
 
-    @click.option("--baseline", multiple=True, metavar="FILE", type=FILE_TYPE,
+    @click.option("--baseline", multiple=True, metavar="FILE", type=FILE_NAME_TYPE,
                   help="Compare the result with this earlier report, as compare does. Can be repeated.")  # fmt: skip
     @fail_on_option
     @click.option("--fail-inconclusive", is_flag=True, help="Also fail if a --fail-on regression cannot be ruled out.")
-    @click.option("--junit", metavar="FILE", type=FILE_TYPE, help="Write SLO results and problems as JUnit XML.")
+    @click.option("--junit", metavar="FILE", type=FILE_NAME_TYPE, help="Write SLO results and problems as JUnit XML.")
     @wraps(command)
     def wrapped(
         *arguments: Any,

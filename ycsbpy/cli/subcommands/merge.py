@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import click
 
-from ycsbpy.cli.flags.options import FILE_TYPE
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE
 
 __all__ = ["merge"]
 
 
 @click.command()
-@click.argument("files", nargs=-1, required=True, metavar="REPORT...", type=FILE_TYPE)
-@click.option("-o", "--output", metavar="FILE", type=FILE_TYPE,
+@click.argument("files", nargs=-1, required=True, metavar="REPORT...", type=FILE_NAME_TYPE)
+@click.option("-o", "--output", metavar="FILE", type=FILE_NAME_TYPE,
               help="Write the merged report as JSON.")  # fmt: skip
 def merge(files: tuple[str, ...], output: str | None) -> None:
     """Merge the reports of all shards of a load or run, written with --shard and --json.

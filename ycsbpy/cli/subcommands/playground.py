@@ -81,18 +81,18 @@ def playground(ctx: click.Context, /, background: bool, without_monitor: bool, *
 def _run_in_foreground(spec: Spec) -> None:
     from ycsbpy.cluster import host
 
-    host.run(spec, _notify)
+    host.run(spec, _print_message)
 
 
 def _start_in_background(spec: Spec) -> None:
-    started = Playground(spec, notify=_notify).start()
+    started = Playground(spec, notify=_print_message).start()
     started.keep()
-    _notify(
+    _print_message(
         f"Playground {started.tag} runs in the background. Stop it with:\n  ycsbpy playground stop --tag {started.tag}"
     )
 
 
-def _notify(line: str) -> None:
+def _print_message(line: str) -> None:
     with contextlib.suppress(OSError, ValueError):  # continue even if nobody reads the output any more
         click.echo(wrap_for_terminal(line, sys.stdout))
 
@@ -108,7 +108,7 @@ tag_option = click.option(
 
 
 def _attach_playground(ctx: click.Context, tag: str) -> Playground:
-    return Playground.attach(tag or ctx.obj or "", notify=_notify)
+    return Playground.attach(tag or ctx.obj or "", notify=_print_message)
 
 
 @playground.command("scale-out")
@@ -118,7 +118,7 @@ def _attach_playground(ctx: click.Context, tag: str) -> Playground:
 def scale_out(ctx: click.Context, kv: int, tag: str) -> None:
     """Add stores and wait until they are Up. PD then moves Regions to them."""
     for instance in _attach_playground(ctx, tag).scale_out(kv):
-        _notify(f"{instance.name}: store {instance.store_id} at {instance.address}, pid: {instance.pid}")
+        _print_message(f"{instance.name}: store {instance.store_id} at {instance.address}, pid: {instance.pid}")
 
 
 @playground.command("scale-in")
@@ -141,7 +141,7 @@ def scale_in(ctx: click.Context, pid: tuple[int, ...], store: tuple[int, ...], w
     attached = _attach_playground(ctx, tag)
     for name, number in (*(("pid", number) for number in pid), *(("store", number) for number in store)):
         reply = attached.scale_in(**{name: number}, wait_s=wait_s)
-        _notify(reply if wait_s else f"{name} {number}: stops when PD has moved its Regions to other stores")
+        _print_message(reply if wait_s else f"{name} {number}: stops when PD has moved its Regions to other stores")
 
 
 @playground.command()
@@ -167,9 +167,9 @@ def stop(ctx: click.Context, tag: str) -> None:
     """Stop a playground. Its data are kept if it has a tag or a data folder."""
     attached = _attach_playground(ctx, tag)
     name = attached.tag
-    _notify(f"Stop playground {name}, pid: {attached.topology.pid}")  # stopping a real TiKV can take a while
+    _print_message(f"Stop playground {name}, pid: {attached.topology.pid}")  # stopping a real TiKV can take a while
     attached.stop()
-    _notify(f"The playground {name} has stopped")
+    _print_message(f"The playground {name} has stopped")
 
 
 @playground.command()
@@ -202,7 +202,7 @@ def clean(tags: Sequence[str], everything: bool) -> None:
         if not home.path.is_dir():
             raise ClusterError(f"no playground named {home.tag}")
     for home in chosen:
-        clean_one(home, _notify)
+        clean_one(home, _print_message)
 
 
 # ---- formatting ----

@@ -11,7 +11,7 @@ import click
 
 from ycsbpy.cli.flags.options import BenchArguments, database_options
 from ycsbpy.cli.shell.database import ShellDatabase
-from ycsbpy.cli.shell.prompt import prompt_lines
+from ycsbpy.cli.shell.prompt import read_prompt_lines
 from ycsbpy.cli.shell.shell import Shell
 from ycsbpy.config.input_files import MIB, numbered_lines
 from ycsbpy.config.masking import safe_data
@@ -49,16 +49,18 @@ def shell(arguments: BenchArguments, commands: tuple[str, ...], as_json: bool) -
             stream.reconfigure(errors="backslashreplace")  # for unsupported characters
     config = fetch_table_config(arguments.database, arguments.config())
     for warning in config.warnings:
-        _notify(f"warning: {warning}")
+        _print_to_stderr(f"warning: {warning}")
     terminal = not commands and sys.stdin.isatty()
     width = shutil.get_terminal_size().columns if sys.stdout.isatty() else None
-    with ShellDatabase(arguments.database, config, _notify) as database:
+    with ShellDatabase(arguments.database, config, _print_to_stderr) as database:
         session = Shell(database, config.text("table"), field_names(config), as_json=as_json, width=width)
         if terminal:
-            _notify(f"{arguments.database} by {database.driver_name}; type help for all commands, Ctrl-D to leave")
-            _run_interactive(session, prompt_lines(session))
+            _print_to_stderr(
+                f"{arguments.database} by {database.driver_name}; type help for all commands, Ctrl-D to leave"
+            )
+            _run_interactive(session, read_prompt_lines(session))
             return
-        code = _run_batch(session, _input_lines(commands))
+        code = _run_non_interactive(session, _input_lines(commands))
     if code:
         click.get_current_context().exit(code)
 
@@ -70,7 +72,7 @@ def _run_interactive(session: Shell, lines: Iterable[str]) -> None:
             if not session.execute(line):
                 return
         except YcsbpyError as error:
-            _notify(f"ycsbpy: {error}")
+            _print_to_stderr(f"ycsbpy: {error}")
 
 
 def _input_lines(commands: tuple[str, ...]) -> Iterator[tuple[str, str]]:
@@ -82,7 +84,7 @@ def _input_lines(commands: tuple[str, ...]) -> Iterator[tuple[str, str]]:
         yield f"line {number}", line
 
 
-def _run_batch(session: Shell, lines: Iterable[tuple[str, str]]) -> int:
+def _run_non_interactive(session: Shell, lines: Iterable[tuple[str, str]]) -> int:
     """Run all lines, print errors, and return the exit code of the first error."""
     code = 0
     try:
@@ -91,12 +93,12 @@ def _run_batch(session: Shell, lines: Iterable[tuple[str, str]]) -> int:
                 if not session.execute(line):
                     break
             except YcsbpyError as error:
-                _notify(f"ycsbpy: {where}: {error}")
+                _print_to_stderr(f"ycsbpy: {where}: {error}")
                 code = code or error.exit_code
     except KeyboardInterrupt:
         raise Interrupted("interrupted") from None
     return code
 
 
-def _notify(line: str) -> None:
+def _print_to_stderr(line: str) -> None:
     click.echo(safe_data(line), err=True)

@@ -12,7 +12,7 @@ import click
 
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.options import (
-    FILE_TYPE,
+    FILE_NAME_TYPE,
     bench_options,
     pre_split_option,
     remove_options,
@@ -85,7 +85,7 @@ class _SweepProgressPrinter(NullObserver):
 )
 @click.option("--suite", is_flag=True, help="Vary the workload over YCSB's A to F.")
 @click.option("--repeat", type=click.IntRange(1), default=1, metavar="N", help="Runs of each variant. [default: 1]")
-@click.option("--out", metavar="FOLDER", type=FILE_TYPE, help="Folder for the results. [default: sweep-CHECKSUM]")
+@click.option("--out", metavar="FOLDER", type=FILE_NAME_TYPE, help="Folder for the results. [default: sweep-CHECKSUM]")
 @click.option("--dry-run", is_flag=True, help="Only check the variants and show the plan.")
 @click.option("--before", metavar="COMMAND", help="Shell command before each run; gets the values as $SWEEP_NAME.")
 @click.option(

@@ -34,12 +34,14 @@ __all__ = ["replay", "trace"]
 
 _DEFAULT_OPERATION_COUNT = 10
 _MAX_START_OFFSET_S = 100 * 86_400
-_PHASES = {"load": Phase.LOAD, "run": Phase.RUN}
+_PHASE_BY_NAME = {"load": Phase.LOAD, "run": Phase.RUN}
 
 
 @click.command()
 @bench_options
-@click.option("--phase", type=click.Choice(list(_PHASES)), default="run", show_default=True, help="Phase to print.")
+@click.option(
+    "--phase", type=click.Choice(list(_PHASE_BY_NAME)), default="run", show_default=True, help="Phase to print."
+)
 @click.option(
     "--from", "first", type=click.IntRange(0, MAX_COUNT), default=0, metavar="I", help="First operation, from 0."
 )
@@ -61,7 +63,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     ycsbpy trace -P workloadf --seed 7 --count 100000 --target 5000 > f.trace
     """
     job = Job.from_config("load" if phase == "load" else "run", arguments.database, arguments.config())
-    if job.workload.own_calls(MemoryDriver(), _PHASES[phase]):
+    if job.workload.own_calls(MemoryDriver(), _PHASE_BY_NAME[phase]):
         raise NotSupportedError("trace: the calls of this workload depend on the database's responses; see --dry-run")
     job.workload._ycsbpy_seed_values(job.config.optional_integer("valueseed") or 0)  # noqa: SLF001
     if job.settings.seed is None:
@@ -78,7 +80,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
         )
     size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
     for line in generate_trace_lines(
-        job.workload, _PHASES[phase], first, count, None if times is None else times.due_ns, echo.notify, size
+        job.workload, _PHASE_BY_NAME[phase], first, count, None if times is None else times.due_ns, echo.notify, size
     ):
         click.echo(line)
 

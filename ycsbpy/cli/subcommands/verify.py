@@ -13,7 +13,7 @@ import click
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.fraction_type import FRACTION_TYPE
 from ycsbpy.cli.flags.options import (
-    FILE_TYPE,
+    FILE_NAME_TYPE,
     BenchArguments,
     bench_options,
     connect_to_pd,
@@ -60,7 +60,7 @@ def verify() -> None:
     """
 
 
-def _cluster_options(command: Callable[..., None], default_help: str) -> Callable[..., None]:
+def _cluster_check_options(command: Callable[..., None], default_help: str) -> Callable[..., None]:
     for option in (
         click.option("--json", "as_json", is_flag=True, help="Print the result and its details as JSON."),
         click.option(
@@ -75,7 +75,7 @@ def _cluster_options(command: Callable[..., None], default_help: str) -> Callabl
 
 
 @verify.command("replication")
-@partial(_cluster_options, default_help="check once")
+@partial(_cluster_check_options, default_help="check once")
 @tls_options
 def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFiles | None) -> None:
     """Check that every Region has its replicas on different stores that are Up, and a leader that responds.
@@ -88,7 +88,7 @@ def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFi
 
 
 @verify.command("balance")
-@partial(_cluster_options, default_help="300, or until PD has been idle for a minute")
+@partial(_cluster_check_options, default_help="300, or until PD has been idle for a minute")
 @tls_options
 @click.option(
     "--new-store",
@@ -138,7 +138,7 @@ def balance(
     "logs",
     multiple=True,
     metavar="FILE",
-    type=FILE_TYPE,
+    type=FILE_NAME_TYPE,
     help="Prove that no write in this log of load or run was lost. Can be repeated.",
 )
 def data(arguments: BenchArguments, workers: str | None, logs: tuple[str, ...]) -> None:
@@ -281,13 +281,13 @@ def _report_check_result(check_name: str, result: VerificationResult, *, as_json
         }
         click.echo(json.dumps(payload, indent=2))
     else:
-        _print_check(check_name, result)
+        _print_cluster_check_result(check_name, result)
     if not result.good:
         more = f" (and {len(verdict.findings) - 1} more)" if len(verdict.findings) > 1 else ""
         raise ClusterError(f"{check_name}: {result.why}{more}")
 
 
-def _print_check(check_name: str, result: VerificationResult) -> None:
+def _print_cluster_check_result(check_name: str, result: VerificationResult) -> None:
     snapshot, verdict = result.snapshot, result.verdict
     echo.print_result("\n".join(format_store_table(snapshot.stores.values())))
     for finding in verdict.findings:

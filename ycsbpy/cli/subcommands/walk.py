@@ -13,7 +13,7 @@ import click
 
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.fraction_type import FRACTION_TYPE
-from ycsbpy.cli.flags.options import FILE_TYPE, playground_options, report_option
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE, playground_options, report_option
 from ycsbpy.cli.terminal.cluster_view import live_cluster_view
 from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
 from ycsbpy.cli.terminal.progress import ProgressLine, progress_observer
@@ -74,7 +74,7 @@ POSITIVE_INT = click.IntRange(1)
     "--json",
     "json_file",
     metavar="FILE",
-    type=FILE_TYPE,
+    type=FILE_NAME_TYPE,
     help="Write the results of all steps to this JSON file.",
 )
 def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: Any) -> None:
@@ -104,7 +104,14 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
 
     try:
         with waiting, sigterm_as_interrupt():
-            proof = go(plan, notify=_notify, begins=begins, done=done, loading=progress_observer, progress=waiting.show)
+            proof = go(
+                plan,
+                notify=_print_to_stderr,
+                begins=begins,
+                done=done,
+                loading=progress_observer,
+                progress=waiting.show,
+            )
     except KeyboardInterrupt:
         where = "".join(f"{step.name}: " for step in last if not step.good)
         raise Interrupted(f"walk: {where}interrupted") from None
@@ -156,7 +163,7 @@ class _ClusterCheckDisplay:
             live.stop()
 
 
-def _notify(line: str) -> None:
+def _print_to_stderr(line: str) -> None:
     click.echo(wrap_for_terminal(line, sys.stderr), err=True)
 
 

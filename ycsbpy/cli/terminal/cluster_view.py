@@ -21,7 +21,7 @@ __all__ = ["STORE_TABLE_HEADER", "format_store_table", "live_cluster_view", "spa
 
 STORE_TABLE_HEADER = ("Store", "Address", "State", "Regions", "Leaders", "Size (MiB)", "Score")
 LIVE_VIEW_HEADER = (*STORE_TABLE_HEADER[:5], "MiB", *STORE_TABLE_HEADER[6:])
-TEXT_COLUMNS = {"Address", "State"}
+LEFT_ALIGNED_COLUMNS = {"Address", "State"}
 """Columns that do not contain numbers."""
 
 SPARKLINE_TITLE, SPARKLINE_COLUMN = "over time", 4
@@ -59,7 +59,7 @@ def _render_view(timeline: Timeline, footer: str, width: int) -> RenderableType:
     for at, name in enumerate(LIVE_VIEW_HEADER):
         if at == SPARKLINE_COLUMN and spark_width:
             table.add_column(SPARKLINE_TITLE, no_wrap=True)
-        table.add_column(name, justify="left" if name in TEXT_COLUMNS else "right", no_wrap=True)
+        table.add_column(name, justify="left" if name in LEFT_ALIGNED_COLUMNS else "right", no_wrap=True)
     max_value = max((store.regions for sample in samples for store in sample.stores), default=0)
     for store, row in zip(last.stores, rows, strict=True):
         past = [
@@ -94,7 +94,7 @@ def format_store_table(stores: Iterable[StoreFacts]) -> list[str]:
         STORE_TABLE_HEADER,
         store_table_rows(stores),
         underlined=False,
-        numeric_columns={*STORE_TABLE_HEADER} - TEXT_COLUMNS,
+        numeric_columns={*STORE_TABLE_HEADER} - LEFT_ALIGNED_COLUMNS,
     )
 
 

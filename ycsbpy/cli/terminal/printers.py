@@ -37,13 +37,13 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.terminal.live_progress import LiveProgress
 
-__all__ = ["HumanReadablePrinter", "MachineReadablePrinter", "ResultPrinter", "printer_for"]
+__all__ = ["HumanReadablePrinter", "MachineReadablePrinter", "ResultPrinter", "make_result_printer"]
 
 _WARNING_PREFIX = "warning: "
 _ASSUMED_SCREEN_LINES = 20
 
 
-def printer_for(job: Job, line: LiveProgress | None, *, verbose: bool, summary: bool = False) -> ResultPrinter:
+def make_result_printer(job: Job, line: LiveProgress | None, *, verbose: bool, summary: bool = False) -> ResultPrinter:
     """Create the result printer for a job.
 
     The output is human-readable with ``summary``, or on a terminal if no other format is set. Raises ``UsageError`` if
@@ -63,7 +63,7 @@ def _has_explicit_format(job: Job) -> bool:
 class ResultPrinter(ABC):
     """The base class of result printers. It handles the live status line and messages on standard error."""
 
-    shows_problems = False
+    prints_failure_reason = False
     """Whether ``print_result`` shows why the command failed. Otherwise the command must raise an error."""
 
     def __init__(self, job: Job, line: LiveProgress | None, *, verbose: bool) -> None:
@@ -87,7 +87,7 @@ class ResultPrinter(ABC):
     def print_result(self, document: Document) -> None:
         """Print the final result."""
 
-    def print_invalid_result(self, document: Document) -> None:  # noqa: B027  people need nothing
+    def print_after_script_error(self, document: Document) -> None:  # noqa: B027  people need nothing
         """Called instead of ``print_result`` if a bug in the scenario script failed the job. The default prints
         nothing."""
 
@@ -121,13 +121,13 @@ class ResultPrinter(ABC):
         """
         problems = document.headlines[1:] if document.exit_code else document.headlines
         for text in (
-            *(str(self._reword_missed_target(problem, document)) for problem in problems),
+            *(str(self._reword_missed_rate_warning(problem, document)) for problem in problems),
             *non_problem_warnings(document),
         ):
             if text not in self._printed_messages:
                 self.notify(f"{_WARNING_PREFIX}{text}")
 
-    def _reword_missed_target(self, problem: Problem, document: Document) -> Problem:
+    def _reword_missed_rate_warning(self, problem: Problem, document: Document) -> Problem:
         """Reword a "target rate missed" message if the user has already seen a "too few clients" warning.
 
         This keeps the two messages from repeating or contradicting each other.
@@ -160,7 +160,7 @@ class ResultPrinter(ABC):
 class HumanReadablePrinter(ResultPrinter):
     """Prints human-readable results for a terminal."""
 
-    shows_problems = True
+    prints_failure_reason = True
 
     def __init__(self, job: Job, line: LiveProgress | None, *, verbose: bool) -> None:
         super().__init__(job, line, verbose=verbose)
@@ -189,7 +189,7 @@ class HumanReadablePrinter(ResultPrinter):
         warnings = [
             text for text in non_problem_warnings(document) if text not in known and not self._is_on_screen(text)
         ]
-        problems = [self._reword_missed_target(one, document) for one in problems]
+        problems = [self._reword_missed_rate_warning(one, document) for one in problems]
         if document.capacity is not None:
             show(render_notices(problems, warnings))
             click.echo("\n" * bool(problems) + "\n".join(capacity_report_lines(document)))
@@ -217,7 +217,7 @@ class MachineReadablePrinter(ResultPrinter):
     def _print_header_once(self) -> None:
         if not self._header_printed:
             self._header_printed = True
-            self._echo(properties_lines(self._job.display_properties(include_defaults=self._verbose)))
+            self._print_info_lines(properties_lines(self._job.display_properties(include_defaults=self._verbose)))
 
     def progress(self, progress: Progress) -> None:
         # A script error may end the run before its first result.
@@ -225,7 +225,7 @@ class MachineReadablePrinter(ResultPrinter):
             self._print_header_once()
         super().progress(progress)
 
-    def print_invalid_result(self, document: Document) -> None:
+    def print_after_script_error(self, document: Document) -> None:
         """Print the metrics of a job that failed because of a bug in the scenario script.
 
         They are printed in only two cases: the user chose an output format, or the run finished and some operations
@@ -251,7 +251,7 @@ class MachineReadablePrinter(ResultPrinter):
         show = self._job.settings.shown_latency
         self._print_header_once()
         if document.capacity is not None:
-            self._echo(capacity_report_lines(document))
+            self._print_info_lines(capacity_report_lines(document))
             return
         for phase in document.phases:
             self._print_metrics(phase)
@@ -264,9 +264,9 @@ class MachineReadablePrinter(ResultPrinter):
                 click.echo(wrap_for_terminal(f"{label:{len(title) + 1}} {text}", sys.stderr), err=True)
 
     def _print_metrics(self, phase: Summary) -> None:
-        self._echo(finished_banner(phase))
+        self._print_info_lines(finished_banner(phase))
         if self._outputs.summary and not self._outputs.tables_file:
             click.echo(format_final_metrics(self._outputs, phase, self._job.settings.shown_latency), nl=False)
 
-    def _echo(self, lines: list[str]) -> None:
+    def _print_info_lines(self, lines: list[str]) -> None:
         click.echo("\n".join(lines), err=self._job.outputs.stdout_is_data)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 __all__ = ["exit_immediately", "ignore_first_interrupt", "sigterm_as_interrupt"]
 
-SHOW_CURSOR = b"\x1b[?25h\n"
+SHOW_CURSOR_SEQUENCE = b"\x1b[?25h\n"
 
 
 @contextmanager
@@ -55,5 +55,5 @@ def ignore_first_interrupt() -> Iterator[None]:
 def exit_immediately() -> None:
     """Exit the process immediately, after restoring the cursor that the live status line has hidden."""
     if os.isatty(2) and select.select([], [2], [], 0)[1]:  # writing to a paused terminal would block
-        os.write(2, SHOW_CURSOR)
+        os.write(2, SHOW_CURSOR_SEQUENCE)
     os._exit(Interrupted.exit_code)
