@@ -12,7 +12,7 @@ import pytest
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.cleanup import clean
 from ycsbpy.cluster.host import DATA_LOCK, Host, ParentProcess, _lock_data_dir
-from ycsbpy.cluster.marker_file import MARKER_FILE, read_marker
+from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME, read_data_dir_topology
 from ycsbpy.cluster.topology import Instance, Phase, Role, Spec, Topology
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.child import ProcessSupervisor
@@ -46,7 +46,7 @@ def stopped(data: Path, state: Topology = STOPPED, marker: object = STOPPED.to_j
     """A playground that has stopped, with its data in ``data``."""
     home = statedir.create_playground_dir(Spec(tag="t1"))
     home.write_topology(replace(state, data_dir=str(data)))
-    (data / MARKER_FILE).write_text(json.dumps(marker))
+    (data / TOPOLOGY_FILE_NAME).write_text(json.dumps(marker))
     return home
 
 
@@ -57,7 +57,7 @@ def files(folder: Path) -> set[str]:
 def test_its_own_folders_go_and_others_stay(data: Path) -> None:
     clean(stopped(data), print)
     assert files(data.parent) == {"data/tikv-9/file", "lib-2/file"}
-    assert not (data / MARKER_FILE).exists()
+    assert not (data / TOPOLOGY_FILE_NAME).exists()
     assert statedir.list_playgrounds() == []
 
 
@@ -67,7 +67,7 @@ def test_a_name_that_no_process_has_is_refused(name: str, data: Path) -> None:
     marker["instances"][1]["name"] = name
     home = stopped(data, marker=marker)
     with pytest.raises(ClusterError, match=r"playground\.json cannot be used: .* is not the name of a tikv process"):
-        read_marker(data)
+        read_data_dir_topology(data)
     said: list[str] = []
     clean(home, said.append)
     assert files(data.parent) == {f"data/{one}/file" for one in ("pd-0", "tikv-0", "tikv-9")} | {"lib-2/file"}
@@ -90,7 +90,7 @@ def test_data_that_another_playground_uses_are_kept(data: Path, monkeypatch: pyt
     with _lock_data_dir(data):
         clean(stopped(data), said.append)
     assert len(files(data)) == 3
-    assert (data / MARKER_FILE).exists()
+    assert (data / TOPOLOGY_FILE_NAME).exists()
     assert f"Data in {data} were kept: another playground uses them" in said
 
 
@@ -106,20 +106,20 @@ def test_links_are_not_followed(data: Path) -> None:
 
 @pytest.mark.parametrize("text", ["{", "[]", "null", "// the user's own\n{}"])
 def test_a_file_of_the_same_name_that_is_not_ours_is_left(text: str, data: Path) -> None:
-    (data / MARKER_FILE).write_text(text)
+    (data / TOPOLOGY_FILE_NAME).write_text(text)
     with pytest.raises(ClusterError, match=r"playground\.json cannot be used"):
-        read_marker(data)
-    assert (data / MARKER_FILE).read_text() == text
+        read_data_dir_topology(data)
+    assert (data / TOPOLOGY_FILE_NAME).read_text() == text
 
 
 def test_a_start_that_fails_keeps_data_whose_state_is_lost(data: Path) -> None:
     home = statedir.create_playground_dir(Spec(tag="t1"))
     home.data_dir.mkdir()
-    (home.data_dir / MARKER_FILE).write_text(json.dumps(STOPPED.to_json()))
+    (home.data_dir / TOPOLOGY_FILE_NAME).write_text(json.dumps(STOPPED.to_json()))
     (home.path / "state.json").write_text("{")
     with ProcessSupervisor() as supervisor:
         Host(Spec(tag="t1"), home, print, ParentProcess())._prepare_data_dir(supervisor)
-    assert (home.data_dir / MARKER_FILE).exists()
+    assert (home.data_dir / TOPOLOGY_FILE_NAME).exists()
 
 
 def test_files_of_an_interrupted_first_start_are_named_and_kept(data: Path) -> None:
@@ -139,7 +139,7 @@ def test_data_are_locked_until_the_processes_have_ended(data: Path, monkeypatch:
     async def end(*_: object) -> None:
         locked.append(statedir.PlaygroundDir(data, DATA_LOCK).is_running())
 
-    monkeypatch.setattr(Host, "_start", start)
+    monkeypatch.setattr(Host, "_start_cluster", start)
     monkeypatch.setattr(Host, "_stop_cluster", end)
     host = Host(Spec(tag="t1"), statedir.create_playground_dir(Spec(tag="t1")), print, ParentProcess())
     with ProcessSupervisor() as supervisor, pytest.raises(ClusterError, match="no start"):

@@ -16,7 +16,7 @@ from ycsbpy.cluster.backends.local_processes import (
     describe_exit_status,
     environment_without_proxies,
 )
-from ycsbpy.cluster.marker_file import read_marker, write_marker
+from ycsbpy.cluster.marker_file import read_data_dir_topology, write_data_dir_topology
 from ycsbpy.cluster.topology import Role, Spec, Topology
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.pd_http import StoreView
@@ -152,12 +152,12 @@ def test_scale_in(made: tuple[Backend, FakeSupervisor, list[str]], tmp_path: Pat
 def started(data: Path, backend: Backend) -> Topology:
     """The playground after its first start, as its host writes it."""
     topology = Topology("t1", "test", instances=tuple(backend.instances()))
-    write_marker(data, topology)
+    write_data_dir_topology(data, topology)
     return topology
 
 
 def names(data: Path) -> list[str]:
-    topology = read_marker(data)
+    topology = read_data_dir_topology(data)
     assert topology is not None
     return [instance.name for instance in topology.instances]
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from processes import reserved_port
 from tornado.httpclient import AsyncHTTPClient
 
-from ycsbpy.cluster.monitor import prometheus_targets, serve_dashboard, write_prometheus
+from ycsbpy.cluster.monitor import prometheus_targets, serve_dashboard, write_prometheus_config
 from ycsbpy.cluster.topology import Instance, Role, Topology
 from ycsbpy.observe.benchmarks import BenchmarkMetrics
 
@@ -26,7 +26,7 @@ def test_targets(tmp_path: Path) -> None:
         {"targets": ["h:1"], "labels": {"job": "pd"}},
         {"targets": ["h:20", "h:21"], "labels": {"job": "tikv"}},
     ]
-    config = write_prometheus(tmp_path / "p", TOPOLOGY)
+    config = write_prometheus_config(tmp_path / "p", TOPOLOGY)
     assert json.dumps(str(tmp_path / "p" / "targets.json")) in config.read_text()
     assert json.loads((tmp_path / "p" / "targets.json").read_text()) == prometheus_targets(TOPOLOGY)
 

@@ -29,7 +29,7 @@ def test_an_owner_is_the_only_one(monkeypatch: pytest.MonkeyPatch) -> None:
     assert not home.is_running()
     with home.lock():
         assert home.is_running()
-        assert statedir.find_running() == statedir.find_running("t1") == home
+        assert statedir.find_running_playground() == statedir.find_running_playground("t1") == home
         home.write_topology(statedir.with_current_process(Topology("t1", "minicluster")))
         assert (home.path / "state.json").stat().st_mode & 0o777 == 0o600
         with pytest.raises(statedir.AlreadyRunningError):
@@ -46,20 +46,20 @@ def test_an_owner_is_the_only_one(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_which_one() -> None:
     with pytest.raises(ClusterError, match="no playground is running"):
-        statedir.find_running()
+        statedir.find_running_playground()
     with pytest.raises(ClusterError, match="playground t1 is not running"):
-        statedir.find_running("t1")
+        statedir.find_running_playground("t1")
     statedir.create_playground_dir(Spec(tag="killed"))
     with pytest.raises(
         ClusterError, match=r"playground killed is not running; its data exist \(see ycsbpy playground ps\)"
     ):
-        statedir.find_running("killed")
+        statedir.find_running_playground("killed")
     with pytest.raises(ClusterError, match=r"no playground is running; data exist for killed \(see ycsbpy play"):
-        statedir.find_running()
+        statedir.find_running_playground()
     one, two = statedir.create_playground_dir(Spec(tag="a")), statedir.create_playground_dir(Spec())
     assert len(two.tag) == 7
     with one.lock(), two.lock(), pytest.raises(UsageError, match=r"several playgrounds are running \("):
-        statedir.find_running()
+        statedir.find_running_playground()
 
 
 @pytest.mark.parametrize("tag", ["..", "a/b", ".hidden", "a b", "x" * 65, "-d", "a\n"])
@@ -78,8 +78,8 @@ def test_an_unreadable_state_is_ignored(text: str) -> None:
 
 def test_a_file_is_replaced_or_left(tmp_path: Path) -> None:
     path = tmp_path / "f"
-    statedir.replace_file(path, "1")
+    statedir.write_file_atomically(path, "1")
     with pytest.raises(TypeError):
-        statedir.replace_file(path, 2)  # type: ignore[arg-type]
+        statedir.write_file_atomically(path, 2)  # type: ignore[arg-type]
     assert path.read_text() == "1"
     assert [one.name for one in tmp_path.iterdir()] == ["f"]

@@ -18,11 +18,11 @@ from ycsbpy.cluster.backends.base import BackendContext
 from ycsbpy.cluster.backends.tiup import (
     TiupBackend,
     _guess_store_addresses,
-    _process_flags,
-    command_body,
+    _read_command_line_flags,
+    build_command_json,
     new_output_lines,
-    parse_display,
     parse_endpoints,
+    parse_process_table,
 )
 from ycsbpy.cluster.ports import PortRegistry
 from ycsbpy.cluster.topology import Instance, Role, Spec
@@ -52,12 +52,12 @@ def test_what_tiup_says_is_passed_on_line_by_line() -> None:
 
 def test_display() -> None:
     text = "Pid    Role  Uptime\n---    ----  ------\n84518  pd    35m22.929404512s\n84519  tikv  exit status 1\n"
-    assert parse_display(text) == [(84518, "pd", "35m22.929404512s"), (84519, "tikv", "exit status 1")]
-    assert parse_display("no playground running") == []
+    assert parse_process_table(text) == [(84518, "pd", "35m22.929404512s"), (84519, "tikv", "exit status 1")]
+    assert parse_process_table("no playground running") == []
 
 
 def test_commands() -> None:
-    assert command_body("scale-out", ComponentID="tikv", Num=1) == {
+    assert build_command_json("scale-out", ComponentID="tikv", Num=1) == {
         "CommandType": "scale-out", "PID": 0, "ComponentID": "tikv", "Num": 1,
     }  # fmt: skip
 
@@ -82,10 +82,12 @@ def test_flags_of_a_process(proc: bool, tmp_path: Path, monkeypatch: pytest.Monk
         monkeypatch.setattr(reaper, "PROC", tmp_path)
     command = [sys.executable, "-c", "input()", "--addr=127.0.0.1:20160", "--data-dir=/a b/tikv-0/data"]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as child:
-        assert until(lambda: bool(_process_flags(child.pid)))  # the system shows them a moment after the start
-        assert _process_flags(child.pid) == {"--addr": "127.0.0.1:20160", "--data-dir": "/a b/tikv-0/data"}
+        assert until(
+            lambda: bool(_read_command_line_flags(child.pid))
+        )  # the system shows them a moment after the start
+        assert _read_command_line_flags(child.pid) == {"--addr": "127.0.0.1:20160", "--data-dir": "/a b/tikv-0/data"}
         child.kill()
-    assert _process_flags(child.pid) == {}
+    assert _read_command_line_flags(child.pid) == {}
 
 
 @pytest.fixture

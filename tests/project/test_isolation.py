@@ -14,19 +14,19 @@ from pathlib import Path
 import pytest
 
 from ycsbpy.cluster.locate import ClusterSource, locate
-from ycsbpy.cluster.ports import default_port
+from ycsbpy.cluster.ports import with_port_offset
 from ycsbpy.config.user_folders import config_folder, state_folder
 from ycsbpy.errors import UsageError
 
 
 def test_no_cluster_of_the_user_is_used() -> None:
-    assert default_port(2379) != 2379
+    assert with_port_offset(2379) != 2379
     located = asyncio.run(locate([]))
     assert located.kind is ClusterSource.EMBEDDED
     with pytest.raises(ConnectionRefusedError):
-        socket.create_connection(("127.0.0.1", default_port(2379)), 5)
+        socket.create_connection(("127.0.0.1", with_port_offset(2379)), 5)
     with pytest.raises(OSError, match="in use"):
-        socket.create_server(("127.0.0.1", default_port(2379)))
+        socket.create_server(("127.0.0.1", with_port_offset(2379)))
 
 
 def test_no_folder_of_the_user_is_used() -> None:
@@ -58,4 +58,4 @@ signal.raise_signal(signal.SIGINT)
 def test_an_invalid_offset(offset: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("YCSBPY_PORT_OFFSET", offset)
     with pytest.raises(UsageError, match="YCSBPY_PORT_OFFSET"):
-        default_port(2379)
+        with_port_offset(2379)

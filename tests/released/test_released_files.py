@@ -10,7 +10,7 @@ from releases import RELEASED, RELEASES, unpacked
 from ycsbpy import make_config, read_document, write_document
 from ycsbpy.cli.app import app
 from ycsbpy.cluster import statedir
-from ycsbpy.cluster.marker_file import read_marker
+from ycsbpy.cluster.marker_file import read_data_dir_topology
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.formats import Format
 from ycsbpy.jobs.strict_checks import workload_from_write_logs
@@ -151,5 +151,5 @@ def test_a_newer_playground_is_left_alone(tmp_path, monkeypatch):
     assert "use a newer ycsbpy" in command("playground", "--tag", "new", exit_code=2)
     assert "use a newer ycsbpy" in command("clean", "new", exit_code=2)
     with pytest.raises(NotSupportedError, match="has version 2"):
-        read_marker(folder)
+        read_data_dir_topology(folder)
     assert [path.read_text() for path in folder.iterdir()] == ['{"version": 2}'] * 2

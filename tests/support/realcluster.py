@@ -51,7 +51,7 @@ def has_real_programs() -> bool:
 
 needs_real_programs = pytest.mark.skipif(bool(missing_programs()), reason=f"it needs a real TiKV: {missing_programs()}")
 
-FEW_FILES = {name: server_config.TIKV_CONFIG[name] for name in ("rocksdb", "raftdb")}
+FEW_FILES = {name: server_config.DEFAULT_TIKV_CONFIG[name] for name in ("rocksdb", "raftdb")}
 UP_S = 120.0
 """The time limit for starting the cluster. The elections of a real TiKV take ten to twenty seconds."""
 

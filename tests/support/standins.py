@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster.ports import default_port, is_port_free
+from ycsbpy.cluster.ports import is_port_free, with_port_offset
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -236,7 +236,7 @@ for instance in reversed(instances):
 
 def free_port() -> int:
     """Return the first of 30 consecutive free ports. They are reserved for this process (see ``conftest.py``)."""
-    first = default_port(2379) + 20
+    first = with_port_offset(2379) + 20
     for base in range(first, first + 210, 30):
         if all(is_port_free("127.0.0.1", port) for port in range(base, base + 30)):
             return base

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.cluster import control, statedir
 from ycsbpy.cluster.host import DATA_LOCK
-from ycsbpy.cluster.marker_file import MARKER_FILE, read_marker
+from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME, read_data_dir_topology
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.processes import reaper
 
@@ -37,11 +37,11 @@ def clean(
 
     Raises ``ClusterError`` if it cannot be stopped.
     """
-    home.check_version()
+    home.reject_newer_format()
     topology = home.read_topology()
     if home.is_running():
         notify(f"Stop playground {home.tag}" + (f", pid: {topology.pid}" if topology is not None else ""))
-        _stop(home, topology, stop_timeout_s)
+        _stop_or_kill_playground(home, topology, stop_timeout_s)
         topology = home.read_topology() or topology
     if not home.path.exists():  # a playground without a tag removes its own folder when it stops
         notify(f"Clean playground {home.tag}, directory: {home.path}")
@@ -51,8 +51,8 @@ def clean(
             for instance in surviving_processes(topology):
                 notify(f"Kill instance of `{instance.role}`, pid: {instance.pid}")
                 reaper.signal_process(instance.pid, instance.start)
-            _clean_backend(topology, notify)
-            _clean_data(home, topology, notify)
+            _remove_backend_files(topology, notify)
+            _remove_external_data_dir(home, topology, notify)
         home.remove()
         notify(f"Clean playground {home.tag}, directory: {home.path}")
 
@@ -68,7 +68,7 @@ def surviving_processes(topology: Topology) -> list[Instance]:
     ]
 
 
-def _stop(home: statedir.PlaygroundDir, topology: Topology | None, stop_timeout_s: float) -> None:
+def _stop_or_kill_playground(home: statedir.PlaygroundDir, topology: Topology | None, stop_timeout_s: float) -> None:
     try:
         control.stop(home, stop_timeout_s)
     except ClusterError:
@@ -82,19 +82,19 @@ def _stop(home: statedir.PlaygroundDir, topology: Topology | None, stop_timeout_
             time.sleep(0.05)
 
 
-def _clean_backend(topology: Topology, notify: Callable[[str], None]) -> None:
+def _remove_backend_files(topology: Topology, notify: Callable[[str], None]) -> None:
     if topology.backend == "tiup":
         from ycsbpy.cluster.backends.tiup import remove_tiup_data
 
         remove_tiup_data(topology, notify)
 
 
-def _clean_data(home: statedir.PlaygroundDir, topology: Topology, notify: Callable[[str], None]) -> None:
+def _remove_external_data_dir(home: statedir.PlaygroundDir, topology: Topology, notify: Callable[[str], None]) -> None:
     data = Path(topology.data_dir)
     if not topology.data_dir or data == home.data_dir or not data.exists():
         return
     try:
-        stored = read_marker(data)
+        stored = read_data_dir_topology(data)
     except YcsbpyError as error:
         notify(f"Data in {data} were kept: {error}")
         return
@@ -107,7 +107,7 @@ def _clean_data(home: statedir.PlaygroundDir, topology: Topology, notify: Callab
         with statedir.PlaygroundDir(data, DATA_LOCK).lock():
             for name in {instance.name for instance in (*stored.instances, *topology.instances)}:
                 shutil.rmtree(data / name, ignore_errors=True)  # rmtree does not follow symbolic links
-            for name in (MARKER_FILE, DATA_LOCK):
+            for name in (TOPOLOGY_FILE_NAME, DATA_LOCK):
                 (data / name).unlink(missing_ok=True)
     except statedir.AlreadyRunningError:
         notify(f"Data in {data} were kept: another playground uses them")

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.statedir import PlaygroundDir
 
-__all__ = ["CommandHandler", "ControlServer", "dumps", "send_command", "stop"]
+__all__ = ["CommandHandler", "ControlServer", "send_command", "stop", "to_json_line"]
 
 MAX_SOCKET_PATH_BYTES = 100
 MAX_LINE_BYTES = 1 << 24
@@ -37,7 +37,7 @@ CommandHandler = "Callable[[str, Mapping[str, Any], Callable[[str], None]], Awai
 """Runs a command: takes its name, its arguments and a function that receives progress lines; returns a JSON value."""
 
 
-def dumps(value: Any) -> str:
+def to_json_line(value: Any) -> str:
     """Serialize a value as compact, single-line JSON."""
     return json.dumps(value, separators=(",", ":"))
 
@@ -58,7 +58,7 @@ def send_command(
     try:
         with _connect(home) as connection, connection.makefile("rb") as responses:
             connection.settimeout(timeout_s)
-            connection.sendall(dumps({"do": command, **arguments}).encode() + b"\n")
+            connection.sendall(to_json_line({"do": command, **arguments}).encode() + b"\n")
             for text in iter(lambda: responses.readline(MAX_LINE_BYTES), b""):
                 response = json.loads(text)
                 if "message" in response:
@@ -109,13 +109,13 @@ def _connect(home: PlaygroundDir) -> Iterator[socket.socket]:
 @contextlib.contextmanager
 def _socket_path(home: PlaygroundDir) -> Iterator[str]:
     """Yield a path to the control socket that fits the length limit of Unix socket paths."""
-    path = str(home.socket)
+    path = str(home.socket_path)
     if len(os.fsencode(path)) <= MAX_SOCKET_PATH_BYTES:
         yield path
         return
     folder = os.open(home.path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
-        yield f"/proc/self/fd/{folder}/{home.socket.name}"
+        yield f"/proc/self/fd/{folder}/{home.socket_path.name}"
     finally:
         os.close(folder)
 
@@ -130,22 +130,22 @@ class ControlServer:
         self._handler_tasks: set[asyncio.Task[None]] = set()
 
     async def __aenter__(self) -> None:
-        self._home.socket.unlink(missing_ok=True)
+        self._home.socket_path.unlink(missing_ok=True)
         listener = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
         try:
             with _socket_path(self._home) as path:
                 listener.bind(path)
-            self._home.socket.chmod(0o600)  # nobody could connect before this: the folder has mode 0700
+            self._home.socket_path.chmod(0o600)  # nobody could connect before this: the folder has mode 0700
             listener.listen(16)
         except OSError as error:
             listener.close()
-            raise ClusterError(f"cannot listen on {self._home.socket}: {error.strerror}") from None
+            raise ClusterError(f"cannot listen on {self._home.socket_path}: {error.strerror}") from None
         self._server = await asyncio.start_unix_server(self._handle_connection, sock=listener, limit=MAX_LINE_BYTES)
 
     async def __aexit__(self, *_exc: object) -> None:
         assert self._server is not None
         self._server.close()
-        self._home.socket.unlink(missing_ok=True)
+        self._home.socket_path.unlink(missing_ok=True)
         if self._handler_tasks:  # allow time to send the response to a "stop" command
             await asyncio.wait(self._handler_tasks, timeout=1.0)
         for task in self._handler_tasks:
@@ -166,7 +166,7 @@ class ControlServer:
     async def _handle_request(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         def send(value: Mapping[str, Any]) -> None:
             if not writer.is_closing():
-                writer.write(dumps(value).encode() + b"\n")
+                writer.write(to_json_line(value).encode() + b"\n")
 
         text = await reader.readline()
         try:

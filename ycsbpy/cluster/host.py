@@ -29,10 +29,10 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster import backends, monitor, statedir
 from ycsbpy.cluster.backends.base import BackendContext
-from ycsbpy.cluster.control import ControlServer, dumps
+from ycsbpy.cluster.control import ControlServer, to_json_line
 from ycsbpy.cluster.logs import save_logs
-from ycsbpy.cluster.marker_file import read_marker, write_marker
-from ycsbpy.cluster.ports import PortRegistry, default_port
+from ycsbpy.cluster.marker_file import read_data_dir_topology, write_data_dir_topology
+from ycsbpy.cluster.ports import PortRegistry, with_port_offset
 from ycsbpy.cluster.topology import Display, Instance, Phase, Role, Row, Spec, Topology
 from ycsbpy.errors import ClusterError, Interrupted, UsageError, YcsbpyError
 from ycsbpy.observe.benchmarks import BenchmarkMetrics
@@ -80,7 +80,7 @@ class ParentProcess:
         if self.ready_fd is None:
             return
         with contextlib.suppress(OSError):  # the owner has ended
-            os.write(self.ready_fd, dumps(line).encode() + b"\n")
+            os.write(self.ready_fd, to_json_line(line).encode() + b"\n")
         if "ready" in line:
             os.close(self.ready_fd)
             self.ready_fd = None
@@ -136,11 +136,11 @@ class Host:
         ):
             self._supervisor = supervisor
             with contextlib.suppress(FileNotFoundError):
-                self._home.socket.unlink()
+                self._home.socket_path.unlink()
             previous_topology, data_dir = self._prepare_data_dir(supervisor)
             async with ControlServer(self._home, self._handle_command):
                 if self._keeps_data:
-                    supervisor.remove_on_exit(self._home.socket)
+                    supervisor.remove_on_exit(self._home.socket_path)
                 await self._run_cluster(supervisor, previous_topology, data_dir)
             self._write_final_state(data_dir)
 
@@ -158,7 +158,7 @@ class Host:
             Path(last.data_dir) if last is not None and last.keeps_data and last.data_dir else self._home.data_dir
         )
         data_dir = (self._spec.data_dir or elsewhere).absolute()
-        previous_topology = read_marker(data_dir)
+        previous_topology = read_data_dir_topology(data_dir)
         new = not data_dir.exists()
         make_writable(data_dir)
         if (
@@ -195,7 +195,7 @@ class Host:
                 stack.callback(ports.release)
                 stack.push_async_callback(self._stop_cluster, supervisor)  # before another playground can use the data
                 try:
-                    await self._start(supervisor, previous_topology, data_dir, ports, stack)
+                    await self._start_cluster(supervisor, previous_topology, data_dir, ports, stack)
                     await self._monitor_processes(data_dir)
                 except YcsbpyError:
                     if self._stopping.is_set() and self._topology.phase is not Phase.RUNNING:
@@ -204,7 +204,7 @@ class Host:
                         save_logs(data_dir, self._topology.instances, self._owner.failure_logs)
                     raise
 
-    async def _start(
+    async def _start_cluster(
         self,
         supervisor: ProcessSupervisor,
         previous_topology: Topology | None,
@@ -230,7 +230,7 @@ class Host:
             self._spec.monitor and previous_topology is not None and previous_topology.dashboard
         ):  # if it is in use, nothing is started
             previous = int(previous_topology.dashboard.rpartition(":")[2].partition("/")[0])
-            port = ports.reserve("the dashboard", self._spec.host, default_port(DASHBOARD_PORT), previous=previous)
+            port = ports.reserve("the dashboard", self._spec.host, with_port_offset(DASHBOARD_PORT), previous=previous)
         began = time.monotonic()
         async with self._backend_lock:
             if not self._stopping.is_set():
@@ -239,15 +239,15 @@ class Host:
             raise ClusterError("stopped")
         self._topology = replace(self._topology, endpoints=tuple(self._backend.endpoints))
         if self._spec.monitor:
-            port = port or ports.reserve("the dashboard", self._spec.host, default_port(DASHBOARD_PORT))
+            port = port or ports.reserve("the dashboard", self._spec.host, with_port_offset(DASHBOARD_PORT))
             site_address = await stack.enter_async_context(
                 monitor.serve_dashboard(self._spec.host, port, lambda: self._topology, self._benchmarks)
             )
             self._topology = replace(self._topology, dashboard=site_address)
         self._topology = replace(self._topology, phase=Phase.RUNNING)
-        self._publish_topology(data_dir)
+        self._save_topology(data_dir)
         self._cancel_data_cleanup()  # before announcing that the playground is ready
-        self._notify_ready(time.monotonic() - began)
+        self._print_ready_message(time.monotonic() - began)
         self._owner.send({"ready": self._topology.to_json()})
 
     async def _monitor_processes(self, data_dir: Path) -> None:
@@ -262,7 +262,7 @@ class Host:
             async with self._backend_lock:
                 await asyncio.to_thread(self._backend.check_processes)
                 try:
-                    self._publish_topology(data_dir)
+                    self._save_topology(data_dir)
                 except ClusterError as error:  # for example a full disk; the cluster itself is not affected
                     self._notify(str(error))
             if self._topology.instances and all(instance.ended for instance in self._topology.instances):
@@ -321,7 +321,7 @@ class Host:
 
     async def _scale_out(self, arguments: Mapping[str, Any], notify: Callable[[str], None]) -> list[dict[str, Any]]:
         assert self._backend is not None
-        kv = _integer_argument(arguments, "kv")
+        kv = _get_integer_argument(arguments, "kv")
         if kv < 1:
             raise UsageError(f"the number of stores to add must be at least 1, not {kv}")
         async with self._backend_lock:
@@ -330,16 +330,18 @@ class Host:
                 added = await asyncio.to_thread(self._backend.scale_out, kv)
             finally:
                 if not self._stopping.is_set():
-                    self._publish_topology(Path(self._topology.data_dir))
+                    self._save_topology(Path(self._topology.data_dir))
                     self._cancel_data_cleanup()
         return [instance.to_json() for instance in added]
 
     async def _scale_in(self, arguments: Mapping[str, Any], notify: Callable[[str], None]) -> str:
         assert self._backend is not None
-        instance = self._find_instance(_integer_argument(arguments, "pid"), _integer_argument(arguments, "store"))
+        instance = self._find_instance(
+            _get_integer_argument(arguments, "pid"), _get_integer_argument(arguments, "store")
+        )
         async with self._backend_lock:
             reply = await asyncio.to_thread(self._backend.scale_in, instance)
-        wait_s = _number_argument(arguments, "wait_s")
+        wait_s = _get_number_argument(arguments, "wait_s")
         deadline = time.monotonic() + wait_s
         if wait_s:
             notify(reply)
@@ -352,12 +354,12 @@ class Host:
     async def _restart_store(self, arguments: Mapping[str, Any], _notify: Callable[[str], None]) -> dict[str, Any]:
         assert self._backend is not None
         instance, down_s = (
-            self._find_instance(0, _integer_argument(arguments, "store")),
-            _number_argument(arguments, "down_s"),
+            self._find_instance(0, _get_integer_argument(arguments, "store")),
+            _get_number_argument(arguments, "down_s"),
         )
         async with self._backend_lock:
             started = await asyncio.to_thread(self._backend.restart_store, instance, down_s)
-            self._publish_topology(Path(self._topology.data_dir))
+            self._save_topology(Path(self._topology.data_dir))
         return started.to_json()
 
     def _find_instance(self, pid: int, store: int) -> Instance:
@@ -377,7 +379,7 @@ class Host:
                 views = await asyncio.to_thread(PdHttp(topology.endpoints, 2.0).stores)
             except ClusterError as error:
                 problem = str(error)
-        return Display(topology, tuple(_display_rows(instances, views, time.time())), problem)
+        return Display(topology, tuple(_build_process_rows(instances, views, time.time())), problem)
 
     # ---- internals ----
 
@@ -388,22 +390,22 @@ class Host:
         """
         if self._keeps_data:
             self._supervisor.keep_files()
-            self._supervisor.remove_on_exit(self._home.socket)
+            self._supervisor.remove_on_exit(self._home.socket_path)
 
-    def _publish_topology(self, data_dir: Path) -> None:
+    def _save_topology(self, data_dir: Path) -> None:
         """Save the current list of processes to the state file and the data folder, if the list has changed."""
         assert self._backend is not None
         topology = replace(self._topology, instances=tuple(self._backend.instances()))
         if self._spec.monitor:
-            config = monitor.write_prometheus(self._home.path / "prometheus", topology)
+            config = monitor.write_prometheus_config(self._home.path / "prometheus", topology)
             topology = replace(topology, prometheus=str(config))
-        if topology == self._topology and read_marker(data_dir) == topology:
+        if topology == self._topology and read_data_dir_topology(data_dir) == topology:
             return
         self._topology = topology
         self._home.write_topology(topology)
-        write_marker(data_dir, topology)
+        write_data_dir_topology(data_dir, topology)
 
-    def _notify_ready(self, seconds: float) -> None:
+    def _print_ready_message(self, seconds: float) -> None:
         count = sum(not store.leaving for store in self._topology.stores)
         self._notify(f"{format_count(count, 'store')} Up, every Region has a leader ({seconds:.1f} s)")
         self._notify(f"PD Endpoints:   {','.join(self._topology.endpoints)}")
@@ -430,7 +432,7 @@ class Host:
             self._request_stop()
 
 
-def _display_rows(instances: Sequence[Instance], views: Sequence[StoreView], now: float) -> Iterator[Row]:
+def _build_process_rows(instances: Sequence[Instance], views: Sequence[StoreView], now: float) -> Iterator[Row]:
     by_address = {view.address: view for view in views}
     for instance in instances:
         view = by_address.get(instance.address) if instance.role is Role.TIKV else None
@@ -449,15 +451,15 @@ def _display_rows(instances: Sequence[Instance], views: Sequence[StoreView], now
         )
 
 
-def _number_argument(arguments: Mapping[str, Any], name: str) -> float:
+def _get_number_argument(arguments: Mapping[str, Any], name: str) -> float:
     value = arguments.get(name, 0)
     if not isinstance(value, int | float) or not math.isfinite(value):
         raise UsageError(f"{name} must be a number, not {value!r}")
     return value
 
 
-def _integer_argument(arguments: Mapping[str, Any], name: str) -> int:
-    value = _number_argument(arguments, name)
+def _get_integer_argument(arguments: Mapping[str, Any], name: str) -> int:
+    value = _get_number_argument(arguments, name)
     if value != int(value):
         raise UsageError(f"{name} must be a whole number, not {value}")
     return int(value)

@@ -15,7 +15,7 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.cluster.ports import default_port
+from ycsbpy.cluster.ports import with_port_offset
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.observe.grpc_channel import describe_rpc_error, open_channel
 
@@ -100,7 +100,7 @@ def running_playground() -> LocatedCluster | None:
         info = probe_pd(topology.endpoints, RESPONSE_TIMEOUT_S)
     except ClusterError as error:
         raise ClusterError(f"the playground {tag} ({topology.backend}) is running, but {error}") from None
-    located = _located_cluster(
+    located = _make_located_cluster(
         ClusterSource.PLAYGROUND, topology.endpoints, info, f"using the playground {tag} (PD {info.leader})"
     )
     return dataclasses.replace(located, info={**located.info, "playground": tag, "backend": topology.backend})
@@ -123,13 +123,13 @@ async def locate(
     """
     if pd:
         info = await asyncio.to_thread(probe_pd, pd, RESPONSE_TIMEOUT_S, tls)
-        return _located_cluster(ClusterSource.GIVEN, pd, info, f"PD at {','.join(pd)}")
+        return _make_located_cluster(ClusterSource.GIVEN, pd, info, f"PD at {','.join(pd)}")
     if tls is not None:
         raise UsageError("TLS needs the address of a cluster: add --pd HOST:PORT")
     located = await asyncio.to_thread(playground)
     if located is not None:
         return located
-    default = default or f"127.0.0.1:{default_port(DEFAULT_PD_PORT)}"
+    default = default or f"127.0.0.1:{with_port_offset(DEFAULT_PD_PORT)}"
     reason = f"no --pd given and nothing at {default}"
     if await asyncio.to_thread(_is_listening, default, CONNECT_TIMEOUT_S):
         try:
@@ -139,11 +139,11 @@ async def locate(
         except ClusterError:
             reason = f"no --pd given and no PD responds at {default}"
         else:
-            return _located_cluster(ClusterSource.FOUND, [default], info, f"using the PD at {default}")
+            return _make_located_cluster(ClusterSource.FOUND, [default], info, f"using the PD at {default}")
     return LocatedCluster(ClusterSource.EMBEDDED, (), reason)
 
 
-def _located_cluster(kind: ClusterSource, endpoints: Sequence[str], info: PdInfo, reason: str) -> LocatedCluster:
+def _make_located_cluster(kind: ClusterSource, endpoints: Sequence[str], info: PdInfo, reason: str) -> LocatedCluster:
     facts = {"cluster_id": info.cluster_id, "version": info.version}
     return LocatedCluster(kind, tuple(endpoints), reason, facts)
 

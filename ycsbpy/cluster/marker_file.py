@@ -11,7 +11,7 @@ import json
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster.statedir import FOLDER_FORMAT, replace_file
+from ycsbpy.cluster.statedir import STATE_FILE_FORMAT, write_file_atomically
 from ycsbpy.cluster.topology import Topology
 from ycsbpy.errors import ClusterError
 
@@ -20,19 +20,19 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.topology import Instance
 
-__all__ = ["MARKER_FILE", "add_store", "read_marker", "write_marker"]
+__all__ = ["TOPOLOGY_FILE_NAME", "read_data_dir_topology", "record_new_store", "write_data_dir_topology"]
 
-MARKER_FILE = "playground.json"
+TOPOLOGY_FILE_NAME = "playground.json"
 
 
-def read_marker(folder: Path) -> Topology | None:
+def read_data_dir_topology(folder: Path) -> Topology | None:
     """Read the topology from a data folder's ``playground.json``, or return ``None`` if the file is missing.
 
     Raises ``ClusterError`` if the file is invalid, and ``UsageError`` if a newer ycsbpy wrote it.
     """
     try:
-        stored = json.loads((folder / MARKER_FILE).read_text())
-        FOLDER_FORMAT.check_version(stored, str(folder))
+        stored = json.loads((folder / TOPOLOGY_FILE_NAME).read_text())
+        STATE_FILE_FORMAT.check_version(stored, str(folder))
         return Topology.from_json(stored)
     except FileNotFoundError:
         return None
@@ -42,23 +42,25 @@ def read_marker(folder: Path) -> Topology | None:
         reason = str(error)
     except (KeyError, TypeError, AttributeError):
         reason = "it does not describe a playground"
-    raise ClusterError(f"{folder / MARKER_FILE} cannot be used: {reason}") from None
+    raise ClusterError(f"{folder / TOPOLOGY_FILE_NAME} cannot be used: {reason}") from None
 
 
-def write_marker(folder: Path, topology: Topology) -> None:
+def write_data_dir_topology(folder: Path, topology: Topology) -> None:
     """Write the topology to a data folder's ``playground.json``. Raises ``ClusterError`` if that fails."""
     try:
-        replace_file(folder / MARKER_FILE, json.dumps(FOLDER_FORMAT.version_field | topology.to_json()))
+        write_file_atomically(
+            folder / TOPOLOGY_FILE_NAME, json.dumps(STATE_FILE_FORMAT.version_field | topology.to_json())
+        )
     except OSError as error:
         raise ClusterError(f"cannot write in {folder}: {error.strerror}") from None
 
 
-def add_store(folder: Path, store: Instance) -> None:
+def record_new_store(folder: Path, store: Instance) -> None:
     """Add a new store to a data folder's ``playground.json`` before the store starts.
 
     If the scale-out is interrupted, the next start of the playground still includes the store. Does nothing during the
     playground's first start, when the file does not exist yet.
     """
-    topology = read_marker(folder)
+    topology = read_data_dir_topology(folder)
     if topology is not None:
-        write_marker(folder, replace(topology, instances=(*topology.instances, store)))
+        write_data_dir_topology(folder, replace(topology, instances=(*topology.instances, store)))

@@ -10,7 +10,7 @@ import contextlib
 import json
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.cluster.statedir import replace_file
+from ycsbpy.cluster.statedir import write_file_atomically
 from ycsbpy.cluster.topology import Role
 from ycsbpy.errors import ClusterError
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.topology import Topology
     from ycsbpy.observe.benchmarks import BenchmarkMetrics
 
-__all__ = ["prometheus_targets", "serve_dashboard", "write_prometheus"]
+__all__ = ["prometheus_targets", "serve_dashboard", "write_prometheus_config"]
 
 SCRAPE_INTERVAL = "15s"
 
@@ -40,14 +40,14 @@ def prometheus_targets(topology: Topology) -> list[dict[str, Any]]:
     return groups
 
 
-def write_prometheus(folder: Path, topology: Topology) -> Path:
+def write_prometheus_config(folder: Path, topology: Topology) -> Path:
     """Write ``prometheus.yml`` and ``targets.json``, and return the former's path. Raises ``ClusterError``."""
     config, targets = folder / "prometheus.yml", folder / "targets.json"
     try:
         folder.mkdir(exist_ok=True, mode=0o700)
         if not config.exists():
-            replace_file(config, _prometheus_config(targets))
-        replace_file(targets, json.dumps(prometheus_targets(topology), indent=2) + "\n")
+            write_file_atomically(config, _prometheus_config(targets))
+        write_file_atomically(targets, json.dumps(prometheus_targets(topology), indent=2) + "\n")
     except OSError as error:
         raise ClusterError(f"cannot write in {folder}: {error.strerror}") from None
     return config

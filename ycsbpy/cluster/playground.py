@@ -58,7 +58,7 @@ class Playground:
 
         Leaving a ``with`` block does not stop an attached playground.
         """
-        home = statedir.find_running(tag)
+        home = statedir.find_running_playground(tag)
         playground = cls(Spec(tag=home.tag), notify=notify)
         playground._home = home
         playground._refresh_topology()
@@ -101,11 +101,11 @@ class Playground:
         command = [
             *[sys.executable, "-P", "-m", "ycsbpy.cluster.host", "--tag", home.tag],
             *["--owner-fd", OWNER_FD, "--ready-fd", READY_FD],
-            *["--spec", control.dumps(spec.to_json())],
+            *["--spec", control.to_json_line(spec.to_json())],
             *(["--failure-logs", str(self._failure_logs)] if self._failure_logs else []),
         ]
         try:
-            self._host = Child("playground", command, home.log, environment=python_environment())
+            self._host = Child("playground", command, home.log_path, environment=python_environment())
             self._home = home
             ready = self._host.wait_ready(spec.wait_s + 30.0, on_message=self._notify)
         except BaseException:  # Ctrl-C included

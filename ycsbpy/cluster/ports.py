@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-__all__ = ["PortRegistry", "default_port", "is_port_free"]
+__all__ = ["PortRegistry", "is_port_free", "with_port_offset"]
 
 PORT_OFFSET_ENV_VAR = "YCSBPY_PORT_OFFSET"
 
@@ -29,7 +29,7 @@ MAX_PORT_ATTEMPTS = 200
 """How many ports above the default are tried before the system chooses any free port."""
 
 
-def default_port(port: int) -> int:
+def with_port_offset(port: int) -> int:
     """Return a program's default ``port`` plus ``YCSBPY_PORT_OFFSET``, if that is set.
 
     With different offsets, several users or test runs on one machine do not use each other's clusters.
@@ -103,14 +103,14 @@ class PortRegistry:
             raise ClusterError(f"cannot write {self._file}: {error.strerror}") from None
         with os.fdopen(handle, "r+") as file:
             fcntl.flock(file, fcntl.LOCK_EX)  # held for milliseconds only
-            reservations = _live_reservations(file.read())
+            reservations = _parse_active_reservations(file.read())
             yield reservations
             file.seek(0)
             file.truncate()
             json.dump({str(port): owner for port, owner in reservations.items()}, file)
 
 
-def _live_reservations(text: str) -> dict[int, tuple[int, str]]:
+def _parse_active_reservations(text: str) -> dict[int, tuple[int, str]]:
     """Parse the port reservations, keeping those of running processes. An invalid file counts as empty."""
     reservations: dict[int, tuple[int, str]] = {}
     with contextlib.suppress(ValueError, TypeError, AttributeError):

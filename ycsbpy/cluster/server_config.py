@@ -46,12 +46,12 @@ __all__ = [
 ]
 
 KIB, MIB, GIB = 1 << 10, 1 << 20, 1 << 30
-SIZE_UNITS = {"": 1, "B": 1} | {
+BYTES_PER_UNIT = {"": 1, "B": 1} | {
     letter + more: KIB**power for power, letter in enumerate("KMGTP", 1) for more in ("", "B", "IB")
 }
 MIN_REGION_BYTES = 4 * KIB
 
-PD_CONFIG: dict[str, Any] = {
+DEFAULT_PD_CONFIG: dict[str, Any] = {
     "schedule": {
         "patrol-region-interval": "100ms",
         "low-space-ratio": 1.0,
@@ -60,7 +60,7 @@ PD_CONFIG: dict[str, Any] = {
     },
     "replication": {"max-replicas": 3},
 }
-TIKV_CONFIG: dict[str, Any] = {
+DEFAULT_TIKV_CONFIG: dict[str, Any] = {
     "rocksdb": {"max-open-files": 256},
     "raftdb": {"max-open-files": 256},
     "storage": {"reserve-space": 0, "reserve-raft-space": 0},
@@ -92,7 +92,7 @@ class ServerLayout:
 def size_in_bytes(text: str) -> int | None:
     """Parse a size in TiKV's format: ``16MB`` and ``16MiB`` are both 16 · 2^20. Return ``None`` if it is invalid."""
     match = re.fullmatch(r"\s*(\d+(?:\.\d+)?)\s*([A-Za-z]*)\s*", text)
-    unit = SIZE_UNITS.get(match[2].upper()) if match else None
+    unit = BYTES_PER_UNIT.get(match[2].upper()) if match else None
     if match is None or unit is None:
         return None
     return int(float(match[1]) * unit)
@@ -149,7 +149,7 @@ def tikv_command(program: Path, layout: ServerLayout, endpoints: tuple[str, ...]
 
 def pd_config(user_config: Mapping[str, Any]) -> dict[str, Any]:
     """Build the content of pd.toml from the playground defaults and the user's settings."""
-    config = merge_configs(PD_CONFIG, user_config)
+    config = merge_configs(DEFAULT_PD_CONFIG, user_config)
     with suppress(TypeError):  # leave it to PD to report a setting of the wrong type
         high_space_ratio = 0.99999 * config["schedule"]["low-space-ratio"]  # must be below low-space-ratio
         config = merge_configs({"schedule": {"high-space-ratio": high_space_ratio}}, config)
@@ -158,7 +158,7 @@ def pd_config(user_config: Mapping[str, Any]) -> dict[str, Any]:
 
 def tikv_config(user_config: Mapping[str, Any], region_split_size: int) -> dict[str, Any]:
     """Build the content of tikv.toml. ``region_split_size`` is in bytes; 0 keeps TiKV's default."""
-    config = merge_configs(TIKV_CONFIG, user_config)
+    config = merge_configs(DEFAULT_TIKV_CONFIG, user_config)
     if not region_split_size:
         return config
     quick = {"raftstore": {"split-region-check-tick-interval": "1s", "pd-heartbeat-tick-interval": "5s"}}

@@ -39,22 +39,22 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 __all__ = [
-    "FOLDER_FORMAT",
+    "STATE_FILE_FORMAT",
     "AlreadyRunningError",
     "PlaygroundDir",
     "boot_id",
     "create_playground_dir",
-    "find_running",
+    "find_running_playground",
     "list_playgrounds",
     "mark_stopped",
     "playgrounds_root",
     "read_json",
-    "replace_file",
     "validate_tag",
     "with_current_process",
+    "write_file_atomically",
 ]
 
-FOLDER_FORMAT = Format("playground folder")
+STATE_FILE_FORMAT = Format("playground folder")
 TAG_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 LOCK_TRIES, LOCK_PAUSE_S = 40, 0.05
 """The number of attempts to lock a playground's folder, and the pause between them.
@@ -89,7 +89,7 @@ def with_current_process(topology: Topology) -> Topology:
     return replace(topology, pid=pid, start=reaper.start_time(pid), boot_id=boot_id(), started_at=time.time())
 
 
-def replace_file(path: Path, text: str) -> None:
+def write_file_atomically(path: Path, text: str) -> None:
     """Replace a file atomically, readable by its owner only. Raises ``OSError``."""
     new = path.with_name(f".{path.name}.{os.getpid()}")
     handle = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC | os.O_NOFOLLOW, 0o600)
@@ -127,12 +127,12 @@ class PlaygroundDir:
         return self.path.name
 
     @property
-    def socket(self) -> Path:
+    def socket_path(self) -> Path:
         """The path of the host process's control socket."""
         return self.path / "control.sock"
 
     @property
-    def log(self) -> Path:
+    def log_path(self) -> Path:
         """The path of the log file of a playground that runs in the background."""
         return self.path / "playground.log"
 
@@ -148,16 +148,17 @@ class PlaygroundDir:
         except (KeyError, TypeError, ValueError, AttributeError):
             return None
 
-    def check_version(self) -> None:
+    def reject_newer_format(self) -> None:
         """Raise ``UsageError`` if a newer version of ycsbpy created the folder, to avoid modifying it."""
         if isinstance(state := read_json(self.path / "state.json"), dict):
-            FOLDER_FORMAT.check_version(state, str(self.path))
+            STATE_FILE_FORMAT.check_version(state, str(self.path))
 
     def write_topology(self, topology: Topology) -> None:
         """Replace the state file. Raises ``ClusterError`` if that fails."""
         try:
-            replace_file(
-                self.path / "state.json", json.dumps(FOLDER_FORMAT.version_field | topology.to_json(), indent=1) + "\n"
+            write_file_atomically(
+                self.path / "state.json",
+                json.dumps(STATE_FILE_FORMAT.version_field | topology.to_json(), indent=1) + "\n",
             )
         except OSError as error:
             raise ClusterError(f"cannot write the playground's state in {self.path}: {error.strerror}") from None
@@ -186,7 +187,7 @@ class PlaygroundDir:
     def remove(self) -> None:
         """Remove the folder. Call this only while holding its lock, or if its host process has died."""
         with contextlib.suppress(OSError):
-            self.socket.unlink(missing_ok=True)  # first, so that no client connects any more
+            self.socket_path.unlink(missing_ok=True)  # first, so that no client connects any more
         shutil.rmtree(self.path, ignore_errors=True)
 
     def remove_if_dead(self) -> None:
@@ -194,7 +195,7 @@ class PlaygroundDir:
         with contextlib.suppress(ClusterError), self.lock():
             self.remove()
 
-    def _try_lock(self, kind: int, tries: int = 1) -> int | None:
+    def _try_lock(self, lock_mode: int, tries: int = 1) -> int | None:
         """Try to lock the lock file. Return its file descriptor, or ``None`` on failure."""
         path = self.path / self.lock_name
         for attempt in range(tries):
@@ -202,14 +203,14 @@ class PlaygroundDir:
                 time.sleep(LOCK_PAUSE_S)
             try:
                 # A check must not create the lock file again after the owner has removed it.
-                flags = os.O_RDWR | os.O_CLOEXEC | os.O_NOFOLLOW | (os.O_CREAT if kind == fcntl.LOCK_EX else 0)
+                flags = os.O_RDWR | os.O_CLOEXEC | os.O_NOFOLLOW | (os.O_CREAT if lock_mode == fcntl.LOCK_EX else 0)
                 handle = os.open(path, flags, 0o600)
             except FileNotFoundError:
                 return None
             except OSError as error:
                 raise ClusterError(f"cannot lock {path}: {error.strerror}") from None
             try:
-                fcntl.flock(handle, kind | fcntl.LOCK_NB)
+                fcntl.flock(handle, lock_mode | fcntl.LOCK_NB)
                 if os.fstat(handle).st_ino == path.stat().st_ino:
                     return handle
             except OSError:  # locked by another process, or the folder was removed meanwhile
@@ -236,9 +237,9 @@ def create_playground_dir(spec: Spec) -> PlaygroundDir:
     Raises ``UsageError`` for an invalid tag, and ``ClusterError`` if the playground is already running or the folder
     cannot be written.
     """
-    tag = validate_tag(spec.tag) if spec.tag else _new_tag()
+    tag = validate_tag(spec.tag) if spec.tag else _random_playground_name()
     home = PlaygroundDir(playgrounds_root() / tag)
-    home.check_version()
+    home.reject_newer_format()
     make_writable(home.path)
     if home.is_running():
         with home.lock():  # raises an error that names the owner
@@ -246,7 +247,7 @@ def create_playground_dir(spec: Spec) -> PlaygroundDir:
     return home
 
 
-def find_running(tag: str = "") -> PlaygroundDir:
+def find_running_playground(tag: str = "") -> PlaygroundDir:
     """Return the running playground ``tag``, or the only running one if no tag is given.
 
     Raises ``ClusterError`` if there is none, and ``UsageError`` if several are running and no tag is given.
@@ -256,7 +257,7 @@ def find_running(tag: str = "") -> PlaygroundDir:
         if not home.is_running():
             hint = "; its data exist (see ycsbpy playground ps)" if home.path.is_dir() else ""
             raise ClusterError(f"playground {tag} is not running{hint}")
-        home.check_version()
+        home.reject_newer_format()
         return home
     existing = list_playgrounds()
     alive = [home for home in existing if home.is_running()]
@@ -269,11 +270,11 @@ def find_running(tag: str = "") -> PlaygroundDir:
     if len(alive) > 1:
         names = ", ".join(home.tag for home in alive)
         raise UsageError(f"several playgrounds are running ({names}): choose one with --tag")
-    alive[0].check_version()
+    alive[0].reject_newer_format()
     return alive[0]
 
 
-def _new_tag() -> str:
+def _random_playground_name() -> str:
     """Generate an unused playground name of seven random letters and digits, as TiUP does."""
     letters = string.ascii_letters + string.digits
     while True:

@@ -82,7 +82,7 @@ class Spec:
     def from_json(cls, value: Mapping[str, Any]) -> Self:
         """Parse the result of ``to_json``."""
         paths = {"kv_config", "pd_config", "data_dir", "bin_dir", "pd_binpath", "kv_binpath"}
-        known = _known_fields(cls, value)
+        known = _drop_unknown_fields(cls, value)
         values: dict[str, Any] = {
             name: Path(field_value) if name in paths and field_value is not None else field_value
             for name, field_value in known.items()
@@ -125,7 +125,7 @@ class Instance:
         The process name must look like ``tikv-3``, because it is also used as a folder name.
         """
         parsed = _from_json_with_role(cls, value)
-        _check_types(parsed)
+        _check_field_types(parsed)
         if not parsed.role.names(parsed.name):
             raise ValueError(f"{parsed.name[:80]!r} is not the name of a {parsed.role} process")
         for address in (parsed.address, parsed.status_address, parsed.peer_address):
@@ -173,7 +173,7 @@ class Topology:
     @classmethod
     def from_json(cls, value: Mapping[str, Any]) -> Self:
         """Parse the result of ``to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for anything else."""
-        known = _known_fields(cls, value)
+        known = _drop_unknown_fields(cls, value)
         parsed = cls(
             **{
                 **known,
@@ -182,7 +182,7 @@ class Topology:
                 "instances": tuple(Instance.from_json(instance) for instance in known["instances"]),
             }
         )
-        _check_types(parsed)
+        _check_field_types(parsed)
         return parsed
 
 
@@ -248,18 +248,18 @@ def _fields_as_dict(value: Any) -> dict[str, Any]:
 
 
 def _from_json_with_role(cls: type[DataclassT], value: Mapping[str, Any]) -> DataclassT:
-    known = _known_fields(cls, value)
+    known = _drop_unknown_fields(cls, value)
     return cls(**{**known, "role": Role(known["role"])})
 
 
-def _check_types(parsed: Any) -> None:
+def _check_field_types(parsed: Any) -> None:
     """Raise ``ValueError`` if a field has a value of the wrong type."""
     for name, kind in ((item.name, PRIMITIVE_TYPES.get(str(item.type))) for item in dataclasses.fields(parsed)):
         if kind is not None and not isinstance(getattr(parsed, name), kind):
             raise ValueError(f"{name} is {getattr(parsed, name)!r:.80}")
 
 
-def _known_fields(cls: type[Any], value: Mapping[str, Any]) -> dict[str, Any]:
+def _drop_unknown_fields(cls: type[Any], value: Mapping[str, Any]) -> dict[str, Any]:
     """Return the entries that are fields of ``cls``, ignoring fields that a newer version added to the state file."""
     names = {field.name for field in dataclasses.fields(cls)}
     return {name: item for name, item in value.items() if name in names}

@@ -209,7 +209,9 @@ class _TutorialRunner:
         first, second = (
             f"{format_count(records, 'record')} acknowledged" for records in (plan.records, plan.more_records)
         )
-        self._run_step("start", f"{format_count(plan.spec.kv, 'store')} Up", lambda step: self._start(step, stack))
+        self._run_step(
+            "start", f"{format_count(plan.spec.kv, 'store')} Up", lambda step: self._start_cluster(step, stack)
+        )
         self._run_step("load", first, lambda step: self._load(step, plan.records))
         self._run_step("replication", voters, self._verify_replication)
         self._run_step("load more", second, lambda step: self._load(step, plan.more_records))
@@ -240,7 +242,7 @@ class _TutorialRunner:
 
     # ---- the steps ----
 
-    def _start(self, step: Step, stack: ExitStack) -> None:
+    def _start_cluster(self, step: Step, stack: ExitStack) -> None:
         self._playground.start()
         stack.callback(self._playground.keep if self.plan.keep else self._playground.stop)
         self._sampling = stack.enter_context(PdSampler(self._pd, self.proof.timeline))

@@ -66,12 +66,12 @@ def _is_path_used(config: Config, name: str) -> bool:
 
 def playground_files(spec: Spec) -> list[NamedFile]:
     """Return the programs, configuration files and state file of a playground that the command starts."""
-    from ycsbpy.cluster.marker_file import MARKER_FILE
+    from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME
 
     programs = files_with_role("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
     if spec.bin_dir:
         programs += files_with_role("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")
-    state = files_with_role("the state of the playground", spec.data_dir and spec.data_dir / MARKER_FILE)
+    state = files_with_role("the state of the playground", spec.data_dir and spec.data_dir / TOPOLOGY_FILE_NAME)
     return [*files_with_role("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
 
 

@@ -525,7 +525,7 @@ def test_from_a_program_it_goes_when_the_program_does(state: Path) -> None:
         [sys.executable, "-c", source], stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=python_environment()
     )
     assert program.stdout is not None
-    assert program.stdout.readline().strip().decode() == statedir.find_running().tag
+    assert program.stdout.readline().strip().decode() == statedir.find_running_playground().tag
     left = Left()
     program.kill()
     program.communicate()
@@ -535,8 +535,8 @@ def test_from_a_program_it_goes_when_the_program_does(state: Path) -> None:
 @pytest.mark.release
 def test_invalid_calls(state: Path) -> None:
     with Playground(kv=1, backend="minicluster", pd_port=free_port()) as playground:
-        home = statedir.find_running(playground.tag)
-        assert home.socket.stat().st_mode & 0o777 == 0o600
+        home = statedir.find_running_playground(playground.tag)
+        assert home.socket_path.stat().st_mode & 0o777 == 0o600
         with pytest.raises(UsageError, match="unknown playground command 'dance'"):
             playground._send_command("dance")
         with pytest.raises(UsageError, match="kv must be a number"):

@@ -14,7 +14,7 @@ import threading
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Protocol
 
-from ycsbpy.cluster.marker_file import MARKER_FILE
+from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
@@ -76,7 +76,7 @@ class BackendContext:
         except OSError as error:
             raise ClusterError(f"cannot write in {self.data_dir}: {error.strerror}") from None
         else:
-            if not (self.data_dir / MARKER_FILE).exists():
+            if not (self.data_dir / TOPOLOGY_FILE_NAME).exists():
                 self.supervisor.remove_on_exit(path)
         return path
 

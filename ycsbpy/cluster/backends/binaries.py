@@ -35,10 +35,10 @@ class BinariesBackend(ProcessBackend):
 
     def __init__(self, context: BackendContext) -> None:
         super().__init__(context)
-        pd, tikv = find_programs(context.spec)
+        pd, tikv = find_server_binaries(context.spec)
         missing = [name for name, path in ((PD_PROGRAM, pd), (TIKV_PROGRAM, tikv)) if path is None]
         if pd is None or tikv is None:
-            raise ClusterError(f"no {' and no '.join(missing)} in {_search_location(context.spec)}")
+            raise ClusterError(f"no {' and no '.join(missing)} in {_describe_search_path(context.spec)}")
         self._programs = {Role.PD: pd, Role.TIKV: tikv}
         self._pd_config = pd_config(read_toml(context.spec.pd_config))
         self._kv_config = tikv_config(read_toml(context.spec.kv_config), context.spec.region_split_size)
@@ -47,11 +47,11 @@ class BinariesBackend(ProcessBackend):
     def availability(spec: Spec) -> Availability:
         """Check that pd-server and tikv-server are installed. Raises ``UsageError`` if a given path is not
         executable."""
-        pd, tikv = find_programs(spec)
+        pd, tikv = find_server_binaries(spec)
         if pd is not None and tikv is not None:
             return Availability(available=True, reason=f"{pd} and {tikv}")
         missing = [name for name, path in ((PD_PROGRAM, pd), (TIKV_PROGRAM, tikv)) if path is None]
-        return Availability(available=False, reason=f"no {' and no '.join(missing)} in {_search_location(spec)}")
+        return Availability(available=False, reason=f"no {' and no '.join(missing)} in {_describe_search_path(spec)}")
 
     def _pd_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
         config = write_toml(layout.folder / "pd.toml", self._pd_config)
@@ -63,11 +63,11 @@ class BinariesBackend(ProcessBackend):
         command = tikv_command(self._programs[Role.TIKV], layout, self.endpoints, config)
         return LaunchSpec(command, str(layout.folder / "tikv.log"), environment_without_proxies(), SHUTDOWN_SIGNAL)
 
-    def _program_label(self, role: Role) -> str:
+    def _program_display_name(self, role: Role) -> str:
         return str(self._programs[role])
 
 
-def find_programs(spec: Spec) -> tuple[Path | None, Path | None]:
+def find_server_binaries(spec: Spec) -> tuple[Path | None, Path | None]:
     """Return the paths of pd-server and tikv-server, with None for a missing one.
 
     ``--pd.binpath`` and ``--kv.binpath`` take priority. Otherwise ``bin_dir`` is searched if it is set, else PATH.
@@ -87,5 +87,5 @@ def _find_program(name: str, explicit_path: Path | None, folder: Path | None) ->
     return Path(path_found).absolute() if path_found else None
 
 
-def _search_location(spec: Spec) -> str:
+def _describe_search_path(spec: Spec) -> str:
     return str(spec.bin_dir) if spec.bin_dir is not None else "PATH"

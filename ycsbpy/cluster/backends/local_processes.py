@@ -17,7 +17,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.cluster import marker_file
-from ycsbpy.cluster.ports import default_port
+from ycsbpy.cluster.ports import with_port_offset
 from ycsbpy.cluster.server_config import ServerLayout
 from ycsbpy.cluster.topology import Instance, Role
 from ycsbpy.errors import ClusterError
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 __all__ = ["LaunchSpec", "ProcessBackend", "describe_exit_status", "environment_without_proxies", "format_exit_message"]
 
 POLL_INTERVAL_S = 0.1
-PD_PORT, KV_PORT = 2379, 20160
+DEFAULT_PD_PORT, DEFAULT_TIKV_PORT = 2379, 20160
 STATUS_PORT_OFFSET = 20
 """Difference between TiKV's status port (20180) and its main port (20160)."""
 
@@ -100,7 +100,7 @@ class ProcessBackend(ABC):
     @abstractmethod
     def _store_launch_spec(self, layout: ServerLayout) -> LaunchSpec: ...
 
-    def _program_label(self, role: Role) -> str:
+    def _program_display_name(self, role: Role) -> str:
         """Return the program's name for the message ``Start tikv instance: …``."""
         return self.name
 
@@ -147,7 +147,7 @@ class ProcessBackend(ABC):
             up = sum(running.instance.store_id != 0 for running in new)
             for running in new:
                 if not running.instance.store_id and self._is_absent_from_pd(running):
-                    self._discard_store(running)
+                    self._stop_and_delete_store(running)
             raise ClusterError(f"only {up} of {store_count} new stores joined: {error}") from None
         return [running.instance for running in new]
 
@@ -188,7 +188,7 @@ class ProcessBackend(ABC):
             with contextlib.suppress(ClusterError):  # tried again at the next call
                 if running.instance.store_id not in {view.id for view in PdHttp(self.endpoints).stores()}:
                     self._context.notify(f"stop tombstone tikv {running.instance.address}")
-                    self._discard_store(running)
+                    self._stop_and_delete_store(running)
 
     def stop(self, grace_s: float) -> None:
         """Stop the stores in parallel, then PD, which the stores need until they end."""
@@ -230,7 +230,9 @@ class ProcessBackend(ABC):
         old_port, old_peer = (
             (_parse_port(previous.address), _parse_port(previous.peer_address)) if previous is not None else (0, 0)
         )
-        port = ports.reserve("PD", spec.host, default_port(PD_PORT), requested=spec.pd_port, previous=old_port)
+        port = ports.reserve(
+            "PD", spec.host, with_port_offset(DEFAULT_PD_PORT), requested=spec.pd_port, previous=old_port
+        )
         peer = ports.reserve("PD", spec.host, port + 1, previous=old_peer)
         return ServerLayout("pd-0", self._context.create_folder("pd-0"), spec.host, port, peer)
 
@@ -253,18 +255,18 @@ class ProcessBackend(ABC):
                 _parse_port(previous.address),
                 _parse_port(previous.status_address),
             )
-        usual = spec.kv_port or default_port(KV_PORT)
+        usual = spec.kv_port or with_port_offset(DEFAULT_TIKV_PORT)
         port = ports.reserve(name, spec.host, usual, requested=requested, previous=old_port)
         status = ports.reserve(name, spec.host, usual + STATUS_PORT_OFFSET, previous=old_status)
         layout = ServerLayout(name, self._context.data_dir / name, spec.host, port, status)
         if previous is None:
-            marker_file.add_store(self._context.data_dir, _unstarted_instance(layout, Role.TIKV))
+            marker_file.record_new_store(self._context.data_dir, _unstarted_instance(layout, Role.TIKV))
         self._context.create_folder(name)
         return layout
 
     def _start_server(self, layout: ServerLayout, role: Role) -> _ServerProcess:
         self._raise_if_stopping()
-        self._context.notify(f"Start {role} instance: {self._program_label(role)}")
+        self._context.notify(f"Start {role} instance: {self._program_display_name(role)}")
         launch = self._pd_launch_spec(layout) if role is Role.PD else self._store_launch_spec(layout)
         started_at = time.time()
         child = self._context.supervisor.start(
@@ -344,7 +346,7 @@ class ProcessBackend(ABC):
         views = answer_or(PdHttp(self.endpoints).stores, None)
         return views is not None and running.instance.address not in {view.address for view in views}
 
-    def _discard_store(self, running: _ServerProcess) -> None:
+    def _stop_and_delete_store(self, running: _ServerProcess) -> None:
         """Stop a store that is not part of the cluster, and remove its data."""
         running.child.stop()
         self._context.supervisor.untrack(running.child)

@@ -54,7 +54,7 @@ class MiniClusterBackend(ProcessBackend):
         ]
         return LaunchSpec(command, str(layout.folder / "output.log"), python_environment())
 
-    def _program_label(self, role: Role) -> str:
+    def _program_display_name(self, role: Role) -> str:
         return "the embedded PD" if role is Role.PD else "an embedded store"
 
     def _startup_error(self, child: Child) -> str:
@@ -70,10 +70,10 @@ def _store_flags(context: BackendContext) -> list[str]:
     spec = context.spec
     config = read_toml(spec.kv_config)
     flags = ["--region-heartbeat=5"]
-    if _pop_setting(config, "storage", "enable-ttl") is False:
+    if _pop_toml_setting(config, "storage", "enable-ttl") is False:
         flags.append("--no-ttl")
     split = spec.region_split_size
-    given = _pop_setting(config, "coprocessor", "region-split-size")
+    given = _pop_toml_setting(config, "coprocessor", "region-split-size")
     if given is not None and not split:
         split = parse_region_size(str(given))
     if split:
@@ -87,6 +87,6 @@ def _store_flags(context: BackendContext) -> list[str]:
     return flags
 
 
-def _pop_setting(config: dict[str, Any], table: str, name: str) -> Any:
+def _pop_toml_setting(config: dict[str, Any], table: str, name: str) -> Any:
     values = config.get(table)
     return values.pop(name, None) if isinstance(values, dict) else None

@@ -30,8 +30,13 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.backends.base import Availability
-from ycsbpy.cluster.backends.local_processes import KV_PORT, PD_PORT, describe_exit_status, format_exit_message
-from ycsbpy.cluster.ports import default_port
+from ycsbpy.cluster.backends.local_processes import (
+    DEFAULT_PD_PORT,
+    DEFAULT_TIKV_PORT,
+    describe_exit_status,
+    format_exit_message,
+)
+from ycsbpy.cluster.ports import with_port_offset
 from ycsbpy.cluster.server_config import pd_config, read_toml, tikv_config, write_toml
 from ycsbpy.cluster.topology import Instance, Role
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
@@ -48,9 +53,16 @@ if TYPE_CHECKING:
     from ycsbpy.observe.pd_http import StoreView
     from ycsbpy.processes.child import Child
 
-__all__ = ["TiupBackend", "command_body", "new_output_lines", "parse_display", "parse_endpoints", "remove_tiup_data"]
+__all__ = [
+    "TiupBackend",
+    "build_command_json",
+    "new_output_lines",
+    "parse_endpoints",
+    "parse_process_table",
+    "remove_tiup_data",
+]
 
-TAG_PREFIX = "ycsbpy-"
+TIUP_TAG_PREFIX = "ycsbpy-"
 POLL_INTERVAL_S = 0.2
 COMMAND_TIMEOUT_S = 60.0
 CLEAN_TIMEOUT_S = 60.0
@@ -68,7 +80,7 @@ def parse_endpoints(output: str) -> tuple[str, ...]:
     return tuple(match[1].split(",")) if match else ()
 
 
-def parse_display(text: str) -> list[tuple[int, str, str]]:
+def parse_process_table(text: str) -> list[tuple[int, str, str]]:
     """Parse the rows of ``tiup playground display`` into (pid, role, uptime or exit status)."""
     rows = [DISPLAY_ROW_PATTERN.match(line) for line in ANSI_ESCAPE_PATTERN.sub("", text).splitlines()]
     return [(int(row[1]), row[2], row[3]) for row in rows if row]
@@ -98,7 +110,7 @@ def new_output_lines(output: str, start: int) -> tuple[list[str], int]:
     return [line for line in lines if line and not SKIPPED_LINE_PATTERN.match(line)], end
 
 
-def command_body(kind: str, **fields: Any) -> dict[str, Any]:
+def build_command_json(kind: str, **fields: Any) -> dict[str, Any]:
     """Build the JSON body of a command for TiUP's playground."""
     return {"CommandType": kind, "PID": 0, "ComponentID": "", **fields}
 
@@ -111,7 +123,7 @@ class TiupBackend:
     def __init__(self, context: BackendContext) -> None:
         self._context = context
         self._program = _find_tiup(context.spec)
-        self._tag = TAG_PREFIX + (context.spec.tag or context.data_dir.parent.name)
+        self._tag = TIUP_TAG_PREFIX + (context.spec.tag or context.data_dir.parent.name)
         self._folder = tiup_home() / "data" / self._tag
         self._child: Child | None = None
         self._endpoints: tuple[str, ...] = ()
@@ -147,9 +159,9 @@ class TiupBackend:
 
     def start(self) -> None:
         with _startup_lock():
-            self._start()
+            self._launch_and_wait()
 
-    def _start(self) -> None:
+    def _launch_and_wait(self) -> None:
         deadline = time.monotonic() + self._context.spec.wait_s
         if self._context.previous_topology is None:
             if self._folder.exists():
@@ -177,9 +189,11 @@ class TiupBackend:
             group=True,
         )
         hint = "; a download may need a longer --wait"
-        self._wait_until(self._poll_endpoints, deadline, "TiUP has not printed the PD endpoints", hint)
+        self._wait_until(self._try_read_pd_endpoints, deadline, "TiUP has not printed the PD endpoints", hint)
         pd = PdHttp(self._endpoints)
-        self._wait_until(lambda: _count_up_stores(pd) >= self._store_count(), deadline, "not every store is Up")
+        self._wait_until(
+            lambda: _count_up_stores(pd) >= self._store_count_to_start(), deadline, "not every store is Up"
+        )
         self._wait_until(lambda: answer_or(pd.leaderless, 1) == 0, deadline, "some Regions have no leader")
         self._forward_output()
         self._refresh_instances()
@@ -201,7 +215,7 @@ class TiupBackend:
 
         try:
             for _ in range(store_count):  # one request per store, as tiup does
-                self._post_command(command_body("scale-out", ComponentID="tikv", **fields))
+                self._post_command(build_command_json("scale-out", ComponentID="tikv", **fields))
             self._wait_until(joined, deadline, "TiUP's new stores are not Up")
         except ClusterError as error:
             self._refresh_instances()
@@ -215,7 +229,7 @@ class TiupBackend:
                 "TiUP cannot start a playground again after a store has left it, "
                 "so stores can only be removed from a TiUP playground without --tag"
             )
-        return self._post_command(command_body("scale-in", PID=instance.pid, ComponentID="tikv")).strip()
+        return self._post_command(build_command_json("scale-in", PID=instance.pid, ComponentID="tikv")).strip()
 
     def restart_store(self, instance: Instance, down_s: float) -> Instance:
         raise NotSupportedError("tiup playground cannot restart a store")
@@ -257,10 +271,10 @@ class TiupBackend:
         kv = write_toml(folder / "tikv.toml", tikv_config(read_toml(spec.kv_config), spec.region_split_size))
         pd = write_toml(folder / "pd.toml", pd_config(read_toml(spec.pd_config)))
         command = [self._program, "playground", *([spec.version] if spec.version else []), "--tag", self._tag]
-        command += ["--mode", "tikv-slim", "--kv", str(self._store_count()), "--pd", "1", "--host", spec.host]
+        command += ["--mode", "tikv-slim", "--kv", str(self._store_count_to_start()), "--pd", "1", "--host", spec.host]
         command += ["--kv.config", str(kv), "--pd.config", str(pd), "--without-monitor"]
-        command += ["--pd.port", self._reserve_port("pd-0", default_port(PD_PORT), spec.pd_port)]
-        command += ["--kv.port", self._reserve_port("tikv-0", default_port(KV_PORT), spec.kv_port)]
+        command += ["--pd.port", self._reserve_port("pd-0", with_port_offset(DEFAULT_PD_PORT), spec.pd_port)]
+        command += ["--kv.port", self._reserve_port("tikv-0", with_port_offset(DEFAULT_TIKV_PORT), spec.kv_port)]
         for flag, path in (("--pd.binpath", spec.pd_binpath), ("--kv.binpath", spec.kv_binpath)):
             command += [flag, str(path.absolute())] if path is not None else []
         return command
@@ -273,11 +287,11 @@ class TiupBackend:
             self._context.ports.reserve(name, self._context.spec.host, default, requested=requested, previous=before)
         )
 
-    def _store_count(self) -> int:
+    def _store_count_to_start(self) -> int:
         """Return how many stores to start: the requested number, or more if a previous start left data for more."""
         return max(self._context.spec.kv, len(list(self._folder.glob("tikv-*"))))
 
-    def _poll_endpoints(self) -> bool:
+    def _try_read_pd_endpoints(self) -> bool:
         self._endpoints = parse_endpoints(self._read_output())
         return bool(self._endpoints) and (self._folder / "port").exists()
 
@@ -336,7 +350,7 @@ class TiupBackend:
 
         New processes are registered with the supervisor, so that they are killed if this process dies.
         """
-        rows = parse_display(self._post_command(command_body("display")))
+        rows = parse_process_table(self._post_command(build_command_json("display")))
         views = {view.address: view for view in PdHttp(self._endpoints).stores()}
         known, instances = self._instances, dict[int, Instance]()
         for pid, role, uptime in rows:
@@ -365,7 +379,7 @@ class TiupBackend:
             raise ClusterError(
                 "TiUP's port for commands is used by another TiUP playground; start them one after the other"
             )
-        flags = _process_flags(pid)
+        flags = _read_command_line_flags(pid)
         name = Path(flags.get("--data-dir", "")).parent.name
         name = name if role.names(name) else f"{role}-{pid}"
         if role is Role.PD:
@@ -436,7 +450,7 @@ def tiup_home() -> Path:
 def remove_tiup_data(topology: Topology, notify: Callable[[str], None]) -> None:
     """Remove TiUP's data for a stopped playground."""
     program = shutil.which("tiup")
-    tag = TAG_PREFIX + topology.tag
+    tag = TIUP_TAG_PREFIX + topology.tag
     if program is not None:
         run_tiup_clean(program, tag, notify)
     elif (tiup_home() / "data" / tag).is_dir():
@@ -477,7 +491,7 @@ def _no_proxy_hosts() -> str:
     return ",".join(filter(None, ["127.0.0.1,localhost", os.environ.get("NO_PROXY") or os.environ.get("no_proxy")]))
 
 
-def _process_flags(pid: int) -> dict[str, str]:
+def _read_command_line_flags(pid: int) -> dict[str, str]:
     """Return the command-line flags of a process, or an empty dict if it has exited."""
     if (reaper.PROC / "self").is_dir():
         try:
