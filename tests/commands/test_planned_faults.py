@@ -7,7 +7,7 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.commands import chaos
-from ycsbpy.commands.chaos import Fault, FaultInjector, planned_faults
+from ycsbpy.commands.chaos import Fault, FaultInjector, generate_fault_schedule
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.observe.pd_http import PdHttp
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
 
 
 def test_faults_come_from_the_seed_and_never_overlap() -> None:
-    faults = planned_faults(7, 120)
-    assert faults == planned_faults(7, 120) != planned_faults(8, 120)
+    faults = generate_fault_schedule(7, 120)
+    assert faults == generate_fault_schedule(7, 120) != generate_fault_schedule(8, 120)
     assert {fault.kind for fault in faults[:5]} == {"pause", "kill", "cut connections", "move leaders", "split"}
     assert all(later.at_s > earlier.at_s + earlier.seconds + 1 for earlier, later in pairwise(faults))
     assert faults[-1].at_s < 120
-    assert planned_faults(7, 3) == []
+    assert generate_fault_schedule(7, 3) == []
 
 
 class Cluster:

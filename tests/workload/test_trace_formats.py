@@ -245,7 +245,7 @@ def test_memory_does_not_grow_with_the_trace(job_of):
 
 
 def test_a_long_file_is_read_during_the_run(job_of, monkeypatch):
-    monkeypatch.setattr("ycsbpy.commands.replay._PREVALIDATED_OPERATIONS", 2)
+    monkeypatch.setattr("ycsbpy.commands.replay._MAX_OPERATIONS_VALIDATED_AHEAD", 2)
     text = "a,set,1\na,get,1\nb,set,5000000\nb,get,1\n"
     with job_of(text, {"maxexecutiontime": 3600}) as job:
         drawn = [job.workload.draw(Phase.RUN, number) for number in (0, 2, 5, 3)]
@@ -258,7 +258,7 @@ def test_a_long_file_is_read_during_the_run(job_of, monkeypatch):
 
 
 def test_a_wrong_line_that_was_only_read_ahead_is_a_warning(job_of, monkeypatch):
-    monkeypatch.setattr("ycsbpy.commands.replay._PREVALIDATED_OPERATIONS", 2)
+    monkeypatch.setattr("ycsbpy.commands.replay._MAX_OPERATIONS_VALIDATED_AHEAD", 2)
     with job_of("a,set,1\n" * 6 + "cut sh", {"operationcount": 6}) as job:
         job.workload.draw(Phase.RUN, 6)
         [problem] = run_job(job).phases[0].problems
@@ -269,7 +269,7 @@ def test_a_wrong_line_that_was_only_read_ahead_is_a_warning(job_of, monkeypatch)
 @pytest.mark.parametrize(("lines", "is_named"), [(3, False), (30, True)])
 def test_a_run_says_if_it_repeats_only_a_part_of_the_trace(job_of, monkeypatch, lines, is_named):
     monkeypatch.setattr("ycsbpy.commands.replay._READ_AHEAD_OPERATIONS", 0)
-    monkeypatch.setattr("ycsbpy.commands.replay._max_operations", lambda _: 5)
+    monkeypatch.setattr("ycsbpy.commands.replay._max_operations_needed", lambda _: 5)
     with job_of("a,set,1\n" * lines, {"operationcount": 6}, preload=True) as job:
         problems = run_job(job).phases[0].problems
     assert any("only the first 5 operations were read" in problem.text for problem in problems) == is_named

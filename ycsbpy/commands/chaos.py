@@ -42,8 +42,8 @@ if TYPE_CHECKING:
 __all__ = [
     "REPLICATION_OK_MESSAGE",
     "Fault",
+    "generate_fault_schedule",
     "inject_faults",
-    "planned_faults",
     "run_jobs_under_faults",
     "with_check_results",
 ]
@@ -71,7 +71,7 @@ class Fault(NamedTuple):
     target_selector: int
 
 
-def planned_faults(seed: int, seconds: float) -> list[Fault]:
+def generate_fault_schedule(seed: int, seconds: float) -> list[Fault]:
     """Generate the fault schedule for a run of this duration. Every kind of fault occurs before any kind repeats."""
     rng = random.Random(seed)  # noqa: S311  not for secrets
     faults: list[Fault] = []
@@ -204,11 +204,11 @@ class FaultInjector:
                 methods[fault.kind](fault)
             except (UsageError, ProcessLookupError) as error:  # nothing was done
                 del self.faults[before:]
-                self._record_failure(f"could not {fault.kind}: {error}")
+                self._record_failed_injection(f"could not {fault.kind}: {error}")
             except ClusterError as error:
-                self._record_failure(f"{fault.kind}: {error}")
+                self._record_failed_injection(f"{fault.kind}: {error}")
 
-    def _record_failure(self, text: str) -> None:
+    def _record_failed_injection(self, text: str) -> None:
         self.failures.append(f"chaos: {text}")
         self._notify(f"warning: {self.failures[-1]}")
 

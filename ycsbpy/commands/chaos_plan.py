@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.commands.chaos import (
     REPLICATION_OK_MESSAGE,
+    generate_fault_schedule,
     inject_faults,
-    planned_faults,
     run_jobs_under_faults,
     with_check_results,
 )
-from ycsbpy.commands.chaos_scenario import require_checks, with_scenario_checks
+from ycsbpy.commands.chaos_scenario import validate_chaos_scenario, with_scenario_checks
 from ycsbpy.commands.verify_economy import verify_total_balance
 from ycsbpy.commands.verify_history import check_history
 from ycsbpy.config import load_config
@@ -72,7 +72,7 @@ class ChaosPlan:
     ) -> None:
         seed = secrets.randbits(32) if seed is None else seed
         self._spec, self._transactions, self._records, self._history = spec, transactions, records, history
-        self._faults = planned_faults(seed, seconds)
+        self._faults = generate_fault_schedule(seed, seconds)
         self._error_tolerant_properties = {"maxexecutiontime": str(seconds), "allowerrors": "100%", "giveupafter": "0"}
         self._common_properties = {
             "operationcount": "0",
@@ -115,7 +115,7 @@ class ChaosPlan:
             job = Job.from_config("run", "tikv", _with_properties(config, **tolerant, writelog=logs[1]))
             yield ChaosRun(job, partial(run_jobs_under_faults, others, faults), partial(with_check_results, checks))
 
-    def scenario_flags(self) -> dict[str, str]:
+    def scenario_property_overrides(self) -> dict[str, str]:
         """Return the property overrides that a scenario needs for a chaos run."""
         given = (("recordcount", self._records), ("history", self._history))
         return self._common_properties | {name: str(value) for name, value in given if value}
@@ -126,7 +126,7 @@ class ChaosPlan:
 
         Raises ``UsageError`` if the scenario defines no function that checks its data.
         """
-        require_checks(_with_properties(config, **self._error_tolerant_properties))
+        validate_chaos_scenario(_with_properties(config, **self._error_tolerant_properties))
         with Playground(self._spec, notify=notify) as playground:
             config = config.with_value("tikv.pd", ",".join(playground.endpoints), "chaos")
             job = Job.from_config("run", "tikv", _with_properties(config, **self._error_tolerant_properties))

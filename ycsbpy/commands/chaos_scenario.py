@@ -19,10 +19,10 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.report.document import Document
 
-__all__ = ["require_checks", "with_scenario_checks"]
+__all__ = ["validate_chaos_scenario", "with_scenario_checks"]
 
 
-def require_checks(config: Config) -> None:
+def validate_chaos_scenario(config: Config) -> None:
     """Raise ``UsageError`` if the workload cannot run under ``ycsbpy chaos``, or defines no data check."""
     if workers_setting(config) not in (None, "1", AUTO) and config.rank(WORKERS_PROPERTY) >= Rank.OPTION:
         raise config.error(WORKERS_PROPERTY, "chaos runs in one process; leave it out")

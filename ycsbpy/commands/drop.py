@@ -48,7 +48,7 @@ def drop(
     run_blocking(_check_can_drop(database, notify))
     if confirm is not None:
         confirm(run_blocking(_confirmation_prompt(database, notify, all_keys=all_keys)))
-    return run_blocking(_drop(database, notify, all_keys=all_keys))
+    return run_blocking(_drop_table(database, notify, all_keys=all_keys))
 
 
 async def _check_can_drop(database: Database, notify: Notify) -> None:
@@ -66,7 +66,7 @@ async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: 
     return database.drop_prompt(all_keys=all_keys)
 
 
-async def _drop(database: Database, notify: Notify, *, all_keys: bool) -> Dropped:
+async def _drop_table(database: Database, notify: Notify, *, all_keys: bool) -> Dropped:
     async with database.open_for_drop(notify) as (driver, config):
         if (table := open_table(driver, config)) is None:
             raise _drop_unsupported_error(database)

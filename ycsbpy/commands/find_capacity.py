@@ -75,7 +75,7 @@ The clients needed for a target rate are estimated from the latency at low load,
 grows with load, and spare clients are cheap.
 """
 _MIN_CLIENTS, _MAX_CLIENTS, _MAX_THREADS = 64, 4096, 256
-_SATURATED_UTILIZATION, _MAX_SLOWDOWN_RATIO = 0.95, 1.2
+_SATURATED_CLIENT_BUSY_FRACTION, _MAX_SLOWDOWN_RATIO = 0.95, 1.2
 _MAX_MERGED_RATE_RATIO = 1.005
 _WIDE_CONFIDENCE_INTERVAL_RATIO = 1.12
 """A capacity estimate gets a warning if its upper confidence bound exceeds the lower one by more than this factor."""
@@ -84,7 +84,7 @@ _MAX_SLO_LATENCY_NS = NS_PER_SECOND
 
 Each rate runs for only a few seconds, too briefly for an overload to build up a longer queueing delay.
 """
-_OVERRIDDEN_PROPERTIES = {
+_ADVICE_BY_OVERRIDDEN_PROPERTY = {
     **dict.fromkeys(("maxexecutiontime", "operationcount"), "--minutes limits its duration"),
     **dict.fromkeys(("target", "stages"), "--max-rate limits its rates"),
     "catchup": "late operations are always sent",
@@ -114,7 +114,7 @@ def build_search_job(
     """Build a capacity search job without reading the table's metadata. Raises ``UsageError`` for invalid settings."""
     if not 0 < minutes < math.inf:
         raise UsageError(f"minutes: {minutes} is not a valid duration for a search; write for example 3")
-    for name, advice in _OVERRIDDEN_PROPERTIES.items():
+    for name, advice in _ADVICE_BY_OVERRIDDEN_PROPERTY.items():
         is_usual = name == "operationcount" and config.rank(name) <= Rank.FILE  # every workload file sets it
         if not config.is_default(name) and not is_usual:
             config = config.with_warning(f"{config.origin(name)}: {name}: has no effect in a search; {advice}")
@@ -181,7 +181,7 @@ def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
 
 
 @dataclass(slots=True, eq=False)
-class _StepMeasurements:
+class _RateTrialMeasurements:
     """The measurements of one trial of a capacity search: a short run at one target rate.
 
     ``violations`` counts the violations of each SLO. The trial's first seconds are a warm-up and are excluded;
@@ -192,7 +192,7 @@ class _StepMeasurements:
     violations: list[SloMissCount]
     seconds: int = 0
     series: Mapping[str, Series] = field(default_factory=dict)
-    inner_series: Mapping[str, Series] = field(default_factory=dict)
+    read_modify_write_series: Mapping[str, Series] = field(default_factory=dict)
     warmup_counts: PhaseCounts = field(default_factory=PhaseCounts)
 
     def add(self, violations: Sequence[SloMissCount], seconds: int, series: Mapping[str, Series]) -> None:
@@ -202,14 +202,14 @@ class _StepMeasurements:
         self.seconds += seconds
         self.series = added((self.series, series))
 
-    def latencies(self, kind: str) -> LatencyCounts:
-        return self.series[kind].latencies() if kind in self.series else LatencyCounts()
+    def latencies(self, operation_name: str) -> LatencyCounts:
+        return self.series[operation_name].latencies() if operation_name in self.series else LatencyCounts()
 
-    def percentiles(self, kind: str, ranks: Iterable[float]) -> dict[float, int]:
+    def percentiles(self, operation_name: str, wanted_percentiles: Iterable[float]) -> dict[float, int]:
         """Return latency percentiles for one kind of operation. They are 0 if no operation succeeded."""
-        return percentiles(self.latencies(kind), sorted({*ranks}))
+        return percentiles(self.latencies(operation_name), sorted({*wanted_percentiles}))
 
-    def latency(self, slo: Objective) -> int:
+    def latency_at_slo_percentile(self, slo: Objective) -> int:
         """Return the measured latency at the SLO's percentile, in nanoseconds."""
         rank = float(slo.figure[1:])
         return self.percentiles(slo.kind, [rank])[rank]
@@ -219,7 +219,7 @@ class _StepMeasurements:
         pairs = zip(slos, self.violations, strict=True)
         return {slo: late for slo, late in pairs if late.late > (slo.allowed or 0) * late.total}
 
-    def miss_reason(self, slos: Sequence[Objective], displayed_slo: Objective) -> str:
+    def describe_missed_slo(self, slos: Sequence[Objective], displayed_slo: Objective) -> str:
         """Explain which SLO was missed at this target rate, for the progress line.
 
         Return "" if no explanation is needed: either all SLOs were met, or the line already shows a latency above the
@@ -230,13 +230,13 @@ class _StepMeasurements:
             count = f"{late:,} of {total:,} {'operations' if slo.kind == TOTAL else slo.kind}"
             if slo.figure == "errors":
                 reasons.append(f"{count} failed")
-            elif format_latency(max(self.latency(slo), slo.limit)) == format_latency(slo.limit):
+            elif format_latency(max(self.latency_at_slo_percentile(slo), slo.limit)) == format_latency(slo.limit):
                 failed = total - self.latencies(slo.kind).total
                 reasons.append(f"{count} {'failed or ' * bool(failed)}took over {format_latency(slo.limit)}")
             elif slo == displayed_slo:
                 return ""
             else:
-                reasons.append(f"{slo.name} was {format_latency(self.latency(slo))}")
+                reasons.append(f"{slo.name} was {format_latency(self.latency_at_slo_percentile(slo))}")
         return reasons[0] if reasons else ""
 
 
@@ -254,7 +254,7 @@ class _SloViolationCounter(NullObserver):
     judged."""
 
     def __init__(self, step: SearchStep, search: CapacitySearch, slos: Sequence[Objective]) -> None:
-        self.measurements = _StepMeasurements(step.rate, [SloMissCount(0, 0)] * len(slos))
+        self.measurements = _RateTrialMeasurements(step.rate, [SloMissCount(0, 0)] * len(slos))
         self.stop = StopSignal()
         self._begin_ns = step.warmup_seconds * NS_PER_SECOND
         self._search, self._slos = search, slos
@@ -269,11 +269,11 @@ class _SloViolationCounter(NullObserver):
         """
         if (start_ns + end_ns) // 2 < self._begin_ns:
             return
-        is_whole = end_ns - start_ns > NS_PER_SECOND // 2
+        counts_as_full_second = end_ns - start_ns > NS_PER_SECOND // 2
         late = _count_slo_violations(self._slos, series)
-        self.measurements.add(late, int(is_whole), series)
-        self.measurements.inner_series = added((self.measurements.inner_series, inner))
-        if not is_whole and not any(part.late for part in late):
+        self.measurements.add(late, int(counts_as_full_second), series)
+        self.measurements.read_modify_write_series = added((self.measurements.read_modify_write_series, inner))
+        if not counts_as_full_second and not any(part.late for part in late):
             return
         is_over = self._search.add_second([(part.total, part.late) for part in late])
         if is_over and not self.stop.reason:  # a second request would interrupt the operations in flight
@@ -300,7 +300,7 @@ class _ProgressOnlyObserver(NullObserver):
         self._observer.progress(progress)
 
 
-class _StepRunner:
+class _RateTrialRunner:
     """Runs the workload for a capacity search: briefly at full speed, then once at each target rate to try."""
 
     def __init__(self, run: PhaseRunner, request: PhaseRequest, notify: Notify) -> None:
@@ -370,7 +370,7 @@ class _StepRunner:
         if total is None or self.clients < self._max_clients or not total.service.total:
             return False
         is_fast = total.service.sum_ns / total.service.total < _MAX_SLOWDOWN_RATIO * self._min_service_ns
-        return is_fast and total.service.sum_ns > _SATURATED_UTILIZATION * self.clients * summary.elapsed_ns
+        return is_fast and total.service.sum_ns > _SATURATED_CLIENT_BUSY_FRACTION * self.clients * summary.elapsed_ns
 
     async def _run_phase(self, request: PhaseRequest) -> Summary:
         plan = request.plan
@@ -425,11 +425,11 @@ class RateSearch:
         self._seconds = seconds
         self._notify = notify
         self._max_rate = max_rate
-        self._completed_steps: list[tuple[_StepMeasurements, Summary]] = []
+        self._completed_steps: list[tuple[_RateTrialMeasurements, Summary]] = []
 
     async def __call__(self, run: PhaseRunner, order: PhaseRequest) -> Summary:
         plan, stop = order.plan, order.stop
-        steps = _StepRunner(run, order, self._notify)
+        steps = _RateTrialRunner(run, order, self._notify)
         summary = _with_script_errors(await steps.probe_peak_rate(self._max_rate), plan)
         if _has_fatal_problem(summary):
             return summary
@@ -456,7 +456,7 @@ class RateSearch:
                 limit, client_rate = Limit.CLIENT, summary.throughput
             else:
                 self._completed_steps.append((counter.measurements, summary))
-                self._notify(self._format_step(counter.measurements))
+                self._notify(self._format_trial_line(counter.measurements))
         if limit is not Limit.CLUSTER:
             search.repeat_step()  # discard the last step's counts, which did not measure the cluster
         if limit is Limit.CLIENT:  # also discard earlier steps that were too fast for the client
@@ -470,9 +470,9 @@ class RateSearch:
         estimate = search.result()
         nearest, whole_step = min(reversed(self._completed_steps), key=lambda done: abs(done[0].rate - estimate.rate))
         self.capacity = self._build_result(estimate, limit, client_rate, steps.clients, nearest)
-        self.problems = tuple(_result_problems(self.capacity, estimate, self._seconds / 60, summary))
-        limiting = summary if limit is Limit.CLIENT else self._lowest_rate_failing_step(estimate.rate)
-        result = self._summarize_step(nearest, whole_step, plan)
+        self.problems = tuple(_search_result_problems(self.capacity, estimate, self._seconds / 60, summary))
+        limiting = summary if limit is Limit.CLIENT else self._lowest_rate_failing_trial(estimate.rate)
+        result = self._summarize_rate_trial(nearest, whole_step, plan)
         return result if limiting is None else replace(result, diagnosis=self._diagnose_with_slos(limiting))
 
     def _diagnose_with_slos(self, step: Summary) -> Diagnosis | None:
@@ -486,7 +486,7 @@ class RateSearch:
         judged = replace(step, objectives=tuple(slo.judge(step) for slo in self._slos))
         return diagnose_recorded(judged, known)
 
-    def _lowest_rate_failing_step(self, rate: float) -> Summary | None:
+    def _lowest_rate_failing_trial(self, rate: float) -> Summary | None:
         """Return the summary of the lowest-rate trial that missed an SLO, ignoring trials below ``rate``.
 
         That trial shows which bottleneck limits the capacity.
@@ -494,21 +494,21 @@ class RateSearch:
         missed = [done for done in self._completed_steps if done[0].rate >= rate and not self._meets_slos(done[0])]
         return min(missed, key=lambda done: done[0].rate)[1] if missed else None
 
-    def _meets_slos(self, step: _StepMeasurements) -> bool:
+    def _meets_slos(self, step: _RateTrialMeasurements) -> bool:
         return not step.missed_slos(self._slos)
 
-    def _format_step(self, step: _StepMeasurements) -> str:
+    def _format_trial_line(self, step: _RateTrialMeasurements) -> str:
         """Format the progress line for one tested rate: the rate, its latency, and whether it met the SLOs."""
-        displayed_slo = _displayed_slo(self._slos)
-        reason = step.miss_reason(self._slos, displayed_slo)
+        displayed_slo = _choose_slo_to_display(self._slos)
+        reason = step.describe_missed_slo(self._slos, displayed_slo)
         result = "met" if self._meets_slos(step) else "missed" + f": {reason}" * bool(reason)
         return (
             f"{step.rate:>11,.0f} ops/s   {displayed_slo.figure} "
-            f"{format_latency(step.latency(displayed_slo)):>6}   {result}"
+            f"{format_latency(step.latency_at_slo_percentile(displayed_slo)):>6}   {result}"
         )
 
     def _build_result(
-        self, estimate: SearchResult, limit: Limit, client_rate: float, clients: int, nearest: _StepMeasurements
+        self, estimate: SearchResult, limit: Limit, client_rate: float, clients: int, nearest: _RateTrialMeasurements
     ) -> Capacity:
         if estimate.end_reason is SearchEndReason.MISSED_AT_LOWEST_RATE:
             limit = Limit.TOO_STRICT
@@ -522,30 +522,30 @@ class RateSearch:
             limit=limit,
             objectives=tuple(map(str, self._slos)),
             objective=str(slo),
-            kind=_displayed_slo(self._slos, estimate.slo_index).kind,
-            points=self._curve_points(estimate.slo_index, nearest),
+            kind=_choose_slo_to_display(self._slos, estimate.slo_index).kind,
+            points=self._latency_curve_points(estimate.slo_index, nearest),
             held=estimate.end_reason in (SearchEndReason.CONFIRMED, SearchEndReason.MAX_RATE_REACHED),
             stalls=estimate.stalls,
             clients=clients,
             client_rate=client_rate,
         )
 
-    def _curve_points(self, slo_index: int, nearest: _StepMeasurements) -> tuple[CapacityPoint, ...]:
+    def _latency_curve_points(self, slo_index: int, nearest: _RateTrialMeasurements) -> tuple[CapacityPoint, ...]:
         """Build the points of the latency-versus-rate curve, sorted by rate.
 
         Trials at nearly the same rate are merged if both met or both missed the SLOs. ``nearest``, the trial closest to
         the capacity, is never merged, so that its point matches the metrics in the report.
         """
-        joined: list[_StepMeasurements] = []
+        joined: list[_RateTrialMeasurements] = []
         for step, _ in sorted(self._completed_steps, key=lambda done: done[0].rate):
             is_same = bool(joined) and step.rate <= joined[-1].rate * _MAX_MERGED_RATE_RATIO
             if not is_same or self._meets_slos(step) != self._meets_slos(joined[-1]):
-                joined.append(_StepMeasurements(step.rate, [SloMissCount(0, 0)] * len(self._slos)))
+                joined.append(_RateTrialMeasurements(step.rate, [SloMissCount(0, 0)] * len(self._slos)))
             if step is nearest:
                 joined[-1] = step
             elif joined[-1] is not nearest:
                 joined[-1].add(step.violations, step.seconds, step.series)
-        displayed_slo = _displayed_slo(self._slos, slo_index)
+        displayed_slo = _choose_slo_to_display(self._slos, slo_index)
         ranks = [50.0, 99.0, *(float(each.figure[1:]) for each in self._slos if each.figure != "errors")]
         return tuple(
             CapacityPoint(
@@ -554,18 +554,20 @@ class RateSearch:
                 self._meets_slos(each),
                 each.violations[slo_index].late / max(1, each.violations[slo_index].total),
                 each.percentiles(displayed_slo.kind, ranks),
-                each.miss_reason(self._slos, displayed_slo),
+                each.describe_missed_slo(self._slos, displayed_slo),
             )
             for each in joined
         )
 
-    def _summarize_step(self, step: _StepMeasurements, full_summary: Summary, plan: PhasePlan) -> Summary:
+    def _summarize_rate_trial(self, step: _RateTrialMeasurements, full_summary: Summary, plan: PhasePlan) -> Summary:
         """Return the summary of one trial run of the capacity search, with the warm-up subtracted from
         ``full_summary``.
 
         The summary reports a problem if more operations failed than the user's ``plan`` allows.
         """
-        summary = summary_of(counts_of(full_summary).since(step.warmup_counts, step.series, step.inner_series))
+        summary = summary_of(
+            counts_of(full_summary).since(step.warmup_counts, step.series, step.read_modify_write_series)
+        )
         if (known := full_summary.diagnosis) is not None:
             if (counters := get_server_counters(known)) is not None:
                 # The server's counters include the settling period. Drop its wait samples, which would be attributed to
@@ -579,7 +581,7 @@ class RateSearch:
         return replace(summary, problems=find_problems(plan, summary, seen))
 
 
-def _displayed_slo(slos: Sequence[Objective], limiting_index: int = 0) -> Objective:
+def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -> Objective:
     """Choose the latency SLO to display: the one that limits the capacity, else the first.
 
     The choice matches ``Capacity.shown_objective``.
@@ -625,7 +627,9 @@ def _client_limit_problem(step: Summary) -> Problem:
     return make_problem(ProblemKind.THIS_CLIENT_IS_THE_LIMIT, f"{text}; {advice}")
 
 
-def _result_problems(capacity: Capacity, estimate: SearchResult, minutes: float, last: Summary) -> Iterator[Problem]:
+def _search_result_problems(
+    capacity: Capacity, estimate: SearchResult, minutes: float, last: Summary
+) -> Iterator[Problem]:
     """Yield warnings and errors about a capacity estimate, such as a wide confidence interval.
 
     ``last`` is the summary of the last trial run.

@@ -51,10 +51,10 @@ _ASSUMED_MAX_RATE = 300_000
 
 A faster replay runs out of operations, starts again from the first one, and prints a warning.
 """
-_MIN_RATE = 0.001
+_MIN_OPS_PER_SECOND = 0.001
 _READ_AHEAD_OPERATIONS = 10_000
 """How many trace operations to read beyond the replay's expected end, because timestamps may be out of order."""
-_PREVALIDATED_OPERATIONS = 50_000
+_MAX_OPERATIONS_VALIDATED_AHEAD = 50_000
 """The number of operations validated up front when a trace is streamed during the run."""
 _MIN_KEY_WAITS_TO_WARN, _KEY_WAIT_WARNING_FRACTION = 100, 0.1
 _PROGRESS_INTERVAL_S = 2.0
@@ -96,10 +96,10 @@ def replay_job(
             is_timed = speed_used and first.at is not None
             are_files = all(str(file) != "-" and Path(file).is_file() for file in files)
             can_stream = is_limited and are_files and not is_timed and not preload
-            store.fill(islice(chain([first], needed), _PREVALIDATED_OPERATIONS if can_stream else None))
+            store.fill(islice(chain([first], needed), _MAX_OPERATIONS_VALIDATED_AHEAD if can_stream else None))
             streams = next(needed, None) is not None
-        _check_memory(store, config)
-        times = _recorded_schedule(reader, store, speed_used)
+        _check_in_flight_values_fit_memory(store, config)
+        times = _schedule_from_timestamps(reader, store, speed_used)
         if times is not None:
             config = config.with_value("target", f"{times.rate:.9f}", reader.name)
         elif speed is not None:
@@ -142,7 +142,7 @@ def _validate_options(config: Config, speed: float | None, *, keep_misses_withou
     WorkloadSettings.from_config(config)  # checks the size of the records that a preload writes
 
 
-def _check_memory(store: TraceStore, config: Config) -> None:
+def _check_in_flight_values_fit_memory(store: TraceStore, config: Config) -> None:
     in_flight = min(store.max_value_bytes * config.integer("threadcount"), store.size)
     if lack := memory_shortage_message("the values that so many clients send", in_flight * RECORD_COPIES_PER_WRITE):
         raise config.error("threadcount", lack)
@@ -176,7 +176,7 @@ def _read_needed_operations(
     for count, request in enumerate(reader, 1):
         yield request
         if count == 1 and limits is not None:
-            limit = _max_operations(limits) + _READ_AHEAD_OPERATIONS
+            limit = _max_operations_needed(limits) + _READ_AHEAD_OPERATIONS
             if speed and limits.max_seconds and request.at is not None:
                 last_at = request.at + limits.max_seconds * speed
         if count >= limit and speed and request.at is not None and reader.has_whole_seconds and not is_ending:
@@ -193,14 +193,14 @@ def _read_needed_operations(
             notify(f"{reader.name}: {count:,} operations read …{' (--duration reads only a part)' * (limits is None)}")
 
 
-def _max_operations(limits: RunSettings) -> float:
+def _max_operations_needed(limits: RunSettings) -> float:
     if limits.stages:
         return 1.01 * mean_rate(limits.stages) * sum(stage.seconds for stage in limits.stages)
     in_time = 1.01 * (limits.max_seconds or math.inf) * min(limits.target or _ASSUMED_MAX_RATE, _ASSUMED_MAX_RATE)
     return min(limits.operations or math.inf, in_time)
 
 
-def _recorded_schedule(reader: TraceReader, store: TraceStore, speed: float | None) -> TraceSchedule | None:
+def _schedule_from_timestamps(reader: TraceReader, store: TraceStore, speed: float | None) -> TraceSchedule | None:
     """Sort the trace's operations by time, and return when each is due at ``speed`` times the recorded speed.
 
     Return None if ``speed`` is None or the trace has no usable timestamps.
@@ -215,10 +215,10 @@ def _recorded_schedule(reader: TraceReader, store: TraceStore, speed: float | No
     if recorded[0] == recorded[store.count - 1]:
         return None
     times = TraceSchedule(recorded, speed)
-    if not _MIN_RATE <= times.rate <= MAX_RATE:
+    if not _MIN_OPS_PER_SECOND <= times.rate <= MAX_RATE:
         raise UsageError(
             f"{reader.name}: its times give {times.rate:.3g} operations per second, "
-            f"not {_MIN_RATE} to {MAX_RATE:,.0f}; "
+            f"not {_MIN_OPS_PER_SECOND} to {MAX_RATE:,.0f}; "
             "they count seconds, so for milliseconds write --speed 1000"
         )
     return times

@@ -99,7 +99,7 @@ def verify_data(
         notify(f"warning: {warning}")
     results = []
     for part in expected_records.range_configs:
-        results.append(_verify_range(database, part, expected_records.gaps, execute_job, logs, driver))
+        results.append(_verify_record_range(database, part, expected_records.gaps, execute_job, logs, driver))
         if results[-1].error is not None:  # its report must not be replaced by that of the next part
             break
     return _merge_results(results, expected_records)
@@ -126,7 +126,7 @@ def _merge_results(results: Sequence[Verification], expected_records: ExpectedRe
     return replace(results[-1], text=text, records=sum(result.records for result in results), error=error)
 
 
-def _verify_range(
+def _verify_record_range(
     database: str,
     config: Config,
     gaps: RecordGaps,
@@ -155,9 +155,12 @@ def _verify_range(
     document, count = execute_job(job), job.settings.shard.local_count(count)
     if workload is None or workload.strict_data is None:
         text = _format_record_counts(document, count) if document.phases and not document.phases[-1].stopped_by else ""
-        return Verification(text, count, _verification_error(check_all_records_read, document, count))
+        return Verification(text, count, _run_check_and_get_error(check_all_records_read, document, count))
     result, first = collect_verification_result(workload.strict_data), config.integer("insertstart")
-    error, part = _verification_error(result.check, document, count), f", from record {first:,} on" if first else ""
+    error, part = (
+        _run_check_and_get_error(result.check, document, count),
+        f", from record {first:,} on" if first else "",
+    )
     text = "" if error else f"no acknowledged write is lost; {format_count(count, 'record')} checked{part}"
     return Verification(text, count, error, result.wrong, result.uncertain)
 
@@ -189,7 +192,9 @@ def _config_for_full_read(config: Config) -> Config:
     return config.without(*IGNORED_PROPERTIES)
 
 
-def _verification_error(check: Callable[[Document, int], object], document: Document, count: int) -> YcsbpyError | None:
+def _run_check_and_get_error(
+    check: Callable[[Document, int], object], document: Document, count: int
+) -> YcsbpyError | None:
     try:
         check(document, count)
     except YcsbpyError as error:

@@ -28,7 +28,7 @@ def check_history(file: Path, show: Callable[[str], None]) -> str:
     violations, calls, records = find_violations(history)
     for violation in violations:
         show(f"{violation.key}: {violation.reason}")
-        for line in _format_calls(violation.calls):
+        for line in _format_call_timeline(violation.calls):
             show(f"  {line}")
     if violations:
         first = violations[0]
@@ -42,7 +42,7 @@ def check_history(file: Path, show: Callable[[str], None]) -> str:
     return f"one order explains all {calls:,} responses for {format_count(records, 'record')}{rest}"
 
 
-def _format_calls(calls: Sequence[HistoryCall]) -> list[str]:
+def _format_call_timeline(calls: Sequence[HistoryCall]) -> list[str]:
     """Format recorded reads and writes, one per line, with start and end times relative to the first one."""
     origin = calls[0].began_ns
     lines = []

@@ -212,9 +212,9 @@ class _TutorialRunner:
         self._run_step(
             "start", f"{format_count(plan.spec.kv, 'store')} Up", lambda step: self._start_cluster(step, stack)
         )
-        self._run_step("load", first, lambda step: self._load(step, plan.records))
+        self._run_step("load", first, lambda step: self._load_records(step, plan.records))
         self._run_step("replication", voters, self._verify_replication)
-        self._run_step("load more", second, lambda step: self._load(step, plan.more_records))
+        self._run_step("load more", second, lambda step: self._load_records(step, plan.more_records))
         self._run_step("replication again", voters, self._verify_replication)
         self._run_step("scale out", growth, self._scale_out)
         self._run_step("data", f"all {plan.all_records:,} records exist with correct values", self._verify_data)
@@ -245,25 +245,27 @@ class _TutorialRunner:
     def _start_cluster(self, step: Step, stack: ExitStack) -> None:
         self._playground.start()
         stack.callback(self._playground.keep if self.plan.keep else self._playground.stop)
-        self._sampling = stack.enter_context(PdSampler(self._pd, self.proof.timeline))
-        snapshot = take_snapshot(self._pd)
+        self._sampling = stack.enter_context(PdSampler(self._pd_client, self.proof.timeline))
+        snapshot = take_snapshot(self._pd_client)
         topology = self._playground.topology
         step.facts = {
             "endpoints": list(self._playground.endpoints),
             "backend": topology.backend,
             "why": topology.why,
-            **_snapshot_info(snapshot),
+            **_cluster_snapshot_to_json(snapshot),
         }
         step.saw = f"{format_count(len(snapshot.stores), 'store')}, {_format_region_count(snapshot)}"
 
-    def _load(self, step: Step, records: int) -> None:
+    def _load_records(self, step: Step, records: int) -> None:
         document = self._run_job("load", {"recordcount": records})
         phase = document.phases[-1]
         step.facts = {"records": phase.accounting.ok, "seconds": phase.seconds, "per_second": phase.throughput}
         step.saw = f"{phase.accounting.ok:,} records, {phase.throughput:,.0f} per second"
 
     def _verify_replication(self, step: Step) -> None:
-        result = verify_replication(self._pd, timeout_s=REPLICATION_TIMEOUT_S, progress=self._on_poll)
+        result = verify_replication(
+            self._pd_client, timeout_s=REPLICATION_TIMEOUT_S, progress=self._report_check_progress
+        )
         self._record_check_result(step, result)
         step.saw = f"{_format_region_count(result.snapshot)}, {result.snapshot.max_replicas} voters each"
 
@@ -277,13 +279,13 @@ class _TutorialRunner:
             joined_s = self.proof.timeline.now_s()
             added = tuple(sorted(store.store_id for store in self._playground.scale_out(self.plan.add)))
             result = verify_balance(
-                self._pd,
+                self._pd_client,
                 new_stores=added,
                 tolerance=self.plan.tolerance,
                 timeout_s=self.plan.timeout_s,
                 stable_s=STABLE_S,
                 rest_s=REST_S,
-                progress=self._on_poll,
+                progress=self._report_check_progress,
             )
             step.facts["added"] = list(added)
             self._record_check_result(step, result)
@@ -326,10 +328,10 @@ class _TutorialRunner:
     # ---- shared parts ----
 
     @property
-    def _pd(self) -> PdHttp:
+    def _pd_client(self) -> PdHttp:
         return PdHttp(self._playground.endpoints)
 
-    def _on_poll(self, _snapshot: Snapshot, verdict: Verdict) -> None:
+    def _report_check_progress(self, _snapshot: Snapshot, verdict: Verdict) -> None:
         self._progress(self.proof.timeline, verdict)
 
     def _record_check_result(self, step: Step, result: VerificationResult) -> None:
@@ -337,7 +339,7 @@ class _TutorialRunner:
             Sample.from_snapshot(result.snapshot)
         )  # so that the chart ends with the state that was checked
         step.facts |= {
-            **_snapshot_info(result.snapshot),
+            **_cluster_snapshot_to_json(result.snapshot),
             **result.verdict.to_json(),
             "waited_s": round(result.waited_s, 3),
         }
@@ -345,7 +347,7 @@ class _TutorialRunner:
             hint = f"; perhaps {result.verdict.hints[0]}" if result.verdict.hints else ""
             raise ClusterError(f"{result.why}{hint}")
 
-    def _properties(self) -> dict[str, object]:
+    def _common_job_properties(self) -> dict[str, object]:
         plan = self.plan
         return {
             "tikv.pd": ",".join(self._playground.endpoints),
@@ -356,7 +358,7 @@ class _TutorialRunner:
         }
 
     def _run_job(self, command: Command, values: dict[str, object]) -> Document:
-        config = load_config(("workloada",), arguments={**self._properties(), **values})
+        config = load_config(("workloada",), arguments={**self._common_job_properties(), **values})
         job = Job.from_config(command, "tikv", config)
         with self._make_observer() as observer:
             document = run_job(job, observer=observer, notify=self._notify)
@@ -368,7 +370,7 @@ class _TutorialRunner:
     def _workload_command(self, report: Path) -> list[str]:
         """Build the command line of the background workload, which runs until it is stopped."""
         values = {
-            **self._properties(), "recordcount": self.plan.all_records, "operationcount": 0, "status.interval": 1,
+            **self._common_job_properties(), "recordcount": self.plan.all_records, "operationcount": 0, "status.interval": 1,
             "maxexecutiontime": int(self.plan.timeout_s) + 600,
         }  # fmt: skip
         given = [word for name, value in values.items() for word in ("-p", f"{name}={value}")]
@@ -398,7 +400,7 @@ def _format_region_count(snapshot: Snapshot) -> str:
     return format_count(len(snapshot.regions), "Region")
 
 
-def _snapshot_info(snapshot: Snapshot) -> dict[str, Any]:
+def _cluster_snapshot_to_json(snapshot: Snapshot) -> dict[str, Any]:
     stores = sorted(snapshot.stores.values(), key=lambda store: store.id)
     return {"regions": len(snapshot.regions), "stores": [store.to_json() for store in stores]}
 

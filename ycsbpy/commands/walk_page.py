@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ycsbpy.commands.walk import Proof, Step
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = ["walk_report"]
+__all__ = ["render_walk_html"]
 
 COLUMN_TITLE_BY_STEP = {
     "replication": "After the first load",
@@ -29,7 +29,7 @@ COLUMN_TITLE_BY_STEP = {
 """Maps a tutorial step to its column title in the table of Region replicas per store. Other steps have no column."""
 
 
-def walk_report(result: Proof) -> str:
+def render_walk_html(result: Proof) -> str:
     """Render the results of ``ycsbpy walk`` as an HTML page."""
     parts = [_render_header(result)]
     during = next((step.facts["during"] for step in result.steps if "during" in step.facts), None)
@@ -40,10 +40,10 @@ def walk_report(result: Proof) -> str:
         _render_regions(result, with_chart=not (during and during["seconds"])),
         _render_footer(),
     ]
-    return standalone_page(_title(result), "\n".join(parts))
+    return standalone_page(_page_title(result), "\n".join(parts))
 
 
-def _title(result: Proof) -> str:
+def _page_title(result: Proof) -> str:
     stores = result.plan.spec.kv
     return f"Replication and rebalancing from {stores} to {format_count(stores + result.plan.add, 'store')}"
 
@@ -65,7 +65,7 @@ def _render_header(result: Proof) -> str:
         f"{plan.threads} clients on {plan.conncount} connections per store; then {plan.add} more under load. "
         f"Backend {backend}."
     )
-    return f'<h1>{_title(result)}</h1>\n{outcome}\n<p class="soft">{escape(sentence)}</p>'
+    return f'<h1>{_page_title(result)}</h1>\n{outcome}\n<p class="soft">{escape(sentence)}</p>'
 
 
 def _render_steps(result: Proof) -> str:

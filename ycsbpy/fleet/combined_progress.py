@@ -67,7 +67,7 @@ class CombinedProgress:
             return
         worker.metrics.add(tick.progress, tick.histograms)
         self._window.add(tick.histograms.series)
-        self._window_inner.add(tick.histograms.inner_series)
+        self._window_inner.add(tick.histograms.read_modify_write_series)
         if tick.progress.window is not None:
             self._store_windows.append(dict(tick.progress.window.stores))
 

@@ -166,7 +166,7 @@ class WindowHistograms:
     """A worker's latency histograms for one second. Times are relative to the start time that all workers share."""
 
     series: PackedSeries
-    inner_series: PackedSeries
+    read_modify_write_series: PackedSeries
     end_ns: int
     late_ns: int
     """How long after the common start the worker began to measure."""

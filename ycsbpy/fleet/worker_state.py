@@ -70,7 +70,7 @@ class WorkerMetrics:
 
     progress: Progress | None = None
     series: SeriesSum = field(default_factory=SeriesSum)
-    inner_series: SeriesSum = field(default_factory=SeriesSum)
+    read_modify_write_series: SeriesSum = field(default_factory=SeriesSum)
     late_ns: int = 0
     """The delay between the common start time and the worker's actual start."""
     end_ns: int = 0
@@ -80,7 +80,7 @@ class WorkerMetrics:
 
     def add(self, progress: Progress, histograms: WindowHistograms) -> None:
         self.series.add(histograms.series)
-        self.inner_series.add(histograms.inner_series)
+        self.read_modify_write_series.add(histograms.read_modify_write_series)
         self.progress, self.end_ns = progress, histograms.end_ns
         self.late_ns, self.has_final_window = histograms.late_ns, histograms.is_last
 
@@ -143,7 +143,7 @@ class WorkerState:
             started_wall_ns=started_wall_ns,
             elapsed_ns=metrics.end_ns,
             series=with_total_series(metrics.series.series()),
-            inner=metrics.inner_series.series(),
+            inner=metrics.read_modify_write_series.series(),
         )
         lost_ns = round((self.lost_at_s - started_s) * NS_PER_SECOND)
         if not metrics.has_final_window and lost_ns > 0:

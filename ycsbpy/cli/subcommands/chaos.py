@@ -71,7 +71,9 @@ def chaos(
     plan = ChaosPlan(spec, seconds, threads, seed, transactions, records, history)
     outputs = BenchArguments(json_file=json_file or "", html_file=html_file or "")
     if scenario:
-        config = BenchArguments(property_files=(scenario,), properties=given, flags=plan.scenario_flags()).config()
+        config = BenchArguments(
+            property_files=(scenario,), properties=given, flags=plan.scenario_property_overrides()
+        ).config()
         prepared = plan.prepare_scenario(config, echo.notify)
     elif given:
         raise UsageError("-p: only a scenario takes properties here")
