@@ -37,7 +37,7 @@ from servers import MariaDB, PostgreSQL, output_of
 from tidb_cluster import SingleTiDB
 
 from ycsbpy import run
-from ycsbpy.config.builtin_workloads import SYSBENCH_TESTS
+from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -55,7 +55,7 @@ CASES: list[tuple[str, str, Mapping[str, object]]] = [
     ),
     ("skip_trx", "oltp_read_write", {"skip_trx": "on", "rand_type": "special"}),
     ("other counts", "oltp_read_write", {**COUNTS, "rand_type": "gaussian"}),
-    *((test, test, {"rand_type": "pareto"}) for test in SYSBENCH_TESTS),
+    *((test, test, {"rand_type": "pareto"}) for test in OLTP_TEST_BY_SYSBENCH_NAME),
 ]
 """A title, a test and its options."""
 HEAD = (

@@ -6,7 +6,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import load_config
-from ycsbpy.config.masking import masked_arguments
+from ycsbpy.config.masking import mask_command_line
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
@@ -83,7 +83,7 @@ def test_a_wrong_url_gets_one_line_without_its_password(url):
 @pytest.mark.parametrize("password", ["x", "5432", "a b", "a=b", "a@b:c", "a#b"])
 @pytest.mark.parametrize("form", ["postgres://u:{}@db/x?sslmode=require", "redis://:{}@db"])
 def test_the_command_line_of_a_report_has_no_password(form, password):
-    assert masked_arguments(["run", form.format(password)]) == ["run", form.format("***")]
+    assert mask_command_line(["run", form.format(password)]) == ["run", form.format("***")]
 
 
 def test_a_sweep_shows_its_urls_without_passwords(tmp_path):

@@ -13,7 +13,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.cli.shell.output import format_record, format_records, format_result_json
 from ycsbpy.config import load_config
-from ycsbpy.config.masking import is_secret, masked, masked_arguments, register_secrets, safe_text
+from ycsbpy.config.masking import is_secret, mask_command_line, masked, register_secrets, safe_text
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
@@ -62,8 +62,8 @@ def test_a_secret_is_not_in_an_error() -> None:
 def test_a_command_line() -> None:
     typed = ["run", "-p", "db.password=x", "-pdb.pin=x", "-p", "db.pin=x", "--db-token", "x", "--token=x", "-p", "a=b"]
     shown = ["run", "-p", "db.password=***", "-pdb.pin=***", "-p", "db.pin=***", "--db-token", "***", "--token=***"]
-    assert masked_arguments(typed, {"db.pin"}) == [*shown, "-p", "a=b"]
-    assert masked_arguments(["mysql://me:x@host"]) == ["mysql://me:***@host"]
+    assert mask_command_line(typed, {"db.pin"}) == [*shown, "-p", "a=b"]
+    assert mask_command_line(["mysql://me:x@host"]) == ["mysql://me:***@host"]
 
 
 def test_a_report_has_no_secret_and_only_its_owner_reads_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -95,14 +95,14 @@ def test_a_report_has_no_secret_and_only_its_owner_reads_it(tmp_path: Path, monk
 def test_a_secret_inside_of_a_value(form, secret):
     value, shown = form.format(secret), form.format("***")
     assert load_config((), [f"db.url={value}"], extra=EXTRA).non_default() == {"db.url": shown}
-    assert masked_arguments([f"--prop=db.url={value}"]) == [f"--prop=db.url={shown}"]
+    assert mask_command_line([f"--prop=db.url={value}"]) == [f"--prop=db.url={shown}"]
     assert safe_text(f"<{secret}> is wrong") == "<***> is wrong"
 
 
 @pytest.mark.parametrize("flag", ["--prop=", "-p", "-vp", "-p=", " "])
 @pytest.mark.parametrize("name", ["db.password", "DB.pin", "pass"])
 def test_each_way_to_write_a_property(flag, name):
-    assert masked_arguments([f"{flag}{name}=a=b"], {"db.pin"}) == [f"{flag}{name}=***"]
+    assert mask_command_line([f"{flag}{name}=a=b"], {"db.pin"}) == [f"{flag}{name}=***"]
 
 
 def test_a_password_hides_no_setting():
@@ -170,7 +170,7 @@ def _nothing_is_known(monkeypatch):
 def test_what_is_no_secret_stays_readable(name, text):
     register_secrets(name, text)
     assert masked(name, text) == text
-    assert masked_arguments(["-p", f"{name}={text}"])[1] == f"{name}={text}"
+    assert mask_command_line(["-p", f"{name}={text}"])[1] == f"{name}={text}"
     assert safe_text(f"{name}={text}: failed") == f"{name}={text}: failed"
 
 

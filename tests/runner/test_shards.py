@@ -12,7 +12,7 @@ import pytest
 from phasekit import MS, OK, SECOND, Scripted, go, taking
 
 from ycsbpy.config import RunSettings, make_config
-from ycsbpy.config.shard import Shard, start_time_ns
+from ycsbpy.config.shard import Shard, parse_start_time_ns
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.execute import run_job, run_job_async
@@ -38,7 +38,7 @@ INSERTS: dict[str, Any] = {
 @pytest.mark.parametrize("total", [0, 1, 6, 7, 8, 1000])
 def test_shards_divide_all_numbers(total: int, count: int) -> None:
     shards = [Shard.parse(f"{index}/{count}") for index in range(count)]
-    numbers = [shard.global_numbers(0, shard.local_count(total)) for shard in shards]
+    numbers = [shard.job_operation_numbers(0, shard.operations_in_shard(total)) for shard in shards]
     assert sorted(number for part in numbers for number in part) == list(range(total))
 
 
@@ -62,8 +62,12 @@ def test_invalid_shards_and_times(properties: dict[str, Any], problem: str) -> N
 
 
 def test_start_times() -> None:
-    assert start_time_ns("1800000000") == 1_800_000_000 * SECOND
-    assert start_time_ns("2027-01-15T09:00:00+01:00") == start_time_ns("2027-01-15T08:00:00Z") == 1_800_000_000 * SECOND
+    assert parse_start_time_ns("1800000000") == 1_800_000_000 * SECOND
+    assert (
+        parse_start_time_ns("2027-01-15T09:00:00+01:00")
+        == parse_start_time_ns("2027-01-15T08:00:00Z")
+        == 1_800_000_000 * SECOND
+    )
 
 
 def test_operations_are_due_when_they_are_in_the_whole_run() -> None:

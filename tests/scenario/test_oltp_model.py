@@ -5,7 +5,7 @@ from click.testing import CliRunner
 
 from ycsbpy._native.workload import DrawSource
 from ycsbpy.cli.app import app
-from ycsbpy.config.builtin_workloads import SYSBENCH_TESTS
+from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.simulation import DryRun
@@ -20,8 +20,10 @@ def keys_for(properties):
 
 
 def test_each_test_has_its_name_in_sysbench():
-    assert sorted(SYSBENCH_TESTS.values()) == sorted(load_config_with_scenario(["oltp"]).properties["test"].choices)
-    for name, test in SYSBENCH_TESTS.items():
+    assert sorted(OLTP_TEST_BY_SYSBENCH_NAME.values()) == sorted(
+        load_config_with_scenario(["oltp"]).properties["test"].choices
+    )
+    for name, test in OLTP_TEST_BY_SYSBENCH_NAME.items():
         assert load_config_with_scenario([name]).make_workload(0).operation_names(Phase.RUN) == [test]
 
 

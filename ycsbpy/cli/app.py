@@ -186,13 +186,13 @@ def _translate_missing_native_module() -> Iterator[None]:
 
 def _reject_secret_after_space(args: list[str]) -> None:
     """Reject ``-p db.password SECRET`` before click can print the secret as an unexpected argument."""
-    from ycsbpy.config.masking import mask_unless_property_name, resembles_secret
+    from ycsbpy.config.masking import mask_unless_property_name, resembles_secret_name
     from ycsbpy.drivers.registry import driver_names
 
     for flag, (written, following) in zip(args, pairwise(args[1:]), strict=False):
         name, equals, value = written.partition("=")
         name = re.split(r"[\s:]", name)[0]
-        if flag not in ("-p", "--prop") or value or following.startswith("-") or not resembles_secret(name):
+        if flag not in ("-p", "--prop") or value or following.startswith("-") or not resembles_secret_name(name):
             continue
         is_argument = following in driver_names() or "://" in following or os.path.exists(following)  # noqa: PTH110
         if not equals or not is_argument:

@@ -152,7 +152,7 @@ def _verify_record_range(
         skipped_records=excluded,
         inputs=tuple(files_with_role("the log of writes", *logs)),
     )
-    document, count = execute_job(job), job.settings.shard.local_count(count)
+    document, count = execute_job(job), job.settings.shard.operations_in_shard(count)
     if workload is None or workload.strict_data is None:
         text = _format_record_counts(document, count) if document.phases and not document.phases[-1].stopped_by else ""
         return Verification(text, count, _run_check_and_get_error(check_all_records_read, document, count))

@@ -8,7 +8,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
-__all__ = ["SYSBENCH_TESTS", "builtin_scenario_paths", "builtin_workload_names", "find_builtin_workload", "is_script"]
+__all__ = [
+    "OLTP_TEST_BY_SYSBENCH_NAME",
+    "builtin_scenario_paths",
+    "builtin_workload_names",
+    "find_builtin_workload",
+    "is_scenario_script",
+]
 
 _PACKAGE_DIR = Path(__file__).resolve().parents[1]
 _WORKLOAD_FOLDERS = (_PACKAGE_DIR / "_workloads", _PACKAGE_DIR.parent / "workloads")
@@ -16,7 +22,7 @@ _OLTP_TESTS = (
     *("read_write", "point_select", "read_only", "write_only"),
     *("update_index", "update_non_index", "insert", "delete"),
 )
-SYSBENCH_TESTS = {
+OLTP_TEST_BY_SYSBENCH_NAME = {
     **{f"oltp_{test}": test for test in _OLTP_TESTS},
     **{test: test for test in ("select_random_points", "select_random_ranges")},
 }
@@ -38,9 +44,9 @@ def builtin_scenario_paths() -> dict[str, Path]:
     return {path.stem: path for folder in reversed(_WORKLOAD_FOLDERS) for path in sorted(folder.glob("*.py"))}
 
 
-def is_script(name: str) -> bool:
+def is_scenario_script(name: str) -> bool:
     """Return whether ``name`` is a Python file or a built-in scenario, rather than a properties file."""
-    is_builtin = name in SYSBENCH_TESTS or name in builtin_scenario_paths()
+    is_builtin = name in OLTP_TEST_BY_SYSBENCH_NAME or name in builtin_scenario_paths()
     return name.lower().endswith(".py") or (is_builtin and not Path(name).is_file())
 
 

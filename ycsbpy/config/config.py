@@ -18,20 +18,20 @@ from typing import TYPE_CHECKING, NamedTuple, Self
 
 from ycsbpy.config import go_ycsb
 from ycsbpy.config.builtin_workloads import (
-    SYSBENCH_TESTS,
+    OLTP_TEST_BY_SYSBENCH_NAME,
     builtin_scenario_paths,
     builtin_workload_names,
     find_builtin_workload,
-    is_script,
+    is_scenario_script,
 )
 from ycsbpy.config.input_files import file_name
 from ycsbpy.config.masking import MASK, is_secret, mask_unless_property_name, masked, register_secrets, safe_text
 from ycsbpy.config.no_effect_warnings import no_effect_warning
-from ycsbpy.config.origins import FileOrigin, Origin, builtin_workload_of, is_origin
+from ycsbpy.config.origins import FileOrigin, Origin, builtin_workload_of, is_origin_one_of
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.properties_file import read_properties
 from ycsbpy.config.property_class import Property
-from ycsbpy.config.property_hints import ForeignProperty, hint_for_argument, hint_for_property
+from ycsbpy.config.property_hints import UnsupportedDriverProperty, hint_for_argument, hint_for_property
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, format_value, printable
 from ycsbpy.config.variable_expansion import expand_references, find_references
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
@@ -303,7 +303,7 @@ def load_config(
         *_settings_from_kwargs(arguments or {}, extra),
         *_settings_from_flags(set_flags),
     ]
-    paths = [user_file, *(path for path, _ in _resolve_files(files))]
+    paths = [user_file, *(path for path, _ in _resolve_property_files(files))]
     config = _build_config(raw, warnings, lenient=lenient, extra=extra)
     config = dataclasses.replace(config, as_go_ycsb=as_go_ycsb, files=tuple(str(path) for path in paths if path))
     for host in hosts.values():
@@ -338,29 +338,29 @@ def written_value(
     last_by_name = _last_assignment_by_name(raw)
     if name.lower() not in last_by_name:
         return None
-    return _expand_variables(last_by_name[name.lower()], last_by_name).item.text
+    return _expand_variables(last_by_name[name.lower()], last_by_name).setting.text
 
 
 def _settings_from_program_name(*, as_go_ycsb: bool) -> Iterator[_RawSetting]:
     """Yield the defaults that apply when the program is invoked as ``go-ycsb``."""
     if not as_go_ycsb:
         return
-    for name, text in go_ycsb.PROGRAM_DEFAULTS.items():
+    for name, text in go_ycsb.GO_YCSB_MODE_DEFAULTS.items():
         yield _RawSetting(name, text, f"started as {go_ycsb.PROGRAM_NAME}", Rank.USER)
 
 
 def _settings_from_files(
     files: Sequence[str], warnings: list[str], *, as_go_ycsb: bool = False
 ) -> Iterator[_RawSetting]:
-    for path, display_name in _resolve_files(files):
+    for path, display_name in _resolve_property_files(files):
         yield from _settings_from_file(path, display_name, Rank.FILE, warnings)
         if as_go_ycsb and builtin_workload_of(display_name):
             for known, text in go_ycsb.WORKLOAD_OVERRIDES.get(path.name, {}).items():
                 yield _RawSetting(known, text, f"go-ycsb's {path.name}", Rank.FILE)
 
 
-def _resolve_files(files: Sequence[str]) -> Iterator[tuple[Path, str]]:
-    return (_find_file(name) for argument in files for name in _split_file_list(os.fspath(argument)))
+def _resolve_property_files(files: Sequence[str]) -> Iterator[tuple[Path, str]]:
+    return (_find_property_file(name) for argument in files for name in _split_file_list(os.fspath(argument)))
 
 
 def _split_file_list(argument: str) -> list[str]:
@@ -391,7 +391,7 @@ def _settings_from_file(path: Path, display_name: str, rank: Rank, warnings: lis
         yield _RawSetting(entry.name, entry.value, where, rank)
 
 
-def _find_file(name: str) -> tuple[Path, str]:
+def _find_property_file(name: str) -> tuple[Path, str]:
     """Resolve ``-P name`` to an existing file, or else a built-in workload. Return its path and display name.
 
     ``workloads/NAME`` also finds a built-in workload, because that is its path in YCSB's repository.
@@ -418,7 +418,7 @@ def _find_file(name: str) -> tuple[Path, str]:
     if base == Path(base).name and (builtin := find_builtin_workload(base)) is not None:
         return builtin, FileOrigin(f"shipped {base}", str(builtin), builtin.name)
     known = [*builtin_workload_names(), *builtin_scenario_paths()]
-    hint = did_you_mean(base, [*known, *SYSBENCH_TESTS]) or (
+    hint = did_you_mean(base, [*known, *OLTP_TEST_BY_SYSBENCH_NAME]) or (
         f"; the built-in ones are {', '.join(known)}" if known else ""
     )
     if os.path.isfile(f"{name}.py"):  # noqa: PTH113  it raises nothing
@@ -431,7 +431,7 @@ def _find_file(name: str) -> tuple[Path, str]:
 def _is_workload_name(name: str) -> bool:
     """Return whether ``name`` is a built-in workload, a scenario or an existing file."""
     is_built_in = name.removeprefix("workloads/") in builtin_workload_names()
-    return is_built_in or is_script(name) or os.path.isfile(name)  # noqa: PTH113  it raises nothing
+    return is_built_in or is_scenario_script(name) or os.path.isfile(name)  # noqa: PTH113  it raises nothing
 
 
 def _settings_from_overrides(overrides: Sequence[str]) -> Iterator[_RawSetting]:
@@ -489,13 +489,13 @@ def _last_assignment_by_name(raw: Iterable[_RawSetting]) -> dict[str, _RawSettin
 class _ExpandedSetting(NamedTuple):
     """A property after each ``${name}`` in its text has been replaced."""
 
-    item: _RawSetting
-    variables: dict[str, bool]
+    setting: _RawSetting
+    is_set_by_variable: dict[str, bool]
     """Maps each referenced ``${name}`` to whether it is set."""
 
 
 def _expand_variables(item: _RawSetting, last_by_name: Mapping[str, _RawSetting]) -> _ExpandedSetting:
-    if is_origin(item.origin, Origin.PYTHON_ARGUMENT, Origin.URL) or not find_references(item.text):
+    if is_origin_one_of(item.origin, Origin.PYTHON_ARGUMENT, Origin.URL) or not find_references(item.text):
         return _ExpandedSetting(item, {})
     try:
         text, used = expand_references(
@@ -540,13 +540,13 @@ def _build_config(
             warnings.extend(_ignored_property_warnings(entry, item))
         else:
             final, used = _expand_variables(item, last_by_name)
-            if any(one.lower() in secrets or is_secret(one, _resolve_reference(one, last_by_name)) for one in used):
+            if any(one.lower() in secrets or is_secret(one, _expand_variable(one, last_by_name)) for one in used):
                 entry = table[entry.name] = dataclasses.replace(entry, secret=True)
             register_secrets(item.name, final.text, secret=entry.secret)
             unset = [one for one, is_set in used.items() if not is_set]
             warnings += _unset_variable_warnings(item, unset, has_secret=_has_secret(item, entry))
             if entry.name.endswith(".*"):
-                entry = _instantiate_wildcard(entry, item)
+                entry = _property_from_wildcard(entry, item)
                 table[entry.name] = entry
             settings[entry.name] = _parse_setting(entry, final, warnings)
     if len(warnings) > _MAX_WARNINGS:
@@ -555,7 +555,7 @@ def _build_config(
     return Config(table, settings, tuple(warnings), unknown, _unused=unused)
 
 
-def _instantiate_wildcard(wildcard: Property, item: _RawSetting) -> Property:
+def _property_from_wildcard(wildcard: Property, item: _RawSetting) -> Property:
     """Define a property for one name that matches a wildcard such as ``mysql.session.*``.
 
     With its own definition, the setting appears in reports and sweeps.
@@ -581,9 +581,9 @@ def _unset_variable_warnings(item: _RawSetting, unset: Sequence[str], *, has_sec
     return [f"{item.origin}: {item.name}: ${{{name}}} is not set, so it is empty" for name in names]
 
 
-def _resolve_reference(name: str, last_by_name: Mapping[str, _RawSetting]) -> str:
+def _expand_variable(name: str, last_by_name: Mapping[str, _RawSetting]) -> str:
     """Return the expansion of ``${name}``."""
-    return _expand_variables(_RawSetting(name, f"${{{name}}}", "", Rank.DEFAULT), last_by_name).item.text
+    return _expand_variables(_RawSetting(name, f"${{{name}}}", "", Rank.DEFAULT), last_by_name).setting.text
 
 
 def _report_unknown_property(
@@ -603,7 +603,7 @@ def _report_unknown_property(
 
 
 def _parse_setting(entry: Property, item: _RawSetting, warnings: list[str]) -> Setting:
-    if item.rank is not Rank.FLAG and go_ycsb.means_default(entry, item.text):
+    if item.rank is not Rank.FLAG and go_ycsb.should_use_default(entry, item.text):
         default = entry.default or entry.unset
         warnings.append(
             f"{item.origin}: {item.name}: is {item.text.strip() or 'empty'}, so its default applies: {default}"
@@ -638,7 +638,7 @@ def _with_go_ycsb_workload_warning(config: Config) -> Config:
 def _merge_driver_properties(extra: Sequence[Property]) -> dict[str, Property]:
     table = dict(PROPERTY_TABLE)
     for entry in extra:
-        if isinstance(entry, ForeignProperty):
+        if isinstance(entry, UnsupportedDriverProperty):
             continue
         known = table.get(entry.name)
         grown = known is not None and known.extensible and set(known.choices) <= set(entry.choices)

@@ -24,7 +24,7 @@ _URL_PATTERN = re.compile(
 )
 _HOST_PORT_PATTERN = re.compile(r"(?:\[(?P<ipv6>[^]]+)\]|(?P<host>[^:,[\]]*))(?::(?P<port>[0-9]*))?")
 _QUERY_OPTION_PATTERN = re.compile(r"([A-Za-z][\w.-]*)=(.*)", re.DOTALL)
-_ESCAPING_HINT = "in a password, write / as %2F, ? as %3F and % as %25"
+_PERCENT_ENCODING_HINT = "in a password, write / as %2F, ? as %3F and % as %25"
 
 
 def is_url(text: object) -> bool:
@@ -46,11 +46,11 @@ class DatabaseUrl:
     def __init__(self, text: str) -> None:
         self.scheme, rest = scheme_of(text), text.partition("://")[2]
         self.text = f"{self.scheme}://{rest}"
-        self._parts = self._match(_URL_PATTERN, rest)
+        self._parts = self._match_or_raise(_URL_PATTERN, rest)
         self.address: str = self._parts["address"]
         self.db = _percent_decode(self._parts["db"])
         options = [
-            self._match(_QUERY_OPTION_PATTERN, written)
+            self._match_or_raise(_QUERY_OPTION_PATTERN, written)
             for written in (self._parts["query"] or "").split("&")
             if written
         ]
@@ -66,13 +66,13 @@ class DatabaseUrl:
 
     def host_and_port(self, address: str) -> tuple[str, str]:
         """Split one of the URL's addresses into host and port."""
-        parts = self._match(_HOST_PORT_PATTERN, address)
+        parts = self._match_or_raise(_HOST_PORT_PATTERN, address)
         return _percent_decode(parts["ipv6"] or parts["host"]), parts["port"] or ""
 
-    def _match(self, pattern: re.Pattern[str], text: str) -> re.Match[str]:
+    def _match_or_raise(self, pattern: re.Pattern[str], text: str) -> re.Match[str]:
         if (parts := pattern.fullmatch(text)) is None:
             whole = f"{self.scheme}://USER:PASSWORD@HOST:PORT/DATABASE?NAME=VALUE"
-            raise UsageError(f"{Origin.URL}: write {whole}; {_ESCAPING_HINT}")
+            raise UsageError(f"{Origin.URL}: write {whole}; {_PERCENT_ENCODING_HINT}")
         return parts
 
 
@@ -80,4 +80,4 @@ def _percent_decode(text: str | None) -> str:
     try:
         return unquote(text or "", errors="strict")
     except UnicodeDecodeError:
-        raise UsageError(f"{Origin.URL}: its escapes are not UTF-8; {_ESCAPING_HINT}") from None
+        raise UsageError(f"{Origin.URL}: its escapes are not UTF-8; {_PERCENT_ENCODING_HINT}") from None

@@ -10,17 +10,17 @@ if TYPE_CHECKING:
     from ycsbpy.config.property_class import Property
 
 __all__ = [
+    "GO_YCSB_MODE_DEFAULTS",
     "GO_YCSB_ONLY_DATABASES",
     "OTHER_DATABASE_PREFIXES",
-    "PROGRAM_DEFAULTS",
     "PROGRAM_NAME",
     "WORKLOAD_OVERRIDES",
-    "means_default",
     "normalize_disabled_value",
+    "should_use_default",
 ]
 
 PROGRAM_NAME = "go-ycsb"
-PROGRAM_DEFAULTS = {"profile": "go-ycsb", "outputprofile": "go-ycsb", "outputstyle": "plain"}
+GO_YCSB_MODE_DEFAULTS = {"profile": "go-ycsb", "outputprofile": "go-ycsb", "outputstyle": "plain"}
 """The property defaults that apply when ycsbpy is invoked as ``go-ycsb``."""
 
 WORKLOAD_OVERRIDES = {
@@ -53,7 +53,7 @@ _PROPERTIES_UNSET_IF_ZERO = ("minscanlength", "maxscanlength")
 _PROPERTIES_UNSET_IF_EMPTY = ("fieldlengthhistogram", "hdrhistogram.percentiles")
 
 
-def means_default(entry: Property, text: str) -> bool:
+def should_use_default(entry: Property, text: str) -> bool:
     """Return whether a property's text means "use the default", as an empty value does in go-ycsb.
 
     Empty addresses and names do not qualify, because a default could send a load to the wrong destination.

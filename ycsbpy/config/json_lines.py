@@ -11,7 +11,7 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["choice_field", "field_error", "parse_json_object", "typed_field"]
+__all__ = ["field_error", "get_field_from_choices", "get_field_of_type", "parse_json_object"]
 
 _ChoiceT = TypeVar("_ChoiceT")
 
@@ -27,7 +27,7 @@ def parse_json_object(line: str) -> dict[str, Any]:
     return {name.lower(): inner for name, inner in value.items()}
 
 
-def typed_field(members: Mapping[str, Any], name: str, types: tuple[type, ...], expected: str) -> Any:
+def get_field_of_type(members: Mapping[str, Any], name: str, types: tuple[type, ...], expected: str) -> Any:
     """Return a JSON field, or raise ``ValueError`` if its type is not in ``types``."""
     value = members.get(name)
     if type(value) not in types:
@@ -35,7 +35,7 @@ def typed_field(members: Mapping[str, Any], name: str, types: tuple[type, ...], 
     return value
 
 
-def choice_field(members: Mapping[str, Any], name: str, choices: Mapping[str, _ChoiceT]) -> _ChoiceT:
+def get_field_from_choices(members: Mapping[str, Any], name: str, choices: Mapping[str, _ChoiceT]) -> _ChoiceT:
     """Look up a JSON field's string value in ``choices``, ignoring case. Raises ``ValueError`` if it is not there."""
     try:
         return choices[members[name].lower()]

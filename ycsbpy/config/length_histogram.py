@@ -23,7 +23,7 @@ __all__ = ["LengthHistogram", "read_length_histogram"]
 
 _MAX_BUCKETS = 1_000_000
 _MAX_FILE_SIZE = 16 * MIB
-_CELL_PATTERN = re.compile(r'[^\s,;"]+')
+_COLUMN_VALUE_PATTERN = re.compile(r'[^\s,;"]+')
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +42,9 @@ class LengthHistogram:
 def read_length_histogram(path: Path) -> LengthHistogram:
     """Read a histogram file. Raises ``UsageError`` if it is missing or malformed."""
     lines = read_text(path, _MAX_FILE_SIZE).split("\n")
-    numbers = [number for number, line in enumerate(lines, start=1) if _CELL_PATTERN.search(line) and line[0] != "#"]
+    numbers = [
+        number for number, line in enumerate(lines, start=1) if _COLUMN_VALUE_PATTERN.search(line) and line[0] != "#"
+    ]
     if not numbers:
         raise UsageError(f"{path}: is empty; the first line has to be BlockSize, a tab and a number of bytes")
     if len(numbers) - 1 > _MAX_BUCKETS:
@@ -61,14 +63,14 @@ def read_length_histogram(path: Path) -> LengthHistogram:
 
 
 def _parse_block_size(line: str) -> int:
-    title, *size = _CELL_PATTERN.findall(line)
+    title, *size = _COLUMN_VALUE_PATTERN.findall(line)
     if title.lower() != "blocksize":
         raise ValueError("the first line has to be BlockSize, a tab and a number of bytes")
     return _parse_int(" ".join(size), "the block size", minimum=1, maximum=MAX_FIELD_BYTES)
 
 
 def _parse_bucket(line: str, block_size: int, counts: dict[int, int]) -> tuple[int, int]:
-    columns = _CELL_PATTERN.findall(line)
+    columns = _COLUMN_VALUE_PATTERN.findall(line)
     if len(columns) != 2:
         raise ValueError("write a bucket, a tab and a count")
     bucket = _parse_int(columns[0], "the bucket", minimum=0, maximum=_MAX_BUCKETS - 1)

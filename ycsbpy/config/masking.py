@@ -31,15 +31,15 @@ if TYPE_CHECKING:
 __all__ = [
     "MASK",
     "is_secret",
-    "legacy_masked",
+    "legacy_mask_property_value",
+    "mask_command_line",
     "mask_unless_property_name",
     "masked",
-    "masked_arguments",
     "register_secrets",
     "replace_control_chars",
-    "resembles_secret",
-    "safe_data",
+    "resembles_secret_name",
     "safe_text",
+    "sanitize_record_text",
     "secret_fingerprint",
 ]
 
@@ -119,7 +119,7 @@ def _is_name_of_secret(name: str) -> bool:
     return bool(_SECRET_NAME_PATTERN.search(name)) and not _NON_SECRET_NAME_PATTERN.search(name)
 
 
-def resembles_secret(name: str) -> bool:
+def resembles_secret_name(name: str) -> bool:
     """Return whether a property name suggests a secret, allowing for misspellings such as ``pasword``."""
     import difflib
 
@@ -133,9 +133,9 @@ def mask_unless_property_name(text: str) -> str:
     The argument may be a password, because the MySQL client takes its password with ``-p``.
     """
     name, *rest = re.split(r"([\s:=])", text, maxsplit=1)
-    if not text or (name.lower() in PROPERTY_TABLE and not resembles_secret(name)):
+    if not text or (name.lower() in PROPERTY_TABLE and not resembles_secret_name(name)):
         return text
-    if not _DOTTED_NAME_PATTERN.fullmatch(name) or not resembles_secret(name):
+    if not _DOTTED_NAME_PATTERN.fullmatch(name) or not resembles_secret_name(name):
         return MASK
     return name + rest[0] + MASK if rest else name
 
@@ -146,7 +146,7 @@ def register_secrets(name: str, text: str, *, secret: bool = False) -> None:
     With ``secret``, the whole value is a secret regardless of the property's name.
     """
     spans = set(_secret_spans(text, name))
-    if _is_label(name) and not secret:
+    if _is_plain_name_property(name) and not secret:
         _known_non_secrets.update(
             text[begin:end]
             for begin, end in _password_spans(text, _ADDRESS_IN_TEXT_PATTERN)
@@ -177,7 +177,7 @@ def masked(name: str, text: str) -> str:
     return _mask_detected_secrets(text if is_setting else _mask_known_secrets(text), name)
 
 
-def legacy_masked(name: str, text: str) -> str:
+def legacy_mask_property_value(name: str, text: str) -> str:
     """Mask a property's value exactly as earlier releases did, which hid more than is hidden now.
 
     The result is compared with masked values that those releases stored, so this function must not change.
@@ -207,7 +207,7 @@ def safe_text(text: str) -> str:
     return replace_control_chars(_mask_detected_secrets(_mask_known_secrets(text)))
 
 
-def safe_data(text: str) -> str:
+def sanitize_record_text(text: str) -> str:
     """Mask registered secrets and replace control characters in text that contains database keys or values.
 
     Unlike ``safe_text``, this does not mistake a key such as ``user:ann@example.com`` for credentials.
@@ -220,7 +220,7 @@ def replace_control_chars(text: str) -> str:
     return _CONTROL_CHARS_PATTERN.sub("\N{REPLACEMENT CHARACTER}", text)
 
 
-def masked_arguments(arguments: Sequence[str], secret: Collection[str] = ()) -> list[str]:
+def mask_command_line(arguments: Sequence[str], secret: Collection[str] = ()) -> list[str]:
     """Return a command line with secrets masked. ``secret`` has additional names of secret properties."""
     shown = []
     hide_next = False
@@ -289,7 +289,7 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
         yield from (one.span(2) for one in _AUTH_PROPERTY_PATTERN.finditer(text, *option.span(1)) if is_secret(one[1]))
     is_address = (
         bool(name)
-        and not _is_label(name)
+        and not _is_plain_name_property(name)
         and bool(_ADDRESS_NAME_PATTERN.search(name) or _SCHEME_OR_DSN_PATTERN.search(text))
     )
     for begin, end in _password_spans(text, _ADDRESS_IN_VALUE_PATTERN if is_address else _ADDRESS_IN_TEXT_PATTERN):
@@ -299,7 +299,7 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
             is_password = True
         else:
             is_password = not (
-                _is_label(name)
+                _is_plain_name_property(name)
                 or text[begin:end] in _known_non_secrets
                 or _IMAGE_TAG_OR_TIME_PATTERN.match(text, begin)
             )
@@ -307,7 +307,7 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
             yield begin, end
 
 
-def _is_label(name: str) -> bool:
+def _is_plain_name_property(name: str) -> bool:
     """Return whether a property holds a plain name, such as a label, an image or a key prefix, not an address."""
     return not _ADDRESS_NAME_PATTERN.search(name) and (
         name in PROPERTY_TABLE or _LABEL_NAME_PATTERN.search(name) is not None

@@ -9,7 +9,7 @@ __all__ = ["MEASUREMENT_PROPERTIES"]
 
 _GO_YCSB_ONLY, _JAVA_YCSB_ONLY, _GO_AND_JAVA_YCSB = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
 _MEASUREMENT_SECTION = Section.MEASUREMENT
-_EXPORTERS = {"text": "Text", "json": "JSON", "jsonarray": "JSONArray"}
+_JAVA_CLASS_PREFIX_BY_EXPORTER = {"text": "Text", "json": "JSON", "jsonarray": "JSONArray"}
 
 
 def _bool_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...]) -> Property:
@@ -126,11 +126,11 @@ MEASUREMENT_PROPERTIES = (
         "Everything else goes to stderr.",
         _MEASUREMENT_SECTION,
         _JAVA_YCSB_ONLY,
-        choices=("none", *_EXPORTERS),
+        choices=("none", *_JAVA_CLASS_PREFIX_BY_EXPORTER),
         aliases=tuple(
             (f"{package}.measurements.exporter.{java}MeasurementsExporter", ours)
             for package in ("site.ycsb", "com.yahoo.ycsb")
-            for ours, java in _EXPORTERS.items()
+            for ours, java in _JAVA_CLASS_PREFIX_BY_EXPORTER.items()
         ),
         flag="--exporter",
         differs="YCSB's text output lacks most of the metrics in the tables",

@@ -10,7 +10,7 @@ from __future__ import annotations
 from enum import StrEnum, unique
 from typing import Self
 
-__all__ = ["FileOrigin", "Origin", "builtin_workload_of", "is_origin", "is_resume_origin"]
+__all__ = ["FileOrigin", "Origin", "builtin_workload_of", "is_origin_one_of", "is_resume_origin"]
 
 
 @unique
@@ -53,14 +53,14 @@ class FileOrigin(str):
         return origin
 
 
-def is_origin(origin: str, *members: Origin) -> bool:
+def is_origin_one_of(origin: str, *members: Origin) -> bool:
     """Return whether a setting's origin is one of these ``Origin`` members, and not merely an equal string."""
     return isinstance(origin, Origin) and origin in members
 
 
 def is_resume_origin(origin: str) -> bool:
     """Return whether a resumed load has set the value."""
-    return is_origin(origin, Origin.RESUME, Origin.RESUME_REWRITE)
+    return is_origin_one_of(origin, Origin.RESUME, Origin.RESUME_REWRITE)
 
 
 def builtin_workload_of(origin: str) -> str:

@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
-__all__ = ["load_backoff", "max_load_outage", "max_timed_run_outage"]
+__all__ = ["load_retry_delays", "max_load_outage", "max_timed_run_outage"]
 
 _LOAD_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8)
 _MAX_LOAD_OUTAGE_S = 600.0
 
 
-def load_backoff(config: Config) -> tuple[float, ...]:
+def load_retry_delays(config: Config) -> tuple[float, ...]:
     """Return the delays in seconds before each retry of a transient load error. The last delay repeats.
 
     The result is empty if the user set a retry limit, or if the program was invoked as go-ycsb.
@@ -27,7 +27,7 @@ def load_backoff(config: Config) -> tuple[float, ...]:
 
 def max_load_outage(config: Config) -> float:
     """Return how many seconds a load may stall, once the database has responded, before it aborts; 0 for no limit."""
-    if load_backoff(config) and not config.was_set("giveupafter"):
+    if load_retry_delays(config) and not config.was_set("giveupafter"):
         return _MAX_LOAD_OUTAGE_S
     return config.number("giveupafter")
 

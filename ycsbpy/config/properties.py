@@ -35,7 +35,7 @@ MAX_PRE_SPLIT_REGIONS = 10_000
 _GO_YCSB_ONLY, _JAVA_YCSB_ONLY, _GO_AND_JAVA_YCSB = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
 _RECORDS_SECTION, _OPERATIONS_SECTION, _RUN_SECTION = Section.RECORDS, Section.OPERATIONS, Section.RUN
 _OTHER_TOOLS_SECTION = Section.PEERS
-_JAVA_WORKLOADS = tuple(
+_UNSUPPORTED_JAVA_WORKLOADS = tuple(
     f"site.ycsb.workloads.{name}" for name in ("ConstantOccupancyWorkload", "RestWorkload", "TimeSeriesWorkload")
 )
 
@@ -71,7 +71,9 @@ def _fraction_property(name: str, default: str, meaning: str, tools: tuple[Tool,
     return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_SECTION, tools, minimum=0, maximum=1)
 
 
-def _weight_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _GO_AND_JAVA_YCSB) -> Property:
+def _operation_weight_property(
+    name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _GO_AND_JAVA_YCSB
+) -> Property:
     """Define an operation's weight in the mix. The weights are normalised to a sum of 1."""
     return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_SECTION, tools, minimum=0, maximum=1e9)
 
@@ -119,7 +121,7 @@ _RECORD_PROPERTIES = (
         aliases=(("site.ycsb.workloads.CoreWorkload", "core"), ("com.yahoo.ycsb.workloads.CoreWorkload", "core")),
         minimum=1,
         differs="YCSB has none and refuses to start",
-        refused=(Refusal("this YCSB workload is not supported; use core", _JAVA_WORKLOADS),),
+        refused=(Refusal("this YCSB workload is not supported; use core", _UNSUPPORTED_JAVA_WORKLOADS),),
     ),
     Property(
         "profile",
@@ -340,14 +342,16 @@ _RECORD_PROPERTIES = (
 )
 
 _OPERATION_PROPERTIES = (
-    _weight_property("readproportion", "0.95", "Share of operations that read a record."),
-    _weight_property("updateproportion", "0.05", "Share of operations that update fields of a record."),
-    _weight_property("insertproportion", "0", "Share of operations that insert a new record."),
-    _weight_property("scanproportion", "0", "Share of operations that read several records in key order."),
-    _weight_property(
+    _operation_weight_property("readproportion", "0.95", "Share of operations that read a record."),
+    _operation_weight_property("updateproportion", "0.05", "Share of operations that update fields of a record."),
+    _operation_weight_property("insertproportion", "0", "Share of operations that insert a new record."),
+    _operation_weight_property("scanproportion", "0", "Share of operations that read several records in key order."),
+    _operation_weight_property(
         "readmodifywriteproportion", "0", "Share of operations that read a record, change it and write it back."
     ),
-    _weight_property("deleteproportion", "0", "Share of operations that delete the oldest remaining record.", ()),
+    _operation_weight_property(
+        "deleteproportion", "0", "Share of operations that delete the oldest remaining record.", ()
+    ),
     _bool_property(
         "readallfields", "true", "Read all fields of a record; if false, one random field.", _OPERATIONS_SECTION
     ),

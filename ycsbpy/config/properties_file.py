@@ -47,7 +47,7 @@ def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
     Raises ``UsageError`` if the file cannot be read or contains a malformed ``\\uXXXX``.
     """
     display_name = display_name or str(path)
-    pipe = _pipe_identity(path)
+    pipe = _pipe_cache_key(path)
     text = (
         read_text(path, _MAX_FILE_SIZE, display_name) if pipe is None else _read_pipe_cached(path, display_name, pipe)
     )
@@ -58,7 +58,7 @@ def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
     return parse_properties(text, display_name)
 
 
-def _pipe_identity(path: Path) -> object:
+def _pipe_cache_key(path: Path) -> object:
     """Return a cache key for a pipe or standard input, which can be read only once. Return None for other files."""
     if str(path) == "-":
         return sys.stdin
@@ -130,14 +130,14 @@ def _split_name_and_value(logical: str) -> tuple[str, str]:
 def _unescape(text: str) -> str:
     if "\\" not in text:
         return text
-    plain = _ESCAPE_PATTERN.sub(_escaped_character, text)
+    plain = _ESCAPE_PATTERN.sub(_decode_escape, text)
     try:  # Java's characters are UTF-16 units: two escapes may make one character
         return plain.encode("utf-16", "surrogatepass").decode("utf-16")
     except UnicodeDecodeError:
         raise ValueError("a \\uXXXX escape is only one half of a surrogate pair; write both halves") from None
 
 
-def _escaped_character(match: re.Match[str]) -> str:
+def _decode_escape(match: re.Match[str]) -> str:
     code, malformed, plain = match.groups()
     if malformed:
         raise ValueError("malformed \\uXXXX escape; it takes four hexadecimal digits")

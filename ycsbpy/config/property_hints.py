@@ -13,7 +13,7 @@ from ycsbpy.errors import did_you_mean
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["ForeignProperty", "guess_property", "hint_for_argument", "hint_for_property"]
+__all__ = ["UnsupportedDriverProperty", "guess_property", "hint_for_argument", "hint_for_property"]
 
 _PROPERTY_SYNONYMS = {
     "threadcount": ("thread", "clients", "client", "concurrency", "numthreads", "vus", "users"),
@@ -75,7 +75,7 @@ _JAVA_YCSB_PROPERTY_HINTS = {
 _JDBC_PREFIXES = ("db", "jdbc")
 
 
-class ForeignProperty(Property):
+class UnsupportedDriverProperty(Property):
     """A property that another tool's driver supports but ycsbpy's does not, declared only to improve the error.
 
     Setting it fails as an unknown property, with ``meaning`` as the hint.
@@ -143,7 +143,7 @@ def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence
     if driver_prefixes and not any(known.startswith(f"{prefix}.") for known in table):  # such as postgres. for pg.
         [(prefix, _)] = driver_prefixes.most_common(1)
     for entry in extra:
-        if isinstance(entry, ForeignProperty) and entry.name == f"{prefix}.{option}":
+        if isinstance(entry, UnsupportedDriverProperty) and entry.name == f"{prefix}.{option}":
             return f"; {entry.meaning}"
     for meant in (f"{prefix}.{each}" for each in (option, *_option_synonyms(option))):
         if meant in table:

@@ -17,7 +17,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.config import Rank
 from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
 from ycsbpy.config.no_effect_warnings import no_effect_warning
-from ycsbpy.config.shard import UNSHARDED, Shard, start_time_ns
+from ycsbpy.config.shard import UNSHARDED, Shard, parse_start_time_ns
 from ycsbpy.config.stages import Stage, parse_stages
 from ycsbpy.config.tls import TlsFiles, find_tls_file_error
 from ycsbpy.config.values import AllowedErrors, Latency, format_value, printable
@@ -32,8 +32,8 @@ __all__ = [
     "RunSettings",
     "TikvSettings",
     "WorkloadSettings",
+    "allows_eviction",
     "conflict_error",
-    "is_cache",
     "with_related_properties",
 ]
 
@@ -119,21 +119,21 @@ class WorkloadSettings:
         """Read and check the settings, and read the histogram file if one is set. Raises ``PropertyError``."""
         recordcount, insertstart, insertcount = _record_range(config)
         _check_scan_lengths(config)
-        _check_exponential(config)
-        _check_integrity(config)
+        _check_exponential_distribution(config)
+        _check_dataintegrity_settings(config)
         _check_key_length(config)
-        fieldlengths = _field_lengths(config)
+        fieldlengths = _read_field_length_histogram(config)
         longest = config.integer("fieldlength") if fieldlengths is None else fieldlengths.max_length
         _check_row_size(config, longest)
         warnings = _zipfian_exponent_warnings(config)
-        shard = _read_shard(config)
+        shard = _parse_shard_property(config)
         prefix = config.text("fieldnameprefix")
         strict = config.text("dataintegrity") == "strict"
         computed: dict[str, Any] = {
             "recordcount": recordcount,
             "insertstart": insertstart,
             "insertcount": insertcount,
-            "proportions": _proportions(config),
+            "proportions": _operation_weights(config),
             "has_mix": any(config.number(name) for name in PROPORTION_PROPERTIES),
             "requestdistribution": _request_distribution(config),
             "fieldnames": tuple(f"{prefix}{number}" for number in range(config.integer("fieldcount"))),
@@ -142,7 +142,7 @@ class WorkloadSettings:
             "strict": strict,
             "writeallfields": strict or config.boolean("writeallfields"),
             "compressibility": config.number("value.compressibility"),
-            "insertorder": _key_order(config),
+            "insertorder": _effective_insert_order(config),
             "minkeylength": _min_key_length(config),
             "shard": shard.index,
             "shards": shard.count,
@@ -231,11 +231,11 @@ class RunSettings:
                 "target", f"{format_value(target)} is too small; the minimum is {_MIN_TARGET_RATE} per second"
             )
         paced = paced or bool(target or stages)
-        latency, latency_warnings = _displayed_latency(config, paced=paced)
+        latency, latency_warnings = _choose_latency_to_show(config, paced=paced)
         warnings += [*latency_warnings, *_missing_prerequisite_warnings(config, paced=paced)]
         if command == "run":
             _check_operation_mix(config)
-            warnings += [*_mix_warnings(config), *_duration_warnings(config, operations)]
+            warnings += [*_proportion_sum_warnings(config), *_zero_duration_warnings(config, operations)]
             _reject_batched_scans(config)
             _check_allowmisses(config)
         return cls(
@@ -247,11 +247,11 @@ class RunSettings:
             max_seconds=config.number("maxexecutiontime") or None,
             warmup_seconds=config.number("warmuptime") if command == "run" else 0.0,
             allowed_errors=config.allowed_errors(),
-            interval_seconds=_interval_seconds(config),
+            interval_seconds=_status_interval_seconds(config),
             shown_latency=latency,
             seed=config.optional_integer("seed"),
             batch=config.integer("batch.size"),
-            shard=_read_shard(config),
+            shard=_parse_shard_property(config),
             start_at_ns=_start_at_ns(config),
             insert_retries=config.integer("core_workload_insertion_retry_limit"),
             insert_retry_seconds=config.number("core_workload_insertion_retry_interval"),
@@ -305,7 +305,7 @@ class TikvSettings:
     def from_config(cls, config: Config) -> TikvSettings:
         """Read and check the settings for TiKV drivers. Raises ``PropertyError``, also for missing or invalid
         certificate files."""
-        ca, cert, key = (_readable_file(config, name) for name in ("tikv.ca", "tikv.cert", "tikv.key"))
+        ca, cert, key = (_require_readable_file(config, name) for name in ("tikv.ca", "tikv.cert", "tikv.key"))
         if (cert is None) != (key is None):
             raise conflict_error(config, "set both the certificate and its key, or neither", "tikv.cert", "tikv.key")
         if cert is not None and ca is None:
@@ -313,7 +313,7 @@ class TikvSettings:
         if ca is not None and (problem := find_tls_file_error(ca, cert, key)) is not None:
             which_file, reason = problem
             raise config.error(f"tikv.{which_file}", printable(reason))
-        _check_transactions(config)
+        _check_txn_settings(config)
         return cls(
             pd=tuple(_parse_pd_endpoint(config, text) for text in config.items("tikv.pd")),
             driver=config.text("tikv.driver"),
@@ -339,7 +339,7 @@ class TikvSettings:
         )
 
 
-def _check_transactions(config: Config) -> None:
+def _check_txn_settings(config: Config) -> None:
     if config.text("tikv.type") != "txn":
         for name in ("tikv.pessimistic", "txn.retries"):
             if config.value(name):
@@ -353,7 +353,7 @@ def _check_transactions(config: Config) -> None:
         raise conflict_error(config, "clusters with V1TTL refuse transactions", "tikv.apiversion", "tikv.type")
 
 
-def _key_order(config: Config) -> str:
+def _effective_insert_order(config: Config) -> str:
     """Return the ``insertorder`` for the key generator, with go-ycsb's variant of ``hashed`` if that profile is set.
 
     go-ycsb hashes a record number's bytes in big-endian order, and Java YCSB in little-endian order.
@@ -478,7 +478,7 @@ def _describe_zero_or_unset(config: Config, name: str) -> str:
     return "is 0" if config.was_set(name) else "is not set"
 
 
-def _read_shard(config: Config) -> Shard:
+def _parse_shard_property(config: Config) -> Shard:
     if config.value("shard") is None:
         return UNSHARDED
     try:
@@ -499,7 +499,7 @@ def _start_at_ns(config: Config) -> int | None:
         return None
     text = config.text("startat")
     try:
-        start_ns = start_time_ns(text)
+        start_ns = parse_start_time_ns(text)
     except ValueError as error:
         raise config.error("startat", printable(str(error))) from None
     if start_ns - time.time_ns() > _MAX_START_DELAY_DAYS * 86_400 * NS_PER_SECOND:
@@ -507,7 +507,7 @@ def _start_at_ns(config: Config) -> int | None:
     return start_ns
 
 
-def _proportions(config: Config) -> tuple[float, ...]:
+def _operation_weights(config: Config) -> tuple[float, ...]:
     """Return the weights of the operation mix.
 
     A load may set all weights to 0, because it ignores them. A read-only mix is then returned as a placeholder.
@@ -526,13 +526,13 @@ def _reject_batched_scans(config: Config) -> None:
         raise conflict_error(config, "scans do not support batches", "batch.size", "scanproportion")
 
 
-def is_cache(config: Config) -> bool:
+def allows_eviction(config: Config) -> bool:
     """Return whether the database is treated as a cache that may evict data (``allowmisses`` above 1%)."""
     return (config.allowed_errors("allowmisses").percent or 0) > 1
 
 
 def _check_allowmisses(config: Config) -> None:
-    if is_cache(config) and config.text("dataintegrity") != "false":
+    if allows_eviction(config) and config.text("dataintegrity") != "false":
         raise conflict_error(
             config, "a run that checks values counts each missing record as wrong data", "allowmisses", "dataintegrity"
         )
@@ -543,7 +543,7 @@ def _check_scan_lengths(config: Config) -> None:
         raise conflict_error(config, "minscanlength is greater than maxscanlength", "minscanlength", "maxscanlength")
 
 
-def _check_exponential(config: Config) -> None:
+def _check_exponential_distribution(config: Config) -> None:
     if config.text("requestdistribution") != "exponential":
         return
     percentile, frac = config.number("exponential.percentile"), config.number("exponential.frac")
@@ -553,7 +553,7 @@ def _check_exponential(config: Config) -> None:
         raise config.error("exponential.frac", f"{format_value(frac)} is too small; the minimum is 0.000001")
 
 
-def _check_integrity(config: Config) -> None:
+def _check_dataintegrity_settings(config: Config) -> None:
     kind = config.text("dataintegrity")
     if kind == "false":
         return
@@ -625,7 +625,7 @@ def _min_key_length(config: Config) -> int:
     return min_length
 
 
-def _field_lengths(config: Config) -> LengthHistogram | None:
+def _read_field_length_histogram(config: Config) -> LengthHistogram | None:
     distribution = config.text("fieldlengthdistribution")
     if distribution in ("uniform", "zipfian") and config.integer("minfieldlength") > config.integer("fieldlength"):
         raise conflict_error(config, "minfieldlength is greater than fieldlength", "minfieldlength", "fieldlength")
@@ -649,7 +649,7 @@ def _check_row_size(config: Config, max_field_length: int) -> None:
         raise conflict_error(config, size, "batch.size", "fieldlength", "fieldcount")
 
 
-def _mix_warnings(config: Config) -> list[str]:
+def _proportion_sum_warnings(config: Config) -> list[str]:
     fractions = {name: config.number(name) for name in PROPORTION_PROPERTIES}
     total = sum(fractions.values())
     if abs(total - 1) <= 1e-6:
@@ -662,7 +662,7 @@ def _mix_warnings(config: Config) -> list[str]:
     return [f"proportions sum to {total:.6g}{hint} and are scaled to 1: {mix}"]
 
 
-def _duration_warnings(config: Config, operations: int | None) -> list[str]:
+def _zero_duration_warnings(config: Config, operations: int | None) -> list[str]:
     """Return a warning for ``--duration 0``, which sysbench users expect to run forever."""
     is_zero = config.rank("maxexecutiontime") is Rank.FLAG and config.number("maxexecutiontime") == 0
     if not is_zero or operations is None or config.rank("operationcount") > Rank.FILE:
@@ -685,7 +685,7 @@ def _missing_prerequisite_warnings(config: Config, *, paced: bool) -> list[str]:
     ]
 
 
-def _displayed_latency(config: Config, *, paced: bool) -> tuple[Latency, list[str]]:
+def _choose_latency_to_show(config: Config, *, paced: bool) -> tuple[Latency, list[str]]:
     """Return the kind of latency to show in result tables, and any warnings."""
     wanted = config.interval().latency or Latency.BOTH
     if paced:
@@ -698,7 +698,7 @@ def _displayed_latency(config: Config, *, paced: bool) -> tuple[Latency, list[st
     return Latency.OP, []
 
 
-def _interval_seconds(config: Config) -> float:
+def _status_interval_seconds(config: Config) -> float:
     """Return the seconds between status lines, or 0 for none.
 
     The value comes from ``status.interval`` or go-ycsb's ``measurement.interval``, whichever has higher precedence.
@@ -723,7 +723,7 @@ def _parse_pd_endpoint(config: Config, text: str) -> str:
     return address
 
 
-def _readable_file(config: Config, name: str) -> Path | None:
+def _require_readable_file(config: Config, name: str) -> Path | None:
     text = config.text(name)
     if not text:
         return None

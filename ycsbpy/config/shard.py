@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 from ycsbpy.clock import NS_PER_SECOND
 
-__all__ = ["MAX_SHARDS", "UNSHARDED", "Shard", "start_time_ns"]
+__all__ = ["MAX_SHARDS", "UNSHARDED", "Shard", "parse_start_time_ns"]
 
 MAX_SHARDS = 1000
 
@@ -39,11 +39,11 @@ class Shard:
     def is_unsharded(self) -> bool:
         return self.count == 1
 
-    def local_count(self, total: int) -> int:
+    def operations_in_shard(self, total: int) -> int:
         """Return how many of the first ``total`` operations belong to this shard."""
         return (total - self.index + self.count - 1) // self.count
 
-    def global_numbers(self, first: int, count: int) -> range:
+    def job_operation_numbers(self, first: int, count: int) -> range:
         """Convert ``count`` shard-local operation numbers, starting at ``first``, to their numbers in the whole job.
 
         For example, operations 0, 1 and 2 of shard 1/4 are operations 1, 5 and 9 of the job.
@@ -55,7 +55,7 @@ UNSHARDED = Shard()
 """The single shard of a load or run that is not distributed."""
 
 
-def start_time_ns(text: str) -> int:
+def parse_start_time_ns(text: str) -> int:
     """Parse a time like ``2027-01-31T14:00:00Z``, or seconds since 1970, as nanoseconds since 1970. Raises
     ``ValueError``."""
     text = text.strip()

@@ -99,7 +99,16 @@ _NUMBER_PATTERN = re.compile(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?
 _GROUPED_DIGITS_PATTERN = re.compile(r"[0-9]{1,3}([,_' ][0-9]{3})+|[0-9]+(_[0-9]+)+")
 _SUFFIXED_NUMBER_PATTERN = re.compile(r"([0-9]+(?:\.[0-9]+)?) ?([kKmMgG])")
 _MULTIPLIER_BY_SUFFIX = {"k": 10**3, "m": 10**6, "g": 10**9}
-_BOOLEANS = {"true": True, "yes": True, "on": True, "1": True, "false": False, "no": False, "off": False, "0": False}
+_BOOL_BY_TEXT = {
+    "true": True,
+    "yes": True,
+    "on": True,
+    "1": True,
+    "false": False,
+    "no": False,
+    "off": False,
+    "0": False,
+}
 _SECONDS_PER_UNIT = {
     "d": 86400.0,
     "h": 3600.0,
@@ -144,10 +153,10 @@ def parse_duration(text: str) -> float:
     if _NUMBER_PATTERN.fullmatch(text) and 0 <= float(text) <= _MAX_DURATION_S:
         return float(text)
     if len(text) > _MAX_NUMBER_CHARS or not _DURATION_PATTERN.fullmatch(text):
-        raise ValueError(f"{_quoted(text)} is not a duration; write for example 30s, 5m or 1h")
+        raise ValueError(f"{_quote_for_message(text)} is not a duration; write for example 30s, 5m or 1h")
     seconds = sum(float(number) * _SECONDS_PER_UNIT[unit] for number, unit in _DURATION_TERM_PATTERN.findall(text))
     if seconds > _MAX_DURATION_S:
-        raise ValueError(f"{_quoted(text)} is too long; the maximum is {format_value(_MAX_DURATION_S)} s")
+        raise ValueError(f"{_quote_for_message(text)} is too long; the maximum is {format_value(_MAX_DURATION_S)} s")
     return round(seconds, 9)
 
 
@@ -168,7 +177,7 @@ def printable(text: str, max_length: int = 200) -> str:
     return "".join(c if c.isprintable() else "\N{REPLACEMENT CHARACTER}" for c in short)
 
 
-def _quoted(text: str) -> str:
+def _quote_for_message(text: str) -> str:
     return f'"{printable(text, 40)}"'
 
 
@@ -176,14 +185,16 @@ def _parse_integer(text: str, bounds: Bounds) -> int:
     if not text:
         raise ValueError("is empty; write a whole number")
     if not _INTEGER_PATTERN.fullmatch(text) or len(text) > _MAX_NUMBER_CHARS:
-        guess = _guess_integer(text)
-        raise ValueError(f"{_quoted(text)} is not a whole number{'' if guess is None else f'; write {guess}'}")
+        guess = _suggest_intended_integer(text)
+        raise ValueError(
+            f"{_quote_for_message(text)} is not a whole number{'' if guess is None else f'; write {guess}'}"
+        )
     value = int(text)
     _check_range(value, bounds)
     return value
 
 
-def _guess_integer(text: str) -> int | None:
+def _suggest_intended_integer(text: str) -> int | None:
     """Guess the integer that the user meant by ``1e3``, ``1000.0``, ``1,000``, ``1_000`` or ``1k``."""
     if len(text) > _MAX_NUMBER_CHARS:
         return None
@@ -207,8 +218,8 @@ def _parse_number(text: str, bounds: Bounds) -> float:
     if not text:
         raise ValueError("is empty; write a number")
     if not _NUMBER_PATTERN.fullmatch(text) or not math.isfinite(float(text)):
-        guess = _guess_number(text)
-        raise ValueError(f"{_quoted(text)} is not a number{'' if guess is None else f'; write {guess}'}")
+        guess = _suggest_intended_number(text)
+        raise ValueError(f"{_quote_for_message(text)} is not a number{'' if guess is None else f'; write {guess}'}")
     value = float(text)
     try:
         _check_range(value, bounds)
@@ -219,7 +230,7 @@ def _parse_number(text: str, bounds: Bounds) -> float:
     return value
 
 
-def _guess_number(text: str) -> str | None:
+def _suggest_intended_number(text: str) -> str | None:
     """Guess the number that the user meant by ``95%`` or ``0,95``."""
     if text.endswith("%") and _NUMBER_PATTERN.fullmatch(text[:-1].strip()):
         return format_value(float(text[:-1]) / 100)
@@ -241,9 +252,9 @@ def _check_range(value: float, bounds: Bounds, unit: str = "") -> None:
 
 def _parse_boolean(text: str, _bounds: Bounds) -> bool:
     try:
-        return _BOOLEANS[text.lower()]
+        return _BOOL_BY_TEXT[text.lower()]
     except KeyError:
-        raise ValueError(f"{_quoted(text)} is neither true nor false") from None
+        raise ValueError(f"{_quote_for_message(text)} is neither true nor false") from None
 
 
 def _parse_choice(text: str, bounds: Bounds) -> str:
@@ -252,7 +263,7 @@ def _parse_choice(text: str, bounds: Bounds) -> str:
             return choice
 
     hint = did_you_mean(text, bounds.choices) or f"; choose from {', '.join(bounds.choices)}"
-    raise ValueError(f"{_quoted(text)} is not one of its choices{hint}")
+    raise ValueError(f"{_quote_for_message(text)} is not one of its choices{hint}")
 
 
 def _parse_seconds(text: str, bounds: Bounds) -> float:
@@ -263,7 +274,7 @@ def _parse_seconds(text: str, bounds: Bounds) -> float:
 
 def _parse_whole_seconds(text: str, bounds: Bounds) -> int:
     if not (seconds := _parse_seconds(text, bounds)).is_integer():
-        raise ValueError(f"{_quoted(text)} is not a whole number of seconds")
+        raise ValueError(f"{_quote_for_message(text)} is not a whole number of seconds")
     return int(seconds)
 
 
@@ -278,7 +289,7 @@ def _parse_interval(text: str, bounds: Bounds) -> MeasurementInterval:
     except ValueError as error:
         if _NUMBER_PATTERN.fullmatch(text):
             raise
-        raise ValueError(f"{_quoted(text)} is neither seconds nor op, intended or both") from error
+        raise ValueError(f"{_quote_for_message(text)} is neither seconds nor op, intended or both") from error
 
 
 def _parse_allowed_errors(text: str, _bounds: Bounds) -> AllowedErrors:
@@ -286,7 +297,7 @@ def _parse_allowed_errors(text: str, _bounds: Bounds) -> AllowedErrors:
         return AllowedErrors(count=_parse_integer(text, Bounds(minimum=0)))
     percent = _parse_number(text[:-1].strip(), Bounds())
     if not 0 <= percent <= 100:
-        raise ValueError(f"{_quoted(text)} is not between 0% and 100%")
+        raise ValueError(f"{_quote_for_message(text)} is not between 0% and 100%")
     return AllowedErrors(percent=percent)
 
 

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config import PROPERTY_TABLE, TikvSettings
 from ycsbpy.config.go_ycsb import GO_YCSB_ONLY_DATABASES
-from ycsbpy.config.property_hints import ForeignProperty
+from ycsbpy.config.property_hints import UnsupportedDriverProperty
 from ycsbpy.config.values import Kind
 from ycsbpy.deprecated import OLD_DRIVERS, current_driver_name
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
@@ -149,11 +149,11 @@ def login_files() -> list[tuple[str, Path | str]]:
     return [file for server in SERVERS for file in server.login_files()]
 
 
-def _other_tools_properties(database: str) -> list[ForeignProperty]:
+def _other_tools_properties(database: str) -> list[UnsupportedDriverProperty]:
     if (server := SERVER_DRIVERS.get(database)) is None:
         return []
     others = server.unsupported_property_hints.items()
-    return [ForeignProperty(f"{server.name}.{name}", Kind.TEXT, None, advice) for name, advice in others]
+    return [UnsupportedDriverProperty(f"{server.name}.{name}", Kind.TEXT, None, advice) for name, advice in others]
 
 
 def _unknown_driver_error(name: str) -> UsageError:

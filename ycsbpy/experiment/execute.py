@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.commands.find_capacity import capacity_search
 from ycsbpy.commands.html_report import write_sweep_reports
-from ycsbpy.config.masking import masked_arguments
+from ycsbpy.config.masking import mask_command_line
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before_hook import run_before_hook
@@ -220,7 +220,7 @@ def _masked_command_line(plan: SweepPlan) -> list[str]:
     configs = [case.job.config for case in plan.cases]
     secret = set.intersection(*(config.secret_names() for config in configs))  # known properties vary by variant
     secret |= {name for config in configs for name, entry in config.properties.items() if entry.secret}
-    return masked_arguments(shown, secret)
+    return mask_command_line(shown, secret)
 
 
 def _format_outcome(document: Document) -> str:

@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.masking import legacy_masked
+from ycsbpy.config.masking import legacy_mask_property_value
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.script import Script
@@ -78,5 +78,5 @@ def _checksum_release_b6362a7(plan: SweepPlan, case: SweepCase) -> str:
         scenario_checksum = case.scenario_identity.checksum
     elif isinstance(config, ScenarioConfig) and isinstance(config.source, Script):
         scenario_checksum = replace(config.source, modules_checksum="").checksum
-    settings = {name: legacy_masked(name, text) for name, text in case.settings.items()}
+    settings = {name: legacy_mask_property_value(name, text) for name, text in case.settings.items()}
     return plan.checksum_from_settings(replace(case, secret_fingerprints=()), settings, scenario_checksum)

@@ -357,4 +357,6 @@ def _send(worker: WorkerState, message: messages.ToWorker) -> None:
 
 def _plan_for_shard(plan: PhasePlan, shard: Shard) -> PhasePlan:
     """Return the phase plan for one shard. It has no SLOs, because only the parent evaluates them."""
-    return replace(plan, shard=shard, clients=shard.local_count(plan.clients), all_clients=plan.clients, slos=())
+    return replace(
+        plan, shard=shard, clients=shard.operations_in_shard(plan.clients), all_clients=plan.clients, slos=()
+    )

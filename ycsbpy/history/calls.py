@@ -14,7 +14,7 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
-from ycsbpy.config.json_lines import choice_field, parse_json_object, typed_field
+from ycsbpy.config.json_lines import get_field_from_choices, get_field_of_type, parse_json_object
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import Format
 from ycsbpy.ops import Outcome
@@ -114,17 +114,22 @@ def _parse_calls(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Hist
 def _parse_nanoseconds(line: dict[str, Any], name: str) -> int:
     text = line.get(name)
     is_quoted = isinstance(text, str) and text.isdecimal() and len(text) <= 20  # usual for numbers of 64 bits
-    return int(line[name] if is_quoted else typed_field(line, name, (int, float), "a number of nanoseconds"))
+    return int(line[name] if is_quoted else get_field_of_type(line, name, (int, float), "a number of nanoseconds"))
 
 
 def _parse_call(line: dict[str, Any]) -> HistoryCall | None:
-    writes, outcome = choice_field(line, "kind", _IS_WRITE_BY_KIND), choice_field(line, "outcome", _OUTCOMES)
+    writes, outcome = (
+        get_field_from_choices(line, "kind", _IS_WRITE_BY_KIND),
+        get_field_from_choices(line, "outcome", _OUTCOMES),
+    )
     if not writes and outcome not in (Outcome.OK, Outcome.NOT_FOUND):
         return None
     began, ended = _parse_nanoseconds(line, "began_ns"), _parse_nanoseconds(line, "ended_ns")
     if ended < began:
         raise ValueError("the call ends before it begins")
-    key = str(typed_field(line, "key", (str, int), "a string"))
-    value = None if line.get("value", "") is None else str(typed_field(line, "value", (str, int), "a string or null"))
+    key = str(get_field_of_type(line, "key", (str, int), "a string"))
+    value = (
+        None if line.get("value", "") is None else str(get_field_of_type(line, "value", (str, int), "a string or null"))
+    )
     unknown = outcome is Outcome.UNKNOWN
     return HistoryCall(key, writes, value, began, math.inf if unknown else ended, outcome is not Outcome.FAILED)

@@ -158,7 +158,7 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     """Build the phase summary that is recovered if the process is killed: the results so far, marked as incomplete."""
     due = 0
     if (times := plan.trace_schedule or due_times(plan)) is not None:
-        due = plan.shard.local_count(times.due_before(max(0, counts.elapsed_ns - _START_GRACE_NS)))
+        due = plan.shard.operations_in_shard(times.due_before(max(0, counts.elapsed_ns - _START_GRACE_NS)))
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
     phase = plan.summary(counts.finalize_aborted(planned=plan.operations, due=due))
     text = f"killed after {format_seconds(phase.seconds)} or more; later operations are missing"

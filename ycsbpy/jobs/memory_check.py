@@ -33,13 +33,14 @@ def check_memory(job: Job, choice: DriverChoice | None) -> None:
     )
     kept = loaded if choice is not None and choice.driver_class is MemoryDriver else 0
     if job.command == "load":  # a timed or paced load may never write all records
-        kept = 0 if settings.max_seconds or settings.target else settings.shard.local_count(kept)
+        kept = 0 if settings.max_seconds or settings.target else settings.shard.operations_in_shard(kept)
     _check_stored_records_fit(
         job, kept, 0
     )  # fail early: sampling the size of records with very many fields takes seconds
     record = job.workload.load_bytes() // loaded
     in_flight = min(
-        max(1, settings.shard.local_count(settings.threadcount)) * settings.batch, settings.operations or math.inf
+        max(1, settings.shard.operations_in_shard(settings.threadcount)) * settings.batch,
+        settings.operations or math.inf,
     )
     if lack := memory_shortage_message("the records in flight", int(in_flight) * record * RECORD_COPIES_PER_WRITE):
         raise conflict_error(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")

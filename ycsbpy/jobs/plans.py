@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.outages import load_backoff, max_load_outage, max_timed_run_outage
-from ycsbpy.config.settings import RunSettings, is_cache
+from ycsbpy.config.outages import load_retry_delays, max_load_outage, max_timed_run_outage
+from ycsbpy.config.settings import RunSettings, allows_eviction
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
@@ -27,7 +27,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     measured = PhasePlan(
         phase=Phase.LOAD if job.command == "load" else Phase.RUN,
         count=settings.operations,
-        clients=shard.local_count(settings.threadcount),
+        clients=shard.operations_in_shard(settings.threadcount),
         all_clients=0 if shard.is_unsharded else settings.threadcount,
         allows_workers=workers_unsupported_error(job) is None and job.preload is None,  # replay has no --workers
         target=settings.target,
@@ -39,7 +39,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         allowed_errors=settings.allowed_errors,
         expects_all_records=job.expects_all_records,
         allowed_misses=job.config.allowed_errors("allowmisses"),
-        stops_if_empty=not (job.needs_existing_data or job.config.as_go_ycsb or is_cache(job.config)),
+        stops_if_empty=not (job.needs_existing_data or job.config.as_go_ycsb or allows_eviction(job.config)),
         slos=tuple(one for one in job.slos if shard.is_unsharded or one.of_target or one.figure != "rate"),
         shard=shard,
         abort_after=settings.abort_seconds,
@@ -80,7 +80,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
 
 
 def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:
-    retries = replace(plan.insert_retries, backoff=load_backoff(job.config))
+    retries = replace(plan.insert_retries, backoff=load_retry_delays(job.config))
     return replace(plan, insert_retries=retries, max_outage=max_load_outage(job.config))
 
 

@@ -18,7 +18,7 @@ from importlib.metadata import PackageNotFoundError, version
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.input_files import MIB, file_name, read_json
-from ycsbpy.config.masking import MASK, masked, masked_arguments, register_secrets, replace_control_chars, safe_text
+from ycsbpy.config.masking import MASK, mask_command_line, masked, register_secrets, replace_control_chars, safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import Format
@@ -165,7 +165,7 @@ def _sanitize_fields(document: Document) -> dict[str, Any]:
             name: replace_control_chars(masked(name, str(text))) for name, text in getattr(document, part).items()
         }
     if arguments := document.environment.get("arguments"):
-        safe["environment"] = {**document.environment, "arguments": masked_arguments(arguments)}
+        safe["environment"] = {**document.environment, "arguments": mask_command_line(arguments)}
     safe["warnings"] = tuple(map(safe_text, document.warnings))
     safe["proofs"] = tuple(map(safe_text, document.proofs))
     safe["unchecked"] = safe_text(document.unchecked)
@@ -196,7 +196,7 @@ def environment(secret: Collection[str] = ()) -> dict[str, Any]:
         "hostname": platform.node(),
         "clock": time.get_clock_info("monotonic").implementation,
         "clock_resolution_ns": round(time.get_clock_info("monotonic").resolution * 1e9),
-        "arguments": masked_arguments(sys.argv[1:], secret),
+        "arguments": mask_command_line(sys.argv[1:], secret),
         "versions": dict(_versions()),
     }
 

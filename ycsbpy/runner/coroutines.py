@@ -55,7 +55,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
         custom_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
         methods = phase.retries.wrap_async(methods, custom_kinds)
     clients = _CoroutineClients(phase, methods)
-    tasks = [clients.start(number) for number in plan.shard.global_numbers(0, plan.busy_clients)]
+    tasks = [clients.start(number) for number in plan.shard.job_operation_numbers(0, plan.busy_clients)]
     watchdog = asyncio.create_task(clients.stop_at_deadline()) if phase.dispenser.schedule else None
 
     def on_stop() -> None:

@@ -57,7 +57,7 @@ class OperationDispenser(DispenserBase):
         """Count the operations that did not begin. Call this after the end of the phase."""
         due = self.begun + self.dropped
         if self.schedule is not None and self.stopped_by:
-            due = max(due, self.shard.local_count(self.schedule.due_before(self.stopped_ns)))
+            due = max(due, self.shard.operations_in_shard(self.schedule.due_before(self.stopped_ns)))
             if self.count is not None:
                 due = min(due, self.count)
         planned = due if self.count is None else self.count
@@ -70,5 +70,7 @@ class OperationDispenser(DispenserBase):
         """
         if self.schedule is None:
             return ()
-        numbers = self.shard.global_numbers(self.begun + self.dropped, self.count_unstarted().dropped - self.dropped)
+        numbers = self.shard.job_operation_numbers(
+            self.begun + self.dropped, self.count_unstarted().dropped - self.dropped
+        )
         return self.schedule.backlog_waits(numbers, self.stopped_ns)

@@ -105,7 +105,9 @@ class LookAhead:
         count = _UNLIMITED_COUNT if plan.operations is None else plan.operations
         if self._times is None or plan.seconds is None:
             return count
-        return min(count, plan.shard.local_count(self._times.due_before(round(plan.seconds * NS_PER_SECOND))) + 1)
+        return min(
+            count, plan.shard.operations_in_shard(self._times.due_before(round(plan.seconds * NS_PER_SECOND))) + 1
+        )
 
     def _generate_batch(self, phase: Phase, number: int) -> list[Operation]:
         return generate_batch(self._workload, phase, number, self._plan.batch, self._plan.count)
@@ -199,7 +201,7 @@ class LookAhead:
         plan, queue = self._plan, self.queue
         try:
             queue.generate_block(
-                generate, plan.phase, plan.shard.global_numbers(queue.count, count - queue.count), plan.batch > 1
+                generate, plan.phase, plan.shard.job_operation_numbers(queue.count, count - queue.count), plan.batch > 1
             )
         except _OrderDependentInsertsError:
             pass  # ``_unsupported_reason`` reports it
@@ -218,7 +220,7 @@ class LookAhead:
         self._watch.late_ns += max(0, min(now_ns, deadline_ns or now_ns) - max(waiting_since_ns, due_ns))
 
     def _operation_number_at(self, index: int) -> int:
-        return self._plan.shard.global_numbers(index, 1)[0]
+        return self._plan.shard.job_operation_numbers(index, 1)[0]
 
     # -- after the engine has ended
 

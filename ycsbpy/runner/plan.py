@@ -125,7 +125,7 @@ class PhasePlan:
     @property
     def operations(self) -> int | None:
         """The number of operations that this load generator does; ``None`` for no limit."""
-        return None if self.count is None else self.shard.local_count(self.all_operations)
+        return None if self.count is None else self.shard.operations_in_shard(self.all_operations)
 
     @property
     def all_operations(self) -> int:

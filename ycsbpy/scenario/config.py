@@ -7,10 +7,10 @@ from copy import copy
 from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.builtin_workloads import SYSBENCH_TESTS, is_script
+from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME, is_scenario_script
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
 from ycsbpy.config.no_effect_warnings import no_effect_warning
-from ycsbpy.config.origins import Origin, is_origin
+from ycsbpy.config.origins import Origin, is_origin_one_of
 from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.values import Kind, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
@@ -72,7 +72,7 @@ class ScenarioConfig(LoadConfig):
         return _with_computed_transaction_modes(traits.without_unused_steps(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
-        return is_origin(self.origin(name), Origin.SCENARIO, Origin.DEFAULT_BATCH_SIZE)
+        return is_origin_one_of(self.origin(name), Origin.SCENARIO, Origin.DEFAULT_BATCH_SIZE)
 
     def table_properties(self) -> Sequence[str]:
         scenario = self.scenario
@@ -170,7 +170,7 @@ def load_config_with_scenario(
     The scenario is an object, a Python file, or the name of a built-in scenario. A property file cannot name a
     scenario, because reading one must not run code. Other arguments go to ``load_config``.
     """
-    others = [file for file in files if isinstance(file, str) and not is_script(file)]
+    others = [file for file in files if isinstance(file, str) and not is_scenario_script(file)]
     named = [file for file in files if file not in others]
     if not named:
         return load_config(others, *more, extra=extra, **options)
@@ -183,8 +183,8 @@ def load_config_with_scenario(
     if all(entry.name != WORKERS_PROPERTY for entry in extra):
         extra.append(workers_property(is_stateless=scenario._traits.stateless))  # noqa: SLF001  ours
     config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
-    if named[0] in SYSBENCH_TESTS and config.rank("test") < Rank.OPTION:
-        test = Setting(SYSBENCH_TESTS[str(named[0])], f"-P {named[0]}", Rank.OPTION)
+    if named[0] in OLTP_TEST_BY_SYSBENCH_NAME and config.rank("test") < Rank.OPTION:
+        test = Setting(OLTP_TEST_BY_SYSBENCH_NAME[str(named[0])], f"-P {named[0]}", Rank.OPTION)
         config = replace(config, settings={**config.settings, "test": test})
     if name := traits.external_tables_parameter(scenario, config):
         config = config.with_value("ignoremanifest", "true", name)
@@ -240,7 +240,7 @@ def _scenario_properties(scenario: Scenario, checksum: str | None) -> list[Prope
 
 def _with_sysbench_names(entry: Property) -> Property:
     """Let a parameter ``test`` also accept sysbench's full names for its choices, such as ``oltp_read_write``."""
-    aliases = tuple((name, test) for name, test in SYSBENCH_TESTS.items() if test in entry.choices)
+    aliases = tuple((name, test) for name, test in OLTP_TEST_BY_SYSBENCH_NAME.items() if test in entry.choices)
     return replace(entry, aliases=aliases) if entry.name == "test" else entry
 
 

@@ -113,7 +113,8 @@ class ScenarioLoad(ScenarioWorkload):
         self.order: StepOrder | None = None
         if len(self._tasks) > 1:
             shares = {
-                task.kind: shard.local_count(task.operations.stop) - shard.local_count(task.operations.start)
+                task.kind: shard.operations_in_shard(task.operations.stop)
+                - shard.operations_in_shard(task.operations.start)
                 for task in self._tasks
             }
             self.key_order = self.order = StepOrder(shares)
@@ -139,7 +140,7 @@ class ScenarioLoad(ScenarioWorkload):
     @property
     def has_written_all(self) -> bool:
         """Whether all operations of this shard have succeeded."""
-        return self._contiguous_successes() == self._shard.local_count(
+        return self._contiguous_successes() == self._shard.operations_in_shard(
             sum(len(task.operations) for task in self._tasks)
         )
 
@@ -214,7 +215,7 @@ class ScenarioLoad(ScenarioWorkload):
 
     def _contiguous_successes(self) -> int:
         """Count this shard's successful operations up to the first failed or unfinished one, in key order."""
-        return self._shard.local_count(self._checkpointable_operations(self._first_unfinished_operation()))
+        return self._shard.operations_in_shard(self._checkpointable_operations(self._first_unfinished_operation()))
 
     def _first_unfinished_operation(self) -> int:
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Config
-from ycsbpy.config.origins import Origin, is_origin
+from ycsbpy.config.origins import Origin, is_origin_one_of
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.workload.base import Workload
@@ -119,7 +119,11 @@ def _import_workload_class(name: str, origin: str) -> type[Workload]:
     try:
         if ":" in name:
             module, _, attribute = name.partition(":")
-            with _cwd_on_import_path() if is_origin(origin, Origin.PROPERTY_FLAG, Origin.VARY_FLAG) else nullcontext():
+            with (
+                _cwd_on_import_path()
+                if is_origin_one_of(origin, Origin.PROPERTY_FLAG, Origin.VARY_FLAG)
+                else nullcontext()
+            ):
                 workload = getattr(import_module(module), attribute)
         else:
             points = [point for point in entry_points(group=ENTRY_POINT_GROUP) if point.name == name]

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.config.builtin_workloads import find_builtin_workload, is_script
+from ycsbpy.config.builtin_workloads import find_builtin_workload, is_scenario_script
 from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.property_hints import guess_property
@@ -206,7 +206,7 @@ def _usage_by_flag(command: click.Command) -> dict[str, str]:
 
 
 def _is_workload(word: str) -> bool:
-    return is_script(word) or find_builtin_workload(word.removeprefix("workloads/")) is not None
+    return is_scenario_script(word) or find_builtin_workload(word.removeprefix("workloads/")) is not None
 
 
 def _is_database(word: str) -> bool:

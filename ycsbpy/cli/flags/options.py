@@ -105,11 +105,11 @@ class BenchArguments:
     def config(self) -> Config:
         """Read the property files, apply ``-p`` and the flags, and return the configuration. Raises ``UsageError``."""
         from ycsbpy.config import load_config, written_value
-        from ycsbpy.config.builtin_workloads import is_script
+        from ycsbpy.config.builtin_workloads import is_scenario_script
         from ycsbpy.drivers.registry import driver_properties
 
         files, given = self.property_files, (self.properties, self.flags)
-        plain = [file for file in files if not is_script(file)]
+        plain = [file for file in files if not is_scenario_script(file)]
         extra = driver_properties(self.database, written_value("tikv.driver", plain, *given, user_file=self.user_file))
         read: Callable[..., Config] = load_config
         if len(plain) < len(files):
@@ -210,10 +210,10 @@ def _reject_conflicting_pd(pd: str | None, properties: tuple[str, ...]) -> None:
 
 
 def _is_scenario(name: str) -> bool:
-    from ycsbpy.config.builtin_workloads import is_script
+    from ycsbpy.config.builtin_workloads import is_scenario_script
     from ycsbpy.drivers.registry import driver_names
 
-    return is_script(name) and name not in driver_names()
+    return is_scenario_script(name) and name not in driver_names()
 
 
 def _reject_workload_as_database(name: str) -> None:

@@ -15,7 +15,7 @@ from ycsbpy.cli.flags.options import MEASUREMENT_FLAGS, BenchArguments, bench_op
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.terminal import echo
 from ycsbpy.commands.replay import replay_job
-from ycsbpy.config.builtin_workloads import is_script
+from ycsbpy.config.builtin_workloads import is_scenario_script
 from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.drivers.memory import MemoryDriver
@@ -108,7 +108,7 @@ def _with_trace_files(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def _is_trace_file(arg: str) -> bool:
-    if arg in driver_names() or is_script(arg) or is_url(arg):
+    if arg in driver_names() or is_scenario_script(arg) or is_url(arg):
         return False
     looks_like_file = ("." in arg or "/" in arg) and "=" not in arg
     return arg == "-" or looks_like_file or os.path.isfile(arg)  # noqa: PTH113  it raises nothing

@@ -79,6 +79,6 @@ def notify(text: str) -> None:
 
 def print_result(text: str) -> None:
     """Print a result to standard output, masking known secrets but not record keys that merely resemble credentials."""
-    from ycsbpy.config.masking import safe_data
+    from ycsbpy.config.masking import sanitize_record_text
 
-    click.echo(wrap_for_terminal(safe_data(text), sys.stdout))
+    click.echo(wrap_for_terminal(sanitize_record_text(text), sys.stdout))

@@ -7,7 +7,7 @@ from contextlib import suppress
 from math import ceil
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import is_cache
+from ycsbpy.config.settings import allows_eviction
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -53,7 +53,7 @@ async def check_records(
         async with asyncio.timeout(_CHECK_TIMEOUT_S):
             if table is not None:
                 await _check_load_state(job, report, driver, table, records)
-                if is_cache(job.config) and table.uses_metadata and table.manifest is None:
+                if allows_eviction(job.config) and table.uses_metadata and table.manifest is None:
                     text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
                     report(
                         make_problem(
@@ -142,7 +142,7 @@ async def _check_lost_records(
 
     ``ycsbpy verify data`` skips this check, because it reads every record anyway.
     """
-    if job.needs_existing_data or is_cache(job.config) or has_deletes(job.workload):
+    if job.needs_existing_data or allows_eviction(job.config) or has_deletes(job.workload):
         return
     names = [name for name, part in read_checkpoints(table, job.config).items() if part is not None]
     suspects = [span.start for span in read_suspect_ranges(table, names).interruptions if span.start in records]

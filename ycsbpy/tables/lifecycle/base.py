@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import is_cache
+from ycsbpy.config.settings import allows_eviction
 from ycsbpy.drivers.capabilities import catalog_of
 from ycsbpy.tables.metadata.load_parts import LoadPart
 from ycsbpy.tables.metadata.manifest import DELETES_ENTRY, DROP_MARKER
@@ -80,7 +80,7 @@ class DataLifecycle:
             return None
         uses_metadata = not config.boolean("ignoremanifest")
         name = name or config.text("table")
-        return Table(driver, catalog, name, uses_metadata=uses_metadata, is_evictable=is_cache(config))
+        return Table(driver, catalog, name, uses_metadata=uses_metadata, is_evictable=allows_eviction(config))
 
     async def detect_properties(self, table: Table, config: Config) -> Config:
         """Fill in the properties that can be detected from a table without a manifest, such as its size."""

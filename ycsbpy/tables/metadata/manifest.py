@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.config import Rank
-from ycsbpy.config.masking import MASK, legacy_masked, secret_fingerprint
+from ycsbpy.config.masking import MASK, legacy_mask_property_value, secret_fingerprint
 from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import PropertyError
@@ -100,7 +100,7 @@ def with_legacy_masking(manifest: Mapping[str, str]) -> dict[str, str]:
 
     Those releases mistook more values for secrets, such as ``tokens=500``, and masked or omitted them.
     """
-    shown = {name: legacy_masked(name, text) for name, text in manifest.items()}
+    shown = {name: legacy_mask_property_value(name, text) for name, text in manifest.items()}
     return {name: text for name, text in shown.items() if name in _RECORD_PROPERTIES or MASK not in text}
 
 
@@ -324,7 +324,7 @@ class Manifest:
                     raise config.error(name, f"the table {table} was loaded with a secret in it; pass the value again")
                 where = f"the manifest of the table {table}"
                 config = config if wanted[name] == stored else config.with_value(name, stored, where)
-            elif stored not in (wanted[name], legacy_masked(name, wanted[name])):
+            elif stored not in (wanted[name], legacy_mask_property_value(name, wanted[name])):
                 _raise_contradiction(config, name, f"was loaded with {printable(stored)}; {advice}")
         return config
 

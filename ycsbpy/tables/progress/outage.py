@@ -6,7 +6,7 @@ import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.config.outages import load_backoff, max_load_outage
+from ycsbpy.config.outages import load_retry_delays, max_load_outage
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import ClusterError
@@ -47,7 +47,7 @@ async def retry_after_outage(
             else:
                 unclassified += 1
                 is_transient = unclassified <= _MAX_UNCLASSIFIED_ERROR_RETRIES
-            if not (is_transient and load_backoff(config)) or (max_outage_s and paused_s > max_outage_s):
+            if not (is_transient and load_retry_delays(config)) or (max_outage_s and paused_s > max_outage_s):
                 raise
             notify(f"retrying after an error: {error}")
             await asyncio.sleep(pause_s)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.origins import Origin
-from ycsbpy.config.settings import is_cache
+from ycsbpy.config.settings import allows_eviction
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.ops import Phase
 from ycsbpy.tables.progress.deletes import read_deleted_ranges
@@ -46,7 +46,7 @@ def records_expire(config: Config, workload: Workload) -> bool:
 
 def can_detect_lost_records(config: Config, workload: Workload) -> bool:
     """Return whether lost records can be detected: they can be looked up, and neither expire nor get evicted."""
-    return has_numbered_records(workload) and not is_cache(config) and not records_expire(config, workload)
+    return has_numbered_records(workload) and not allows_eviction(config) and not records_expire(config, workload)
 
 
 async def undeleted_ranges(

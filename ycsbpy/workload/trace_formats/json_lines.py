@@ -12,7 +12,7 @@ import math
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.json_lines import choice_field, field_error, parse_json_object, typed_field
+from ycsbpy.config.json_lines import field_error, get_field_from_choices, get_field_of_type, parse_json_object
 from ycsbpy.config.settings import MAX_ROW_BYTES
 from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
@@ -88,8 +88,8 @@ class JsonLinesFormat(LineFormat):
         if type(version) is not int or not 1 <= version <= _FORMAT.version:
             version = _FORMAT.check_version(members, f"{self._file}:{number}")
         is_legacy_latin1 = version == 1 and "number" in members and line.isascii()
-        kind = choice_field(members, "kind", _KIND_BY_NAME)
-        key = validate_key(_encode_text(typed_field(members, "key", (str,), "a string"), is_legacy_latin1))
+        kind = get_field_from_choices(members, "kind", _KIND_BY_NAME)
+        key = validate_key(_encode_text(get_field_of_type(members, "key", (str,), "a string"), is_legacy_latin1))
         size = _parse_int(members, "size", MAX_ROW_BYTES) if "size" in members else None
         ttl = _parse_int(members, "ttl", MAX_TTL) if "ttl" in members else None
         fields = _parse_fields(members) if "fields" in members else None
