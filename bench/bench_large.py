@@ -90,7 +90,7 @@ def drop(scale: int) -> Figures:
     """Small Regions show the round trips, and full ones the client's CPU time."""
     small, full = 100 * scale, 20 * scale
     seconds = drop_seconds(small, 1000)
-    with patch.object(deletion, "CONCURRENT_REGIONS", 1):
+    with patch.object(deletion, "MAX_CONCURRENT_REGIONS", 1):
         serial_seconds = drop_seconds(small, 1000)
     return [
         (f"s to drop {small:,} Regions of 1,000 keys", seconds, math.inf),

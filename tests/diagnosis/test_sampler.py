@@ -25,7 +25,7 @@ def result_of(summary, *looks, apart_s=0.1):
     sampler = ActivitySampler(None, 0.1)
     for number, look in enumerate(looks):
         sampler.add(look, apart_s, summary.started_wall_ns / 1e9 + number * apart_s)
-    return sampler.result(summary)
+    return sampler.summarize_waits(summary)
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from native.http2_harness import build
 
 from ycsbpy.databases.tikv.errors import (
-    REGION_ERRORS,
+    GUARANTEE_BY_REGION_ERROR,
     ApplyGuarantee,
     Failure,
     classify_region_error,
@@ -94,12 +94,12 @@ def region_error(*kinds: str, message: str = "") -> bytes:
 
 
 def test_region_errors(program: Path) -> None:
-    assert set(KINDS) == set(REGION_ERRORS)
+    assert set(KINDS) == set(GUARANTEE_BY_REGION_ERROR)
     cases = list(product(["", *KINDS], MESSAGES))
     found = natively(program, [("region", region_error(*filter(None, [k]), message=m)) for k, m in cases])
     assert found == [expected(classify_region_error(*case)) for case in cases]
     assert [proof for _, proof in found[: len(MESSAGES)]] == [ApplyGuarantee.NOT_APPLIED] * 3 + [
-        ApplyGuarantee.NOTHING
+        ApplyGuarantee.MAYBE_APPLIED
     ] * 6
 
 

@@ -313,7 +313,7 @@ class ScriptedCluster:
         if self.bootstrapped:
             known = self.pd_regions or self.regions
             starts = [r.start for r in known]
-            key = self._codec.from_pd(request.region_key)
+            key = self._codec.from_pd_key(request.region_key)
             region = known[bisect.bisect_right(starts, key) - 1]
             response.region.CopyFrom(self._meta(region))
             response.leader.CopyFrom(self._peer(region, region.leader))
@@ -323,7 +323,7 @@ class ScriptedCluster:
         response = pdpb.ScanRegionsResponse(header=self._header())
         if self.on_scan is not None:
             await self.on_scan()
-        start, end = self._codec.from_pd(request.start_key), self._codec.from_pd(request.end_key)
+        start, end = self._codec.from_pd_key(request.start_key), self._codec.from_pd_key(request.end_key)
         for region in (self.pd_regions or self.regions) if self.bootstrapped else []:
             if (not region.end or region.end > start) and (not end or region.start < end):
                 response.regions.add(region=self._meta(region), leader=self._peer(region, region.leader))
@@ -352,8 +352,8 @@ class ScriptedCluster:
     def _meta(self, region: RegionState) -> Any:
         return metapb.Region(
             id=region.id,
-            start_key=region.start and self._codec.to_pd(region.start),
-            end_key=region.end and self._codec.to_pd(region.end),
+            start_key=region.start and self._codec.to_pd_key(region.start),
+            end_key=region.end and self._codec.to_pd_key(region.end),
             region_epoch=metapb.RegionEpoch(conf_ver=1, version=region.version),
             peers=[self._peer(region, s) for s in self._store_ids],
         )

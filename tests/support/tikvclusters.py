@@ -39,7 +39,7 @@ class TikvClusters:
         That for txn has three stores, the others have one.
         """
         codec = KeyCodec(2 if api == "V2" else 0, is_txn=kind == "txn")
-        split_keys = [codec.to_pd(codec.key(key)) for key in split_at]
+        split_keys = [codec.to_pd_key(codec.add_prefix(key)) for key in split_at]
         if not self.are_real:
             with self.own(split_keys=split_keys, **embedded) as cluster:
                 yield cluster

@@ -270,7 +270,7 @@ class FaultInjector:
     def _split_region(self, fault: Fault) -> None:
         table = self._tables[0]
         whole = f"{table}:".encode() + self._split_keys[fault.target_selector % len(self._split_keys)]
-        name, key = repr(whole)[2:-1], self._codec.to_pd(whole)
+        name, key = repr(whole)[2:-1], self._codec.to_pd_key(whole)
         for region in self._fetch_regions(table):
             if region.start <= key and (key < region.end or not region.end):
                 self._pd.start_operator("split-region", region.id, policy="usekey", keys=[key.hex()])
@@ -280,7 +280,7 @@ class FaultInjector:
 
     def _fetch_regions(self, *tables: str) -> list[RegionFacts]:
         """Fetch the Regions that overlap the given tables."""
-        ranges = [tuple(self._codec.to_pd(f"{table}{end}".encode()) for end in ":;") for table in tables]
+        ranges = [tuple(self._codec.to_pd_key(f"{table}{end}".encode()) for end in ":;") for table in tables]
         return [
             region
             for region in take_snapshot(self._pd).regions

@@ -97,13 +97,13 @@ class BufferedTransaction(Transaction):
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         if ttl:
             raise NotSupportedError("a transaction cannot give a time to live; leave out ttl")
-        self._write(checked_pairs(pairs))
+        self._buffer_writes(checked_pairs(pairs))
 
     async def delete(self, key: bytes) -> None:
         await self.delete_many([key])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        self._write(dict.fromkeys(checked_keys(keys)))
+        self._buffer_writes(dict.fromkeys(checked_keys(keys)))
 
     async def commit(self) -> None:
         self._check_open()
@@ -113,7 +113,7 @@ class BufferedTransaction(Transaction):
     async def rollback(self) -> None:
         self._has_ended = True
 
-    def _write(self, values: Mapping[bytes, bytes | None]) -> None:
+    def _buffer_writes(self, values: Mapping[bytes, bytes | None]) -> None:
         self._check_open()
         self._writes.update(values)
         self._overlay.update(values)

@@ -53,7 +53,7 @@ class SweepClusters:
                     raise
                 errors.append(error)
                 continue
-            database.check_writes(lambda _: None)  # each run prints these warnings
+            database.check_writes_are_safe(lambda _: None)  # each run prints these warnings
             await database.check_access(lambda _: None)
             if case.job.settings.pre_split != 1:
                 await database.check_pre_split(lambda _: None)

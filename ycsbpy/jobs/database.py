@@ -149,7 +149,7 @@ class Database:
     async def check_access(self, notify: Notify) -> None:
         """Raise ``UsageError`` if even reading the table would harm the database."""
 
-    def check_writes(self, notify: Notify, table: str = "") -> None:
+    def check_writes_are_safe(self, notify: Notify, table: str = "") -> None:
         """Raise ``UsageError`` if writes would harm the database. ``table`` overrides the configured table."""
 
     async def check_pre_split(self, notify: Notify) -> None:

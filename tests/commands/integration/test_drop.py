@@ -50,7 +50,7 @@ class Database:
 
     def all_keys(self):
         async def scan(keys):
-            return {key async for _, _, page in keys.pages(b"\0", b"\xff") for key in page}
+            return {key async for _, _, page in keys.scan_key_pages(b"\0", b"\xff") for key in page}
 
         return self.do(scan)
 
@@ -64,7 +64,7 @@ def pd(tikv_clusters):
 @pytest.mark.real
 @pytest.mark.parametrize(("kind", "a"), [("raw", "a"), ("txn", "x")])
 def test_neighbours_and_foreign_keys_stay(pd, kind, a, monkeypatch):
-    monkeypatch.setattr(deletion, "PAGE_KEYS", 7)
+    monkeypatch.setattr(deletion, "KEYS_PER_PAGE", 7)
     database = Database(pd, kind)
     database.load(f"{a}b")
     database.load(f"{a}/load-")

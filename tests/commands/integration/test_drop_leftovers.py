@@ -84,7 +84,7 @@ def test_raw_work_is_possible_after_a_split_table_of_transactions(cluster):
 
 
 def test_stale_locks_on_absent_keys_are_resolved(cluster, monkeypatch):
-    monkeypatch.setattr(deletion, "PAGE_KEYS", 4)
+    monkeypatch.setattr(deletion, "KEYS_PER_PAGE", 4)
     table = {"tikv.pd": cluster.pd_address, "table": "stale", **TXN}
     ycsbpy.load(properties=table, recordcount=10)
     leave_locks(cluster, [b"stale:absent", b"stale:zero"], 500)
@@ -144,8 +144,10 @@ def test_the_files_of_a_table_are_freed(cluster, kind, records, field, is_flushe
     table = f"--table large{records} -p tikv.type={kind}"
     succeeds(cluster, f"load {table} -p recordcount={records} -p fieldlength={field} --threads 8")
     if is_flushed:
-        everything = deletion.DeletionStats(b"", b"\xff", stores={store.id: store.address for store in cluster.stores})
-        asyncio.run(compaction._compact(everything, settings_of(cluster, **TXN)))
+        everything = deletion.DeletionStats(
+            b"", b"\xff", store_addresses={store.id: store.address for store in cluster.stores}
+        )
+        asyncio.run(compaction._compact_deleted_range(everything, settings_of(cluster, **TXN)))
     assert file_bytes() > 9_000_000
     assert "compacted the table's range on 1 store" in succeeds(cluster, f"drop {table} --yes")
     assert until(lambda: file_bytes() < 500_000, 60), file_bytes()

@@ -57,7 +57,7 @@ def test_the_property_for_the_api_of_the_stores_is_named(answer, properties, adv
 @pytest.mark.parametrize("dead", [[1], [1, 2]])
 def test_opening_waits_for_an_election_only_if_there_can_be_one(dead, monkeypatch):
     monkeypatch.setattr(tikv_driver, "RETRY_SECONDS", 0.0)
-    monkeypatch.setattr(tikv_python, "_PROBE_SECONDS", 0.5)
+    monkeypatch.setattr(tikv_python, "_PROBE_READ_TIMEOUT_S", 0.5)
     said = []
 
     async def test():

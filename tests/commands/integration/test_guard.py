@@ -13,10 +13,10 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.tikv import disk_space
 from ycsbpy.databases.tikv import txn_detection as signs
-from ycsbpy.databases.tikv.disk_reserve import DiskReserve, compute_reserve
-from ycsbpy.databases.tikv.errors import UNREACHABLE_PD
+from ycsbpy.databases.tikv.disk_reserve import DiskReserve, compute_disk_reserve
+from ycsbpy.databases.tikv.errors import PD_UNREACHABLE_FAILURE
 from ycsbpy.databases.tikv.find_cluster import Cluster
-from ycsbpy.databases.tikv.guard import OWN_CLUSTERS_ENV_VAR, ClusterGuard
+from ycsbpy.databases.tikv.guard import OWN_CLUSTERS_ENV_VAR, ClusterSafetyChecker
 from ycsbpy.databases.tikv.keyspace import is_tidb_key
 from ycsbpy.databases.tikv.pd_client import PdCallGroup, PdClient
 from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
@@ -110,7 +110,7 @@ def test_a_playground_may_mix_both_kinds_but_not_split(shared, monkeypatch):
 
 def test_a_region_that_cannot_be_read_is_not_taken_for_an_empty_one(shared, monkeypatch):
     async def fails(*_):
-        raise CallFailed([UNREACHABLE_PD])
+        raise CallFailed([PD_UNREACHABLE_FAILURE])
 
     monkeypatch.setattr(PdDirectory, "gc_safe_point", lambda _: 0)
     monkeypatch.setattr(signs, "_first_mvcc_key", fails)
@@ -241,9 +241,9 @@ def test_real_stores_crash_on_a_playground_too(monkeypatch):
     monkeypatch.setenv(OWN_CLUSTERS_ENV_VAR, "127.0.0.1:1")
     config = config_of("127.0.0.1:1", **{"tikv.cf": "write"})
     embedded = Cluster({"version": "v8.5.0+ycsbpy.0"}, config, TikvSettings.from_config(config))
-    ClusterGuard(embedded, print).check_writes()
+    ClusterSafetyChecker(embedded, print).check_writes_are_safe()
     with pytest.raises(UsageError, match="crash"):
-        ClusterGuard(replace(embedded, info={"version": "v8.5.0"}), print).check_writes()
+        ClusterSafetyChecker(replace(embedded, info={"version": "v8.5.0"}), print).check_writes_are_safe()
 
 
 def test_a_load_that_cannot_fit_is_refused(cluster):
@@ -259,15 +259,15 @@ def test_a_load_that_cannot_fit_is_refused(cluster):
 def test_replicas_need_distinct_stores(cluster, free, fits):
     disks = [Disk(store, 1000, 50 + size) for store, size in enumerate(free)]
     tikv = TikvSettings.from_config(config_of(cluster.pd_address))
-    assert fits != bool(disk_space._too_large_message(disk_space.DiskWatch(10), disks, tikv))
+    assert fits != bool(disk_space._load_too_large_message(disk_space.DiskSpaceMonitor(10), disks, tikv))
 
 
 def test_stores_on_one_disk_fill_it_together(cluster):
     own, shared = ([Disk(store, 400 * MIB, 400 * MIB, sharers) for store in range(3)] for sharers in (1, 3))
     tikv = TikvSettings.from_config(config_of(cluster.pd_address))
-    large = disk_space.DiskWatch(200 * MIB)
-    assert [bool(disk_space._too_large_message(large, disks, tikv)) for disks in (own, shared)] == [False, True]
-    watch = disk_space.DiskWatch(100 * MIB)
+    large = disk_space.DiskSpaceMonitor(200 * MIB)
+    assert [bool(disk_space._load_too_large_message(large, disks, tikv)) for disks in (own, shared)] == [False, True]
+    watch = disk_space.DiskSpaceMonitor(100 * MIB)
     watch.progress(Progress(ycsbpy.Phase.LOAD, 10, 100, 10**9, None, 0, None))
     assert not watch.low_space_message(own)
     assert watch.low_space_message(shared) == (
@@ -279,7 +279,7 @@ def test_stores_on_one_disk_fill_it_together(cluster):
 @pytest.mark.parametrize(("fall_a_second", "stops_at"), [(0, 36), (1, None)])
 def test_what_was_written_since_the_figure_last_changed_counts_as_used(fall_a_second, stops_at):
     """The load writes 10 MiB a second, twice."""
-    watch = disk_space.DiskWatch(1000 * MIB)
+    watch = disk_space.DiskSpaceMonitor(1000 * MIB)
 
     def is_full(second):
         watch.progress(Progress(ycsbpy.Phase.LOAD, second, 100, second * 10**9, None, 0, None))
@@ -290,8 +290,8 @@ def test_what_was_written_since_the_figure_last_changed_counts_as_used(fall_a_se
 
 def test_a_small_load_runs_on_a_large_disk_that_is_almost_full():
     disks = [Disk(1, 1_000_000 * MIB, 20_000 * MIB)]
-    assert not disk_space.DiskWatch(MIB).low_space_message(disks)
-    assert disk_space.DiskWatch(10_000 * MIB).low_space_message(disks) == (
+    assert not disk_space.DiskSpaceMonitor(MIB).low_space_message(disks)
+    assert disk_space.DiskSpaceMonitor(10_000 * MIB).low_space_message(disks) == (
         "store 1 has 19.5 GiB of 976.6 GiB free, and 48.8 GiB must stay free (5 % of the capacity)"
     )
 
@@ -301,7 +301,7 @@ def test_a_small_load_runs_on_a_large_disk_that_is_almost_full():
     [(6, "5GiB", 5), (200, "5GiB", 10), (200, "0KiB", 0), (6, "", 5), (200, "", 10), (4096, "1TiB", 1024)],
 )
 def test_the_reserve_is_that_of_tikv(capacity, setting, reserve):
-    assert compute_reserve(Disk(1, capacity * GIB, 0), setting).size == reserve * GIB
+    assert compute_disk_reserve(Disk(1, capacity * GIB, 0), setting).reserved_bytes == reserve * GIB
 
 
 @pytest.mark.parametrize(
@@ -317,16 +317,16 @@ def test_the_reserve_is_that_of_tikv(capacity, setting, reserve):
     ],
 )
 def test_what_a_load_leaves_free_with_a_reserve_of_8(free, size, options, floor):
-    watch = disk_space.DiskWatch(int(size * GIB), {1: DiskReserve(8 * GIB)}, **options)
+    watch = disk_space.DiskSpaceMonitor(int(size * GIB), {1: DiskReserve(8 * GIB)}, **options)
     assert watch.min_free_bytes(Disk(1, 100 * GIB, free * GIB)) == floor * GIB
 
 
 def test_a_load_stops_before_a_store_is_full_and_continues_later(cluster, monkeypatch):
     pd, free = cluster.pd_address, [900 * MIB]
     with monkeypatch.context() as patch:
-        patch.setattr(disk_space, "POLL_S", 0.05)
+        patch.setattr(disk_space, "DISK_POLL_INTERVAL_S", 0.05)
         patch.setattr(PdDirectory, "disks", lambda _: [Disk(1, 1000 * MIB, free[-1])])
-        patch.setattr(disk_space.DiskWatch, "progress", lambda _, now: now.ended and free.append(40 * MIB))
+        patch.setattr(disk_space.DiskSpaceMonitor, "progress", lambda _, now: now.ended and free.append(40 * MIB))
         result = command(pd, "load -p recordcount=600 --target 10 --table filling")
     assert result.exit_code == 4, result.output
     assert "Disk almost full: store 1 has 40.0 MiB" in result.stderr

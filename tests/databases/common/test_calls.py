@@ -165,7 +165,9 @@ def test_a_connection_that_we_give_up_is_not_lost(kind, asks):
     async def main():
         calls, pool = CallRunner(60, refusal), kind(Objects())
         await pool.open()
-        task = asyncio.create_task(calls.run_admin(pool, hang) if asks else calls.run(pool, LOST_READ_OUTCOME, hang))
+        task = asyncio.create_task(
+            calls.run_admin_call(pool, hang) if asks else calls.run(pool, LOST_READ_OUTCOME, hang)
+        )
         await asyncio.sleep(0)
         task.cancel()
         await asyncio.wait([task])
@@ -181,12 +183,12 @@ def test_the_pause_between_renewals_grows_and_is_forgotten():
     renewals, rounds = ReconnectTracker(clock=lambda: now.s), []
     for eighths in [*range(16 * 8), *range(100 * 8, 101 * 8)]:
         now.s = eighths / 8
-        if renewals.begin_round("one"):
+        if renewals.try_mark_for_reconnect("one"):
             rounds.append(now.s)
     assert rounds == [0, 0.25, 0.75, 1.75, 3.75, 7.75, 11.75, 15.75, 100, 100.25, 100.75]
-    assert renewals.is_outdated("one", renewals.rounds - 1)
-    assert not renewals.is_outdated("one", renewals.rounds)
-    assert not renewals.is_outdated("another", 0)
+    assert renewals.needs_reconnect("one", renewals.rounds - 1)
+    assert not renewals.needs_reconnect("one", renewals.rounds)
+    assert not renewals.needs_reconnect("another", 0)
 
 
 class Demoted(Objects):
@@ -205,7 +207,7 @@ def test_a_server_that_stays_read_only_gets_no_storm_of_connections(kind):
         await for_notes.open()
         for _ in range(100):
             assert (await calls.run(pool, LOST_WRITE_OUTCOME, fail, KeyError("FAILED"))).outcome is Outcome.FAILED
-        assert await calls.run_admin(for_notes, answer) == OK
+        assert await calls.run_admin_call(for_notes, answer) == OK
         assert [one.open for one in connector.made] == [False, False, True, True]
 
     problems = reported(main())
@@ -219,7 +221,7 @@ def test_our_own_call_gets_a_second_connection_if_the_wrong_server_has_not_appli
     async def main():
         pool = kind(Demoted())
         with pytest.raises(ClusterError):
-            await CallRunner(60, refusal).run_admin(pool, fail, KeyError(outcome))
+            await CallRunner(60, refusal).run_admin_call(pool, fail, KeyError(outcome))
         assert len(pool.connector.made) == tries
 
     asyncio.run(main())

@@ -12,7 +12,7 @@ from ycsbpy.databases.common.cancellations import AbandonedCall, CallCanceller, 
 class Scripted(AbandonedCall):
     """Each attempt gives the next answer, and the last one repeats. ``None`` never answers."""
 
-    server_label, advice = "the test's server", "look there"
+    server_label, manual_kill_advice = "the test's server", "look there"
 
     def __init__(self, *answers):
         self.answers, self.attempts, self.is_closed = answers, 0, False
@@ -41,8 +41,8 @@ def finish(*leftovers):
         pursuer = CallCanceller()
         for leftover in leftovers:
             pursuer.add(leftover)
-        problem = await pursuer.finish()
-        assert await pursuer.finish() is None
+        problem = await pursuer.wait_for_cancellations()
+        assert await pursuer.wait_for_cancellations() is None
         assert len(asyncio.all_tasks()) == 1
         return problem
 

@@ -159,6 +159,6 @@ def test_both_paths_send_and_refuse_the_same(database, settings, expected, certi
     monkeypatch.setenv("SSL_CERT_FILE", str(certificates / "client.pem"))  # the system trusts neither authority
     monkeypatch.delenv("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", raising=False)
     monkeypatch.setattr("ycsbpy.databases.mongodb.driver._CLOSE_TIMEOUT_S", 0.001)
-    monkeypatch.setattr(MemberConnections, "valid_token", without_token)  # it would connect in Python first
+    monkeypatch.setattr(MemberConnections, "fetch_auth_token", without_token)  # it would connect in Python first
     for connect in (in_python, in_the_engine):
         assert tuple(outcome(connect, certificate) for certificate in CERTIFICATES) == expected, connect.__name__

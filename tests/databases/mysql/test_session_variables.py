@@ -12,7 +12,7 @@ from ycsbpy.report.named_document import differing_settings
 
 def literals(properties):
     config = make_config(properties, extra=driver_properties("mysql"))
-    return {variable.name: variable.literal for variable in session_variables(config)}
+    return {variable.name: variable.value_sql for variable in session_variables(config)}
 
 
 @pytest.mark.parametrize(

@@ -25,7 +25,7 @@ def threads(monkeypatch):
         adapter = capabilities_of(driver).native(driver)
         token = shared_limits.WORKERS_ON_HOST.set(workers)
         try:
-            return adapter.default_threads(clients, is_closed_loop_run=is_closed_loop_run)
+            return adapter.default_thread_count(clients, is_closed_loop_run=is_closed_loop_run)
         finally:
             shared_limits.WORKERS_ON_HOST.reset(token)
 

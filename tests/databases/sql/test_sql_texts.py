@@ -8,7 +8,7 @@ from ycsbpy.databases.sql.multi_row_statements import parse_mergeable_insert
 from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES, PlaceholderContext, find_placeholders, parse
 from ycsbpy.databases.sql.statements.scripts import split_script
 from ycsbpy.databases.sql.statements.session_changes import changes_session
-from ycsbpy.databases.sql.statements.values import postgres_value
+from ycsbpy.databases.sql.statements.values import encode_postgres_parameter
 from ycsbpy.errors import NotSupportedError
 
 
@@ -33,17 +33,17 @@ def test_a_file_of_the_server_is_no_stream():
 @pytest.mark.parametrize(
     ("condition", "place", "width"),
     [
-        ("id >= $1 ORDER BY id", PlaceholderContext.COMPARED, 0),
-        ("$1 < id", PlaceholderContext.COMPARED, 0),
-        ("id BETWEEN 1 AND $1", PlaceholderContext.COMPARED, 0),
-        ("id IN (1, $1)", PlaceholderContext.COMPARED, 0),
+        ("id >= $1 ORDER BY id", PlaceholderContext.COMPARISON_OPERAND, 0),
+        ("$1 < id", PlaceholderContext.COMPARISON_OPERAND, 0),
+        ("id BETWEEN 1 AND $1", PlaceholderContext.COMPARISON_OPERAND, 0),
+        ("id IN (1, $1)", PlaceholderContext.COMPARISON_OPERAND, 0),
         ("id = $1 / 2", PlaceholderContext.ELSEWHERE, 0),
         ("id / $1 = 2", PlaceholderContext.ELSEWHERE, 0),
-        ("at > now() - $1", PlaceholderContext.IN_SUM, 0),
-        ("at > date_sub(now(), $1)", PlaceholderContext.IN_SUM, 0),
-        ("id IN /* ( */ ($1)", PlaceholderContext.IN, 1),
-        ("f(a, b) NOT IN ($1)", PlaceholderContext.NOT_IN, 1),
-        ("(a, f(b, c), ',') IN ($1)", PlaceholderContext.IN, 3),
+        ("at > now() - $1", PlaceholderContext.ADDED_OR_SUBTRACTED, 0),
+        ("at > date_sub(now(), $1)", PlaceholderContext.ADDED_OR_SUBTRACTED, 0),
+        ("id IN /* ( */ ($1)", PlaceholderContext.IN_LIST, 1),
+        ("f(a, b) NOT IN ($1)", PlaceholderContext.NOT_IN_LIST, 1),
+        ("(a, f(b, c), ',') IN ($1)", PlaceholderContext.IN_LIST, 3),
         ("name = 'IN ($1)' OR f($1)", PlaceholderContext.ELSEWHERE, 0),
     ],
 )
@@ -54,7 +54,11 @@ def test_the_neighbours_of_a_mark_give_its_place(condition, place, width):
 
 def test_an_interval_is_written_in_hours():
     intervals = [dt.timedelta(days=2, seconds=61), dt.timedelta(microseconds=-1), dt.timedelta()]
-    assert [postgres_value(interval).text for interval in intervals] == ["48:01:01", "-00:00:00.000001", "00:00:00"]
+    assert [encode_postgres_parameter(interval).text for interval in intervals] == [
+        "48:01:01",
+        "-00:00:00.000001",
+        "00:00:00",
+    ]
 
 
 @pytest.mark.parametrize(

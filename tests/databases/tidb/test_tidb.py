@@ -54,7 +54,7 @@ class Node:
         self.here, self.elsewhere, self.nodes, self.warnings = list(here), list(elsewhere), nodes, list(warnings)
         self.obeys, self.error, self.kills = obeys, error, 0
 
-    async def command(self, sql):
+    async def execute_unprepared(self, sql):
         assert re.fullmatch(r"KILL TIDB CONNECTION \d+", sql)
         self.kills += 1
         if self.obeys:
@@ -103,7 +103,7 @@ def test_a_commit_that_fails_leaves_no_transaction_open():
     library = mock.Mock(server_status=1, query=mock.AsyncMock(side_effect=[errors.OperationalError(9007, ""), None]))
     library._transport.is_closing.return_value = False
     with pytest.raises(errors.OperationalError, match="9007"):
-        asyncio.run(MysqlConnection(library, "db1", 4000).end("COMMIT"))
+        asyncio.run(MysqlConnection(library, "db1", 4000).end_transaction("COMMIT"))
     assert [call.args[0] for call in library.query.call_args_list] == ["COMMIT", "ROLLBACK"]
 
 
@@ -147,4 +147,7 @@ def test_a_kind_of_key_that_the_table_lacks_is_named(wants_clustered, server_clu
     ],
 )
 def test_each_part_of_a_table_is_split(kind, options, splits):
-    assert pre_split._split_clauses(TableLayout(TableName("t"), features=design(kind, options)), [b"a"], 100) == splits
+    assert (
+        pre_split._build_split_clauses(TableLayout(TableName("t"), features=design(kind, options)), [b"a"], 100)
+        == splits
+    )

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy.databases.tikv.keyspace import MAX_KEYSPACE, KeyCodec
+from ycsbpy.databases.tikv.keyspace import MAX_KEYSPACE_ID, KeyCodec
 from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 
 keys = st.binary(max_size=40) | st.lists(st.sampled_from([b"\0", b"\xff", b"a"]), max_size=24).map(b"".join)
@@ -49,18 +49,18 @@ def test_keys_without_the_prefix_are_refused(noise: bytes) -> None:
 
 def test_v1_keys_are_as_they_are() -> None:
     codec = KeyCodec()
-    assert (codec.key(b"k"), codec.to_pd(b"k"), codec.from_pd(b"k")) == (b"k", b"k", b"k")
+    assert (codec.add_prefix(b"k"), codec.to_pd_key(b"k"), codec.from_pd_key(b"k")) == (b"k", b"k", b"k")
 
 
-@given(keys, st.integers(0, MAX_KEYSPACE))
+@given(keys, st.integers(0, MAX_KEYSPACE_ID))
 def test_v2_keys_are_behind_their_keyspace(key: bytes, keyspace: int) -> None:
     codec = KeyCodec(2, keyspace)
-    whole = codec.key(key)
+    whole = codec.add_prefix(key)
     assert whole == b"r" + keyspace.to_bytes(3, "big") + key
-    assert codec.from_pd(codec.to_pd(whole)) == whole
-    assert codec.from_pd(b"") == b""
+    assert codec.from_pd_key(codec.to_pd_key(whole)) == whole
+    assert codec.from_pd_key(b"") == b""
 
 
 def test_a_keyspace_has_three_bytes() -> None:
     with pytest.raises(ValueError, match="16777216"):
-        KeyCodec(2, MAX_KEYSPACE + 1)
+        KeyCodec(2, MAX_KEYSPACE_ID + 1)

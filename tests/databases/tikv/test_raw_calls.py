@@ -48,11 +48,11 @@ def test_a_new_leader_is_used_at_once_only_if_its_address_is_known(stores: tuple
     async def test() -> None:
         directory = Directory(*stores)
         calls = client(directory)
-        region = await calls._locate(b"k")
+        region = await calls._locate_region(b"k")
         assert region is not None
         error = errorpb.Error(not_leader=errorpb.NotLeader(region_id=7, leader=metapb.Peer(id=12, store_id=2)))
         calls._handle_region_error(b"k", region, error)
-        located = await calls._locate(b"k")
+        located = await calls._locate_region(b"k")
         assert located is not None
         assert located[6] == (12 if asked == 1 else 11)
         assert directory.asked == asked
@@ -67,7 +67,7 @@ def test_calls_that_wait_for_one_region_ask_pd_once(fails: bool) -> None:
         directory.fails = fails
         directory.ready.clear()
         calls = client(directory)
-        waiting = [asyncio.create_task(calls._locate(b"%d" % number)) for number in range(20)]
+        waiting = [asyncio.create_task(calls._locate_region(b"%d" % number)) for number in range(20)]
         while not directory.asked:  # noqa: ASYNC110  the thread that asks has no event to wait for
             await asyncio.sleep(0)
         directory.ready.set()

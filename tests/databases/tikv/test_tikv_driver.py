@@ -10,7 +10,7 @@ import pytest
 
 from ycsbpy.config import TikvSettings, load_config, make_config
 from ycsbpy.databases.tikv.driver import OPEN_SECONDS, TikvDriver
-from ycsbpy.databases.tikv.errors import LOST_ATTEMPT, ApplyGuarantee, Failure
+from ycsbpy.databases.tikv.errors import LOST_RESPONSE_FAILURE, ApplyGuarantee, Failure
 from ycsbpy.databases.tikv.library_access import RawAccess
 from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
@@ -56,7 +56,9 @@ class DictionaryDriver(TikvDriver):
 
     def failure(self, error: Exception) -> Failure:
         return (
-            error.failures[-1] if isinstance(error, CallFailed) else Failure("bug", ApplyGuarantee.NOTHING, str(error))
+            error.failures[-1]
+            if isinstance(error, CallFailed)
+            else Failure("bug", ApplyGuarantee.MAYBE_APPLIED, str(error))
         )
 
 
@@ -80,7 +82,7 @@ class DictionaryLibrary:
 def test_an_update_whose_read_failed_failed_and_wrote_nothing() -> None:
     """No write was sent, so the update has failed, whatever the error was. go-ycsb reports such updates as
     successful."""
-    driver = DictionaryDriver({"get": LOST_ATTEMPT})
+    driver = DictionaryDriver({"get": LOST_RESPONSE_FAILURE})
     driver.data[b"t:k"] = b"\0"
     result = asyncio.run(driver.update("t", b"k", {"field0": b"new"}))
     assert (result.outcome, result.error) == (Outcome.FAILED, "lost")
@@ -95,7 +97,7 @@ def test_an_update_of_a_missing_row_makes_none() -> None:
 
 
 def test_an_update_whose_write_was_lost_is_unknown() -> None:
-    driver = DictionaryDriver({"put": LOST_ATTEMPT})
+    driver = DictionaryDriver({"put": LOST_RESPONSE_FAILURE})
     driver.data[b"t:k"] = b"\0"
     assert asyncio.run(driver.update("t", b"k", {"field0": b"new"})).outcome is Outcome.UNKNOWN
 
@@ -128,7 +130,7 @@ def test_an_invalid_row_fails_reads_of_it() -> None:
 
 def test_reads_and_scans_that_fail_are_failed() -> None:
     driver = DictionaryDriver(
-        {"get": LOST_ATTEMPT, "scan": Failure("server_is_busy", ApplyGuarantee.NOT_APPLIED, "why")}
+        {"get": LOST_RESPONSE_FAILURE, "scan": Failure("server_is_busy", ApplyGuarantee.NOT_APPLIED, "why")}
     )
     assert asyncio.run(driver.read("t", b"k", None)).outcome is Outcome.FAILED
     assert asyncio.run(driver.scan("t", b"k", 1, None)) == Result(Outcome.FAILED, error="server_is_busy", detail="why")

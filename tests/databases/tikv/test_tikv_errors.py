@@ -7,8 +7,8 @@ import itertools
 import pytest
 
 from ycsbpy.databases.tikv.errors import (
-    LOST_ATTEMPT,
-    REGION_ERRORS,
+    GUARANTEE_BY_REGION_ERROR,
+    LOST_RESPONSE_FAILURE,
     ApplyGuarantee,
     Failure,
     classify_grpc_status,
@@ -21,7 +21,7 @@ from ycsbpy.databases.tikv.errors import (
 from ycsbpy.ops import Outcome
 from ycsbpy.proto import errorpb_pb2, kvrpcpb_pb2
 
-DEAD, REFUSED, NOTHING = ApplyGuarantee.NOT_APPLIED, ApplyGuarantee.REQUEST_REFUSED, ApplyGuarantee.NOTHING
+DEAD, REFUSED, NOTHING = ApplyGuarantee.NOT_APPLIED, ApplyGuarantee.REQUEST_REFUSED, ApplyGuarantee.MAYBE_APPLIED
 
 
 def rust_region_error(kind: str, body: str = "") -> str:
@@ -89,7 +89,7 @@ def test_texts_of_the_rust_client(text: str, name: str, proof: ApplyGuarantee) -
 
 def test_every_region_error_there_is_has_been_thought_about() -> None:
     kinds = {name for name in errorpb_pb2.Error.DESCRIPTOR.fields_by_name if name != "message"}
-    assert set(REGION_ERRORS) == kinds
+    assert set(GUARANTEE_BY_REGION_ERROR) == kinds
 
 
 def test_errors_that_also_answer_proposed_writes_prove_nothing() -> None:
@@ -126,11 +126,11 @@ REFUSAL = Failure("key_too_large", REFUSED)
     [
         ([DEAD_FAILURE], Outcome.FAILED),
         ([DEAD_FAILURE, DEAD_FAILURE], Outcome.FAILED),
-        ([LOST_ATTEMPT], Outcome.UNKNOWN),
-        ([LOST_ATTEMPT, DEAD_FAILURE], Outcome.UNKNOWN),
-        ([DEAD_FAILURE, LOST_ATTEMPT], Outcome.UNKNOWN),
-        ([LOST_ATTEMPT, REFUSAL], Outcome.FAILED),
-        ([REFUSAL, LOST_ATTEMPT], Outcome.UNKNOWN),
+        ([LOST_RESPONSE_FAILURE], Outcome.UNKNOWN),
+        ([LOST_RESPONSE_FAILURE, DEAD_FAILURE], Outcome.UNKNOWN),
+        ([DEAD_FAILURE, LOST_RESPONSE_FAILURE], Outcome.UNKNOWN),
+        ([LOST_RESPONSE_FAILURE, REFUSAL], Outcome.FAILED),
+        ([REFUSAL, LOST_RESPONSE_FAILURE], Outcome.UNKNOWN),
     ],
 )
 def test_a_write_failed_only_if_no_attempt_can_have_been_applied(attempts: list[Failure], outcome: Outcome) -> None:
@@ -139,7 +139,7 @@ def test_a_write_failed_only_if_no_attempt_can_have_been_applied(attempts: list[
 
 
 def test_a_read_is_never_unknown() -> None:
-    for attempts in itertools.product([DEAD_FAILURE, LOST_ATTEMPT, REFUSAL], repeat=2):
+    for attempts in itertools.product([DEAD_FAILURE, LOST_RESPONSE_FAILURE, REFUSAL], repeat=2):
         assert result_from_failures(attempts, write=False).outcome is Outcome.FAILED
 
 

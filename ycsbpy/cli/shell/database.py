@@ -81,7 +81,7 @@ class ShellDatabase:
         ``KeyboardInterrupt``."""
         if method not in ("read", "scan") and (table := str(arguments[0])) not in self._writable_tables:
             for each in self._open_databases:
-                each.check_writes(self._notify, table)
+                each.check_writes_are_safe(self._notify, table)
             self._writable_tables.add(table)
         function: Callable[..., Any] = getattr(self._driver, method)
         catalog = catalog_of(self._driver, self._config) if method == "insert" and not self._driver.needs_tikv else None

@@ -120,7 +120,7 @@ class CallRunner:
         finally:
             self._start_times.pop(task, None)
 
-    async def run_admin(
+    async def run_admin_call(
         self, connections: ConnectionSource[C], work: Callable[..., Awaitable[T]], *arguments: Any, seconds: float = 0.0
     ) -> T:
         """Run an administrative call, such as a catalog query, and raise ``ClusterError`` if it fails.
@@ -160,7 +160,7 @@ class CallRunner:
             rejection = self._classify_error(error)
             if connection is not None and rejection is not None and connector.reconnects.is_failover_error(rejection):
                 connector.reconnects.record_failover_error(server_label, rejection.detail)
-                connections.retire(connection)
+                connections.close_after_failover(connection)
                 connection = None
                 kind = _WrongServerError if rejection.outcome is Outcome.FAILED else ClusterError
                 raise kind(f"{server_label}: {rejection.detail}") from error

@@ -35,7 +35,7 @@ _ATTEMPT_TIMEOUT_S = 5.0
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
 _SHORTENED_BACKOFF_S = 0.005
 _FINISH_TIMEOUT_S = 3.0
-"""How long ``finish`` waits for the next abandoned call to end."""
+"""How long ``wait_for_cancellations`` waits for the next abandoned call to end."""
 
 
 class CannotCancelError(Exception):
@@ -45,7 +45,7 @@ class CannotCancelError(Exception):
 class AbandonedCall(ABC):
     """A statement or transaction that the client has stopped waiting for, but that may still run on the server."""
 
-    advice: ClassVar[str]
+    manual_kill_advice: ClassVar[str]
     """Instructions for the user to find and kill the call manually."""
     server_label: str
     """The server's label, such as ``mysql at 127.0.0.1:3306``."""
@@ -86,10 +86,10 @@ class CallCanceller:
         if call not in self._pending:
             self._pending[call] = asyncio.get_running_loop().create_task(self._run_cancellation(call))
 
-    async def finish(self) -> Problem | None:
+    async def wait_for_cancellations(self) -> Problem | None:
         """Wait for pending cancellations while they make progress, then give up on the rest.
 
-        Return a warning about the calls that could not be cancelled since the previous ``finish``.
+        Return a warning about the calls that could not be cancelled since the previous ``wait_for_cancellations``.
         """
         try:
             while self._pending:
@@ -107,7 +107,9 @@ class CallCanceller:
             f"{format_count(count, 'call')} that ycsbpy has given up may still run, "
             f"or hold locks, on {example.server_label}"
         )
-        return make_problem(ProblemKind.NOT_CANCELLED, f"{what}: {example.cancel_failure_reason}; {example.advice}")
+        return make_problem(
+            ProblemKind.NOT_CANCELLED, f"{what}: {example.cancel_failure_reason}; {example.manual_kill_advice}"
+        )
 
     async def _stop_pending_cancels(self) -> None:
         pending, self._pending = self._pending, {}
@@ -158,14 +160,14 @@ class CallCanceller:
             ended_before = self._ended_count
             # Without jitter, a round-robin balancer would send each retry to the same wrong server.
             pause_s = seconds * random.uniform(0.5, 1.5)  # noqa: S311  not for secrets
-            if await self._cancel_when_reachable(call) or await self._ends_within(call, pause_s):
+            if await self._cancel_when_reachable(call) or await self._wait_for_call_end(call, pause_s):
                 return True
             attempts = attempts + 1 if self._ended_count == ended_before else 0
             is_next = attempts == 0 and call in itertools.islice(self._pending, _MAX_CONCURRENT_CANCELS)
             seconds = _INITIAL_BACKOFF_S if is_next else min(2 * seconds, _MAX_BACKOFF_S)
         return False
 
-    async def _ends_within(self, call: AbandonedCall, seconds: float) -> bool:
+    async def _wait_for_call_end(self, call: AbandonedCall, seconds: float) -> bool:
         try:
             async with asyncio.timeout(seconds) as self._backoff_timers[call]:
                 await call.wait_for_end()

@@ -51,7 +51,7 @@ class Connector(ABC, Generic[C]):
         """Ask the server to cancel the statement that still runs on this connection. The caller then closes the
         connection with ``abort``."""
 
-    def retire(self, connection: C) -> None:
+    def close_when_idle(self, connection: C) -> None:
         """Close a shared connection as soon as the calls on it have ended."""
         self.abort(connection)
 
@@ -120,7 +120,7 @@ class ConnectionSource(ABC, Generic[C]):
         self.connector.cancel_call(connection)
         self.discard(connection, is_lost=is_lost)
 
-    def retire(self, connection: C) -> None:
+    def close_after_failover(self, connection: C) -> None:
         """Close a connection to a former primary after a failover. Other calls in flight on the connection still get
         their responses."""
         self.discard(connection, is_lost=False)
@@ -186,7 +186,7 @@ class Pool(ConnectionSource[C]):
         while self._idle:
             connection = self._idle.popleft()
             if self.connector.reconnects.rounds and self._needs_reconnect(connection):
-                self.retire(connection)
+                self.close_after_failover(connection)
             elif self.connector.is_open(connection):
                 return connection
             else:
@@ -195,7 +195,7 @@ class Pool(ConnectionSource[C]):
 
     def _needs_reconnect(self, connection: C) -> bool:
         connector = self.connector
-        return connector.reconnects.is_outdated(
+        return connector.reconnects.needs_reconnect(
             connector.server_label_of(connection), self._round_at_connect.get(id(connection), 0)
         )
 
@@ -242,7 +242,7 @@ class Pool(ConnectionSource[C]):
 
     def give_back(self, connection: C) -> None:
         if self.connector.reconnects.rounds and self._needs_reconnect(connection):
-            self.retire(connection)
+            self.close_after_failover(connection)
         elif not (self._waiting and self._pass_to_waiter(connection)):
             self._idle.append(connection)
 
@@ -251,10 +251,10 @@ class Pool(ConnectionSource[C]):
         if self._connections.pop(id(connection), None) is not None:
             del self._round_at_connect[id(connection)]
             if is_lost:
-                self._log_loss(connection)
+                self._log_lost_connection(connection)
             self._offer_free_slot()
 
-    def _log_loss(self, connection: C) -> None:
+    def _log_lost_connection(self, connection: C) -> None:
         """Log a lost connection for the report.
 
         If it was the last connection to one of several servers, also log that this server gets no load. At a low
@@ -300,10 +300,10 @@ class SharedConnection(ConnectionSource[C]):
         connection, connector = self._current, self.connector
         if connection is None:
             return None
-        if connector.reconnects.rounds and connector.reconnects.is_outdated(
+        if connector.reconnects.rounds and connector.reconnects.needs_reconnect(
             connector.server_label, self._round_at_connect
         ):
-            self.retire(connection)
+            self.close_after_failover(connection)
         elif not connector.is_open(connection):
             self.discard(connection)
         return self._current
@@ -327,10 +327,10 @@ class SharedConnection(ConnectionSource[C]):
             if is_lost:
                 connection_log().record_loss(self.connector.server_label)
 
-    def retire(self, connection: C) -> None:
+    def close_after_failover(self, connection: C) -> None:
         if connection is self._current:
             self._current = None
-            self.connector.retire(connection)
+            self.connector.close_when_idle(connection)
 
     def close(self) -> None:
         if self._current is not None:

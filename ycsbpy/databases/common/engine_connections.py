@@ -49,13 +49,13 @@ class _ConnectionSlot:
     """The state of one engine connection across reconnects. The engine identifies a slot by its index."""
 
     slot_id: int
-    pool: int
+    pool_id: int
     index_in_pool: int
-    thread: int
+    thread_index: int
     is_open: bool = False
-    server: str = ""
+    server_label: str = ""
     """The server of the slot's latest connection."""
-    round_at_connect: int = 0
+    failovers_at_connect: int = 0
     """The number of suspected failovers when the connection was opened. After a later failover of its server, the
     connection must be reopened."""
     is_being_replaced: bool = False
@@ -108,14 +108,14 @@ class EngineConnections(NativeEngine):
         """Return the ids of the connections that an engine thread must reopen after a failover error, such as "read
         only", on connection ``slot_id``."""
         failed_slot, reconnects = self._slots[slot_id], self._server.reconnects
-        if reconnects.begin_round(failed_slot.server):
-            self._loop.call_soon_threadsafe(self._log.record_reconnect_round, failed_slot.server, message)
+        if reconnects.try_mark_for_reconnect(failed_slot.server_label):
+            self._loop.call_soon_threadsafe(self._log.record_reconnect_round, failed_slot.server_label, message)
         slot_ids = []
         for slot in self._slots:
             if (
-                slot.thread == failed_slot.thread
+                slot.thread_index == failed_slot.thread_index
                 and slot.is_open
-                and reconnects.is_outdated(slot.server, slot.round_at_connect)
+                and reconnects.needs_reconnect(slot.server_label, slot.failovers_at_connect)
             ):
                 slot.is_being_replaced = True
                 slot_ids.append(slot.slot_id)
@@ -123,11 +123,11 @@ class EngineConnections(NativeEngine):
 
     # -- on the event loop
 
-    def broadcast(self, update: CodecArgs) -> None:
+    def broadcast_to_threads(self, update: CodecArgs) -> None:
         """Send an update, such as a new Redis Cluster slot map, to each thread of the native engine."""
         self.engine.broadcast(update)
 
-    def resize(self, sizes: Mapping[int, int]) -> None:
+    def update_pools(self, sizes: Mapping[int, int]) -> None:
         """Adapt the connection pools to a changed set of servers.
 
         ``sizes`` maps pool ids to connection counts. New pools are connected. Pools that are not listed no longer
@@ -139,7 +139,7 @@ class EngineConnections(NativeEngine):
 
     def _add_pools(self, sizes: Mapping[int, int]) -> None:
         self._pools = set(sizes)
-        for pool in sorted(self._pools - {slot.pool for slot in self._slots}):
+        for pool in sorted(self._pools - {slot.pool_id for slot in self._slots}):
             each, more = divmod(max(sizes[pool], self.threads), self.threads)
             owners = [thread for thread in range(self.threads) for _ in range(each + (thread < more))]
             for number, thread in enumerate(owners):
@@ -168,8 +168,8 @@ class EngineConnections(NativeEngine):
             if failure and self._server.needs_all_connections:
                 got = sum(slot.is_open for slot in slots)
                 raise ClusterError(f"{failure} ({len(slots):,} clients need a connection each, and {got:,} got one)")
-        served = {(slot.pool, slot.thread) for slot in slots if slot.is_open}
-        if failure and any((slot.pool, slot.thread) not in served for slot in slots):
+        served = {(slot.pool_id, slot.thread_index) for slot in slots if slot.is_open}
+        if failure and any((slot.pool_id, slot.thread_index) not in served for slot in slots):
             raise failure
         self._loop.add_reader(self.engine.lost_fd(), self._handle_lost_connections)
         for slot in self._slots:
@@ -178,14 +178,14 @@ class EngineConnections(NativeEngine):
     async def _connect_slot(self, slot: _ConnectionSlot) -> None:
         with closing(Wire()) as wire, use_connection_log(self._log):
             rounds_before = self._server.reconnects.rounds
-            login = await self._server.log_in_with_timeout(wire, slot.pool, slot.index_in_pool)
-            slot.server, slot.round_at_connect, slot.is_being_replaced = (
+            login = await self._server.log_in_with_timeout(wire, slot.pool_id, slot.index_in_pool)
+            slot.server_label, slot.failovers_at_connect, slot.is_being_replaced = (
                 self._server.server_label_of(wire),
                 rounds_before,
                 False,
             )
             slot.cancel_call = wire.cancel_call
-            self.engine.add(slot.thread, slot.pool, slot.slot_id, wire.native, login)
+            self.engine.add(slot.thread_index, slot.pool_id, slot.slot_id, wire.native, login)
         slot.is_open = True
 
     def _handle_lost_connections(self) -> None:
@@ -195,8 +195,8 @@ class EngineConnections(NativeEngine):
             slot = self._slots[slot_id]
             slot.is_open = False
             if not slot.is_being_replaced:
-                self._log.record_loss(slot.server)
-            self._server.on_connection_lost(slot.pool)
+                self._log.record_loss(slot.server_label)
+            self._server.on_connection_lost(slot.pool_id)
             self._schedule_reconnect(slot)
 
     def _cancel_abandoned_calls(self) -> None:
@@ -206,7 +206,7 @@ class EngineConnections(NativeEngine):
             cancel_call(socket.socket(fileno=fd) if fd >= 0 else None)
 
     def _schedule_reconnect(self, slot: _ConnectionSlot) -> None:
-        if not (self._is_cancelled or slot.is_open or slot.reconnect_task) and slot.pool in self._pools:
+        if not (self._is_cancelled or slot.is_open or slot.reconnect_task) and slot.pool_id in self._pools:
             slot.reconnect_task = self._loop.create_task(self._reconnect_with_backoff(slot))
 
     async def _reconnect_with_backoff(self, slot: _ConnectionSlot) -> None:
@@ -215,33 +215,33 @@ class EngineConnections(NativeEngine):
         The semaphore that limits concurrent logins is held during the backoff, so that thousands of clients do not all
         retry twice a second.
         """
-        pause, server_before = _MIN_BACKOFF_S, slot.server
-        while not slot.is_open and slot.pool in self._pools:
+        pause, server_before = _MIN_BACKOFF_S, slot.server_label
+        while not slot.is_open and slot.pool_id in self._pools:
             async with self._login_semaphore:
                 try:
                     await self._connect_slot(slot)
                 except (ClusterError, NeedsPythonError) as error:
-                    self.engine.set_connect_error(slot.pool, str(error))
-                    self._server.on_connection_lost(slot.pool)
+                    self.engine.set_connect_error(slot.pool_id, str(error))
+                    self._server.on_connection_lost(slot.pool_id)
                     await asyncio.sleep(pause)
                     pause = min(2 * pause, _MAX_BACKOFF_S)
                 else:
-                    self.engine.set_connect_error(slot.pool, "")
+                    self.engine.set_connect_error(slot.pool_id, "")
                     self._log.record_connect(server_before)
         slot.reconnect_task = None
 
-    def _connect_tasks(self) -> list[asyncio.Task[None]]:
+    def _list_connect_tasks(self) -> list[asyncio.Task[None]]:
         return [task for task in (self._opening, *(slot.reconnect_task for slot in self._slots)) if task is not None]
 
     def _stop_connecting(self) -> None:
         self._is_cancelled = True
         self._loop.remove_reader(self.engine.lost_fd())
-        for task in self._connect_tasks():
+        for task in self._list_connect_tasks():
             task.cancel()
 
     async def _close(self) -> None:
         self._stop_connecting()
         self._cancel_abandoned_calls()
-        if tasks := self._connect_tasks():
+        if tasks := self._list_connect_tasks():
             await asyncio.wait(tasks)
         self.engine.disconnect()

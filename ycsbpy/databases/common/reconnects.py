@@ -25,9 +25,9 @@ _FIRST_PAUSE_S, _MAX_PAUSE_S = 0.25, 4.0
 
 
 class _ReconnectRound(NamedTuple):
-    number: int
-    began_s: float
-    pause_s: float
+    sequence_number: int
+    started_at_s: float
+    cooldown_s: float
 
 
 class ReconnectTracker:
@@ -52,27 +52,27 @@ class ReconnectTracker:
     def record_failover_error(self, server: str, message: str) -> None:
         """Handle an error such as "read only" by having all connections to the server reopened, unless that was done
         just before. Call this on the event loop, because it writes to the connection log."""
-        if self.begin_round(server):
+        if self.try_mark_for_reconnect(server):
             connection_log().record_reconnect_round(server, message)
 
-    def begin_round(self, server: str) -> bool:
+    def try_mark_for_reconnect(self, server: str) -> bool:
         """Mark all current connections to a server for reopening, and return true. Return false instead if the previous
         such round is too recent. Thread-safe."""
         with self._lock:
             now_s, last, pause_s = self._clock(), self._last_rounds.get(server), _FIRST_PAUSE_S
-            if last is not None and now_s < last.began_s + last.pause_s:
+            if last is not None and now_s < last.started_at_s + last.cooldown_s:
                 return False
-            if last is not None and now_s < last.began_s + 2 * _MAX_PAUSE_S:
-                pause_s = min(2 * last.pause_s, _MAX_PAUSE_S)
+            if last is not None and now_s < last.started_at_s + 2 * _MAX_PAUSE_S:
+                pause_s = min(2 * last.cooldown_s, _MAX_PAUSE_S)
             self._last_rounds[server] = _ReconnectRound(self.rounds + 1, now_s, pause_s)
             self.rounds += 1
         return True
 
-    def is_outdated(self, server: str, round_at_connect: int) -> bool:
+    def needs_reconnect(self, server: str, round_at_connect: int) -> bool:
         """Return whether a connection must be reopened, because it predates the last suspected failover of its server.
 
         ``round_at_connect`` is the number of suspected failovers (``rounds``) at the time when the connection was
         opened.
         """
         last = self._last_rounds.get(server)
-        return last is not None and last.number > round_at_connect
+        return last is not None and last.sequence_number > round_at_connect

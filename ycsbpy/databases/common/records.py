@@ -22,8 +22,8 @@ __all__ = [
     "OK_RESULT",
     "FieldOrder",
     "from_json",
+    "is_json_safe_name",
     "json_unsupported_reason",
-    "needs_no_escapes",
     "to_json",
     "update_json",
 ]
@@ -52,7 +52,7 @@ class FieldOrder:
         names.sort(key=lambda name: self._positions.get(name, len(self._positions)))
         return {name: found[name] for name in names}
 
-    def read_result(self, found: dict[str, bytes] | None, wanted: Sequence[str] | None) -> Result:
+    def build_read_result(self, found: dict[str, bytes] | None, wanted: Sequence[str] | None) -> Result:
         """Build the result of a read. ``found`` is ``None`` if the stored value is not a valid record."""
         return BAD_RECORD_RESULT if found is None else Result(Outcome.OK, self.ordered_row(found, wanted))
 
@@ -63,12 +63,12 @@ def encode_base64_values(values: Mapping[str, bytes]) -> dict[str, str]:
 
 def json_unsupported_reason(config: Config) -> str:
     """Return why the native engine cannot handle these records as JSON, or an empty string if it can."""
-    if needs_no_escapes(config.text("fieldnameprefix")):
+    if is_json_safe_name(config.text("fieldnameprefix")):
         return ""
     return "fieldnameprefix has characters that JSON may escape"
 
 
-def needs_no_escapes(name: str) -> bool:
+def is_json_safe_name(name: str) -> bool:
     """Return whether every JSON encoder writes this field name without escapes."""
     return re.fullmatch(r"[\w .:-]*", name, re.ASCII) is not None
 

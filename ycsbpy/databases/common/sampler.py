@@ -56,8 +56,8 @@ class SessionGroup(NamedTuple):
     """The server sessions that were running the same statement in the same state, such as a lock wait, when sampled."""
 
     activity: Activity
-    text: str
-    sessions: int
+    statement_text: str
+    session_count: int
 
 
 class ActivitySample(NamedTuple):
@@ -73,16 +73,18 @@ class ActivitySample(NamedTuple):
 
 
 @dataclass
-class _SamplePeriod:
+class _TimeBucket:
     """A time bucket of consecutive samples, with the sum of their timestamps and their session counts per activity."""
 
-    samples: int = 0
+    sample_count: int = 0
     timestamp_sum_s: float = 0.0
-    sessions: Counter[str] = field(default_factory=Counter)
+    sessions_by_activity: Counter[str] = field(default_factory=Counter)
 
-    def __add__(self, other: _SamplePeriod) -> _SamplePeriod:
-        return _SamplePeriod(
-            self.samples + other.samples, self.timestamp_sum_s + other.timestamp_sum_s, self.sessions + other.sessions
+    def __add__(self, other: _TimeBucket) -> _TimeBucket:
+        return _TimeBucket(
+            self.sample_count + other.sample_count,
+            self.timestamp_sum_s + other.timestamp_sum_s,
+            self.sessions_by_activity + other.sessions_by_activity,
         )
 
 
@@ -111,7 +113,7 @@ class ActivitySampler:
         self._hits: Counter[tuple[str, str]] = Counter()
         self._seconds: defaultdict[tuple[str, str], float] = defaultdict(float)
         self._blocker_counts: Counter[str] = Counter()
-        self._periods = [_SamplePeriod()]
+        self._periods = [_TimeBucket()]
         self._samples_per_period = max(2, round(1 / pause_s))
 
     def start(self) -> None:
@@ -170,12 +172,12 @@ class ActivitySampler:
     def add(self, sample: ActivitySample, seconds: float, wall_s: float) -> None:
         """Add a sample, weighted by the ``seconds`` that it covers."""
         self._samples += 1
-        self._max_sessions = max(self._max_sessions, sum(seen.sessions for seen in sample.session_groups))
+        self._max_sessions = max(self._max_sessions, sum(seen.session_count for seen in sample.session_groups))
         if sample.blocker_activity is not None:
             self._blocker_counts[sample.blocker_activity.value] += 1
             self._foreign_session = sample.external_blocker or self._foreign_session
-        period = self._current_period()
-        period.samples += 1
+        period = self._current_time_bucket()
+        period.sample_count += 1
         period.timestamp_sum_s += wall_s
         for activity, text, sessions in sample.session_groups:
             if activity is Activity.IDLE:
@@ -185,19 +187,19 @@ class ActivitySampler:
                 key = activity.value, ""
             self._hits[key] += sessions
             self._seconds[key] += sessions * seconds
-            period.sessions[activity.value] += sessions
+            period.sessions_by_activity[activity.value] += sessions
 
-    def _current_period(self) -> _SamplePeriod:
+    def _current_time_bucket(self) -> _TimeBucket:
         """Return the time bucket for the next sample. At the bucket limit, adjacent buckets are merged in pairs."""
         periods = self._periods
-        if periods[-1].samples >= self._samples_per_period:
+        if periods[-1].sample_count >= self._samples_per_period:
             if len(periods) == _MAX_TIME_BUCKETS:
                 periods[:] = [first + second for first, second in zip(periods[::2], periods[1::2], strict=True)]
                 self._samples_per_period *= 2
-            periods.append(_SamplePeriod())
+            periods.append(_TimeBucket())
         return periods[-1]
 
-    def result(self, summary: Summary) -> Waits:
+    def summarize_waits(self, summary: Summary) -> Waits:
         statements: Counter[str] = Counter()
         for counts in summary.calls.values():
             statements.update({text: each.sum_ns for text, each in counts.statements.items()})
@@ -222,11 +224,15 @@ class ActivitySampler:
 
     def _build_time_series(self, summary: Summary) -> tuple[tuple[float, ...], Mapping[str, tuple[float, ...]]]:
         origin_s = summary.started_wall_ns / NS_PER_SECOND
-        timed = [(each.timestamp_sum_s / each.samples - origin_s, each) for each in self._periods if each.samples]
+        timed = [
+            (each.timestamp_sum_s / each.sample_count - origin_s, each) for each in self._periods if each.sample_count
+        ]
         periods = {round(at_s, 1): each for at_s, each in timed if 0 <= at_s <= summary.seconds}
-        activities = sorted({activity for each in periods.values() for activity in each.sessions})
+        activities = sorted({activity for each in periods.values() for activity in each.sessions_by_activity})
         return tuple(periods), {
-            activity: tuple(round(each.sessions[activity] / each.samples, 1) for each in periods.values())
+            activity: tuple(
+                round(each.sessions_by_activity[activity] / each.sample_count, 1) for each in periods.values()
+            )
             for activity in activities
         }
 
@@ -237,12 +243,12 @@ def mask_literals(text: str) -> str:
     return _LITERAL_PATTERN.sub("?", text)
 
 
-def _match_statement(shown: str, statements: Mapping[str, str]) -> str:
+def _match_statement(sampled_text: str, statements: Mapping[str, str]) -> str:
     """Return the scenario statement that matches a text shown by the server, or an empty string.
 
     Either text may be truncated. ``statements`` maps each statement to its form without literals.
     """
-    text = statement_name(shown)
+    text = statement_name(sampled_text)
     if text in statements:
         return text
     text, best, longest = mask_literals(text), "", 0

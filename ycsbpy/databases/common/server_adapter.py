@@ -42,7 +42,7 @@ class ServerAdapter(EngineAdapter):
     """The Python side of the native engine for one database: logs in its connections, classifies errors, and supplies
     settings and SQL texts to the C++ protocol codec.
 
-    Each phase has its own instance. Engine threads call ``classify_error`` and ``handle_query`` synchronously.
+    Each phase has its own instance. Engine threads call ``classify_error`` and ``handle_engine_request`` synchronously.
     """
 
     codec: str
@@ -80,7 +80,7 @@ class ServerAdapter(EngineAdapter):
         """Return the default number of engine threads if each thread serves many clients."""
         return max(1, min(max_engine_threads(), clients // _MIN_CLIENTS_PER_THREAD))
 
-    def default_threads(self, clients: int, *, is_closed_loop_run: bool) -> int:
+    def default_thread_count(self, clients: int, *, is_closed_loop_run: bool) -> int:
         """Choose the number of engine threads if the user has not set ``native.threads``.
 
         Clients normally share threads. But a few clients on the same cores as an SQL server get a thread each, so that
@@ -117,7 +117,7 @@ class ServerAdapter(EngineAdapter):
         """
 
     @abstractmethod
-    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Return data that the native engine's protocol codec requests from Python, such as its settings or an SQL
         text."""
 
@@ -138,13 +138,13 @@ class ServerAdapter(EngineAdapter):
         self.table, self.is_load, self.batch_size = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
         del plan["strict"], plan["retries_inserts"]
         is_closed_loop_run = not self.is_load and plan["schedule"] is None
-        threads = threads or self.default_threads(plan["clients"], is_closed_loop_run=is_closed_loop_run)
+        threads = threads or self.default_thread_count(plan["clients"], is_closed_loop_run=is_closed_loop_run)
         threads = min(threads, plan["clients"])
         raise_file_limit()
         engine = ServerEngine(
             source,
             self.codec,
-            self._dispatch_query,
+            self._dispatch_engine_request,
             threads=threads,
             timeout_ns=round(self.call_timeout_s * NS_PER_SECOND),
             max_message_bytes=self.max_message_bytes,
@@ -171,12 +171,12 @@ class ServerAdapter(EngineAdapter):
     def _outdated_slot_ids(self, slot_id: bytes, message: bytes) -> CodecArgs:
         return self.connections.outdated_slot_ids(int(slot_id), message.decode(errors="replace"))
 
-    def _dispatch_query(self, query: Sequence[bytes]) -> CodecArgs:
+    def _dispatch_engine_request(self, query: Sequence[bytes]) -> CodecArgs:
         topic, *args = query
         if topic == b"outdated":
             return self._outdated_slot_ids(*args)
         if topic != b"error":
-            return self.handle_query(topic.decode(), args)
+            return self.handle_engine_request(topic.decode(), args)
         code, message = (word.decode(errors="replace") for word in args)
         result, after = self.classify_error(code, message), _KEEP_CONNECTION
         if result is None:

@@ -23,13 +23,13 @@ class TlsContext(ssl.SSLContext):
 
     files: Mapping[str, Path]
     """The paths of the TLS files, keyed by ``ca``, ``cert`` and ``key``."""
-    _for_engine: Tls | None = None
+    _cached_engine_tls: Tls | None = None
 
-    def for_engine(self, *, http2: bool) -> Tls:
+    def to_engine_tls(self, *, http2: bool) -> Tls:
         """Return the equivalent TLS configuration for the native engine. Raises ``OSError`` or ``RuntimeError``."""
         from ycsbpy._native.engine import Tls
 
-        if self._for_engine is None:
+        if self._cached_engine_tls is None:
             files, folder = dict(self.files), None
             check = verification_level(self)
             if check != "nothing" and "ca" not in files:
@@ -38,10 +38,10 @@ class TlsContext(ssl.SSLContext):
                 if system.cafile:
                     files["ca"] = Path(system.cafile)
             ca, cert, key = (files[role].read_bytes() if role in files else b"" for role in ("ca", "cert", "key"))
-            self._for_engine = Tls(
+            self._cached_engine_tls = Tls(
                 ca=ca, ca_folder=os.fsencode(folder or ""), cert=cert, key=key, check=check, http2=http2
             )
-        return self._for_engine
+        return self._cached_engine_tls
 
 
 def verification_level(context: ssl.SSLContext) -> Literal["nothing", "issuer", "name"]:

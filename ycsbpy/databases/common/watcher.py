@@ -80,7 +80,7 @@ _UPTIME_TOLERANCE_S = 2.0
 """The tolerance for comparing uptimes, which some servers report in whole seconds."""
 _COMMAND_COUNTER_PREFIXES = ("commands:", "command_s:")
 _MIN_FULL_SCANS = 3
-_LARGE_TABLE_ROWS = 200
+_MIN_REPORTED_SCAN_ROWS = 200
 """The row count below which a full table scan is normal, and is not reported."""
 _DEFAULT_REQUESTS_PER_RECORD = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
 
@@ -88,12 +88,12 @@ _DEFAULT_REQUESTS_PER_RECORD = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, 
 class CounterSample(NamedTuple):
     """One server's counter values at one moment.
 
-    ``identity`` distinguishes servers behind the same address. ``background_pids`` is used to detect a PostgreSQL
+    ``server_identity`` distinguishes servers behind the same address. ``background_pids`` is used to detect a PostgreSQL
     crash: recovery replaces the background processes, but does not reset the uptime.
     """
 
     counters: Mapping[str, float]
-    identity: str = ""
+    server_identity: str = ""
     background_pids: frozenset[int] = frozenset()
 
 
@@ -101,10 +101,10 @@ class StatsCollector(Protocol):
     """Collects server statistics that are not simple counters, such as per-statement times. Both methods may raise
     ``ClusterError``."""
 
-    async def begin(self) -> None: ...
+    async def before_phase(self) -> None: ...
 
-    async def end(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
-        """Return ``counters`` extended by the statistics since ``begin``, and the reason for any missing data."""
+    async def after_phase(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
+        """Return ``counters`` extended by the statistics since ``before_phase``, and the reason for any missing data."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,7 +124,7 @@ class ServerReading:
     missing_data_reason: str = ""
     counter_lag_s: float = 0.0
     requests_per_record: Mapping[str, int] = field(default_factory=dict)
-    cache_setting: str = ""
+    cache_size_setting: str = ""
     confirm_durability: Callable[[Setup, Mapping[str, float]], Setup] | None = None
     sampler: ActivitySampler | None = None
     collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
@@ -134,10 +134,10 @@ class ServerReading:
     warning about the same server."""
 
 
-def translate_counters(table: CounterMapping, values: Mapping[str, object]) -> dict[str, float]:
+def translate_counters(mapping: CounterMapping, values: Mapping[str, object]) -> dict[str, float]:
     """Convert a server's counters to ycsbpy's names and units. Missing and non-numeric values are skipped."""
     counters: dict[str, float] = {}
-    for theirs, (ours, factor) in table.items():
+    for theirs, (ours, factor) in mapping.items():
         try:
             number = float(str(values.get(theirs)))
         except ValueError:
@@ -166,9 +166,9 @@ def format_byte_size(size: object) -> str | None:
 
 class _TimedReading(NamedTuple):
     reading: ServerReading
-    requested_s: float
-    received_s: float
-    cpu_ticks: Mapping[str, float]
+    requested_at_s: float
+    received_at_s: float
+    host_cpu_ticks: Mapping[str, float]
 
 
 class ServerWatcher:
@@ -190,7 +190,9 @@ class ServerWatcher:
             self._round_trip_s = await self._fastest_ping_s()
             self._first_reading = await self._read_with_times()
             for topic, collector in self._first_reading.reading.collectors.items():
-                _, self._collector_errors[topic] = await self._try_request(collector.begin(), _COLLECTOR_TIMEOUT_S)
+                _, self._collector_errors[topic] = await self._try_request(
+                    collector.before_phase(), _COLLECTOR_TIMEOUT_S
+                )
             if self._first_reading.reading.sampler is not None:
                 self._first_reading.reading.sampler.start()
 
@@ -222,11 +224,13 @@ class ServerWatcher:
         counters = replace(counters, growth=growth, round_trip_s=round(self._round_trip_s, 6))
         for topic, collector in first.reading.collectors.items() if last.reading.samples else ():
             if not (why_not := self._collector_errors[topic]):
-                result, why_not = await self._try_request(collector.end(summary, counters), _COLLECTOR_TIMEOUT_S)
+                result, why_not = await self._try_request(
+                    collector.after_phase(summary, counters), _COLLECTOR_TIMEOUT_S
+                )
                 counters, why_not = result or (counters, why_not)
             gaps.append(why_not and f"{topic} ({why_not})")
         if (sampler := first.reading.sampler) is not None:
-            counters = replace(counters, waits=sampler.result(summary))
+            counters = replace(counters, waits=sampler.summarize_waits(summary))
             gaps.append(sampler.missing_data_reason if last.reading.samples else "")
         gap = ", and ".join(filter(None, gaps))
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
@@ -285,7 +289,7 @@ def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> 
                 continue
         elif subject and counter in ("full_scans", "scanned_rows"):
             scans = growth.get(f"full_scans:{subject}", 0.0)
-            if growth.get(f"scanned_rows:{subject}", 0.0) < _LARGE_TABLE_ROWS * max(1.0, scans):
+            if growth.get(f"scanned_rows:{subject}", 0.0) < _MIN_REPORTED_SCAN_ROWS * max(1.0, scans):
                 continue
             if scans < min_scans and not re.search(rf"\b{re.escape(subject.lower())}\b", texts):
                 key = f"{counter}:"
@@ -326,7 +330,7 @@ def _has_restarted(before: CounterSample, after: CounterSample, min_elapsed_s: f
     if uptime_s <= max_elapsed_s + _UPTIME_TOLERANCE_S and uptime_s < expected_s - _UPTIME_TOLERANCE_S:
         return True
     is_same = (
-        after.identity == before.identity
+        after.server_identity == before.server_identity
         and abs(uptime_s - expected_s) <= max_elapsed_s - min_elapsed_s + _UPTIME_TOLERANCE_S
     )
     return is_same and _were_processes_replaced(before, after)
@@ -335,7 +339,7 @@ def _has_restarted(before: CounterSample, after: CounterSample, min_elapsed_s: f
 def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[ServerCounters, str]:
     """Return how much the server counters grew between two readings. Also return a message if a server was skipped
     because it was replaced, reset or unreachable."""
-    min_elapsed_s, max_elapsed_s = last.requested_s - first.received_s, last.received_s - first.requested_s
+    min_elapsed_s, max_elapsed_s = last.requested_at_s - first.received_at_s, last.received_at_s - first.requested_at_s
     growth: dict[str, float] = {}
     restarted, replaced, servers, gap = [], [], 0, ""
     for address, before in first.reading.samples.items():
@@ -343,7 +347,7 @@ def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[ServerCo
         if after is not None and _has_restarted(before, after, min_elapsed_s, max_elapsed_s):
             restarted.append(address)
             continue
-        if after is None or after.identity != before.identity or _were_processes_replaced(before, after):
+        if after is None or after.server_identity != before.server_identity or _were_processes_replaced(before, after):
             is_explained = address == last.reading.unresponsive_server or (
                 last.reading.missing_data_reason and not last.reading.samples
             )
@@ -366,7 +370,7 @@ def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[ServerCo
             growth[name] = round(growth.get(name, 0.0) + max(0.0, value), 6)
     reading = first.reading
     if reading.samples and all(map(is_on_this_machine, reading.samples)):
-        growth |= {name: ticks - first.cpu_ticks.get(name, ticks) for name, ticks in last.cpu_ticks.items()}
+        growth |= {name: ticks - first.host_cpu_ticks.get(name, ticks) for name, ticks in last.host_cpu_ticks.items()}
     requests = {**_DEFAULT_REQUESTS_PER_RECORD, **reading.requests_per_record}
     requests["READ_MODIFY_WRITE"] = requests["READ"] + requests["UPDATE"]
     counters = ServerCounters(
@@ -377,7 +381,7 @@ def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[ServerCo
         replaced=tuple(replaced),
         lag_s=reading.counter_lag_s,
         requests_per_record=requests,
-        cache_setting=reading.cache_setting,
+        cache_setting=reading.cache_size_setting,
         is_tidb=reading.is_tidb,
     )
     return counters, gap

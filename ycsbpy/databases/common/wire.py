@@ -64,7 +64,7 @@ class Wire:
                 "install OpenSSL's headers, and then ycsbpy again",
             )
         with _as_os_error():
-            self.native.start_tls(context.for_engine(http2=http2), host)
+            self.native.start_tls(context.to_engine_tls(http2=http2), host)
             while not self.native.handshake():
                 await self._wait_until_ready(to_write=self.native.has_unsent())
 

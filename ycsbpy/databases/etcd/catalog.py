@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-__all__ = ["MAX_TXN_BYTES", "MAX_TXN_REQUESTS", "EtcdCatalog", "split_batch"]
+__all__ = ["MAX_TXN_BYTES", "MAX_TXN_REQUESTS", "EtcdCatalog", "split_into_transactions"]
 
 Request = TypeVar("Request", bound="Message")
 
@@ -44,10 +44,10 @@ class EtcdCatalog(Catalog):
 
     async def notes(self, table: str) -> dict[str, str]:
         prefix = metadata_prefix(table)
-        response = await send_if_allowed(self._send, RangeRequest(key=prefix, range_end=_prefix_end(prefix)))
+        response = await send_if_allowed(self._send, RangeRequest(key=prefix, range_end=_prefix_range_end(prefix)))
         if response is None:  # `check_job_allowed` warns about the missing permission
             return {}
-        return {_decode(pair.key[len(prefix) :]): _decode(pair.value) for pair in response.kvs}
+        return {_decode_utf8(pair.key[len(prefix) :]): _decode_utf8(pair.value) for pair in response.kvs}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         await self._send(PutRequest(key=metadata_prefix(table) + name.encode(), value=text.encode()))
@@ -58,7 +58,7 @@ class EtcdCatalog(Catalog):
     async def is_empty(self, table: str) -> bool:
         prefix = table_prefix(table)
         return not (
-            await self._send(RangeRequest(key=prefix, range_end=_prefix_end(prefix), limit=1, keys_only=True))
+            await self._send(RangeRequest(key=prefix, range_end=_prefix_range_end(prefix), limit=1, keys_only=True))
         ).kvs
 
     async def create(self, table: str) -> None:
@@ -66,7 +66,7 @@ class EtcdCatalog(Catalog):
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         prefix, has_deleted = table_prefix(table), False
-        start, end = prefix + selection.start, _prefix_end(prefix + selection.start)
+        start, end = prefix + selection.start, _prefix_range_end(prefix + selection.start)
         await check_writable(self._send, table, start)
         while page := (
             await self._send(RangeRequest(key=start, range_end=end, limit=_KEYS_PER_PAGE, keys_only=True))
@@ -78,23 +78,25 @@ class EtcdCatalog(Catalog):
             if len(chosen) == len(page):
                 await self._send(DeleteRangeRequest(key=page[0].key, range_end=start))
             else:
-                await self._send_all([RequestOp(delete_range=DeleteRangeRequest(key=prefix + key)) for key in chosen])
+                await self._send_in_transactions(
+                    [RequestOp(delete_range=DeleteRangeRequest(key=prefix + key)) for key in chosen]
+                )
             has_deleted = has_deleted or bool(chosen)
         return [_COMPACTION_ADVICE] if has_deleted else []
 
     async def _read_rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
-        responses = await self._send_all([RequestOp(range=RangeRequest(key=prefix + key)) for key in keys])
+        responses = await self._send_in_transactions([RequestOp(range=RangeRequest(key=prefix + key)) for key in keys])
         pairs = (pair for response in responses for pair in response.range.kvs)
         return {pair.key[len(prefix) :]: from_json(pair.value) for pair in pairs}
 
-    async def _send_all(self, requests: Sequence[RequestOp]) -> list[Any]:
+    async def _send_in_transactions(self, requests: Sequence[RequestOp]) -> list[Any]:
         responses: list[Any] = []
         for at in range(0, len(requests), MAX_TXN_REQUESTS):
             responses += (await self._send(TxnRequest(success=requests[at : at + MAX_TXN_REQUESTS]))).responses
         return responses
 
 
-def split_batch(requests: Sequence[Request]) -> Iterator[list[Request]]:
+def split_into_transactions(requests: Sequence[Request]) -> Iterator[list[Request]]:
     """Split a batch into parts that each fit in one transaction."""
     part: list[Request] = []
     size = 0
@@ -108,10 +110,10 @@ def split_batch(requests: Sequence[Request]) -> Iterator[list[Request]]:
         yield part
 
 
-def _prefix_end(prefix: bytes) -> bytes:
+def _prefix_range_end(prefix: bytes) -> bytes:
     """Return the exclusive end of the key range for ``prefix``, which must end with a colon."""
     return prefix[:-1] + b";"
 
 
-def _decode(data: bytes) -> str:
+def _decode_utf8(data: bytes) -> str:
     return data.decode(errors="replace")

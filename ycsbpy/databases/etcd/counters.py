@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["read_etcd_stats"]
 
-_COUNTERS: CounterMapping = {
+_COUNTER_BY_ETCD_METRIC: CounterMapping = {
     "process_start_time_seconds": ("uptime_s", -1),
     "etcd_disk_wal_fsync_duration_seconds_count": ("syncs", 1),
     "etcd_disk_wal_fsync_duration_seconds_sum": ("sync_s", 1),
@@ -50,7 +50,7 @@ _HTTP_TIMEOUT_S = 2.0
 _MAX_RESPONSE_BYTES = 16 << 20
 _SERVER_VERSION_PATTERN = re.compile(r'^etcd_server_version\{(server_version)="([\w.-]{1,40})"', re.MULTILINE)
 _WAL_BYTES_METRIC = "etcd_disk_wal_write_bytes_total"
-_STARTUP_SYNCS, _WAL_SEGMENT_BYTES = 2, 64_000_000
+_FSYNCS_AT_STARTUP, _WAL_SEGMENT_BYTES = 2, 64_000_000
 """The number of syncs when a member creates its WAL, and the size of a WAL segment. Even with ``--unsafe-no-fsync``, a
 member makes these startup syncs, and one more for each new segment."""
 _MAX_PUTS_WITHOUT_FSYNC = 4
@@ -66,7 +66,7 @@ async def read_etcd_stats(members: Sequence[EtcdConnector], send: Callable[[obje
         if isinstance(metrics, str):
             missing_reason, unresponsive = f"the counters of {member.address} (/metrics: {metrics})", member.address
             continue
-        counters = translate_counters(_COUNTERS, metrics)
+        counters = translate_counters(_COUNTER_BY_ETCD_METRIC, metrics)
         if "uptime_s" in counters:
             counters["uptime_s"] += time.time()
         samples[member.address] = CounterSample(counters, metrics["server_id"])
@@ -106,12 +106,12 @@ def _detect_durability(voters: Sequence[Mapping[str, str]]) -> Setup:
 
 def _uses_fsync(metrics: Mapping[str, str]) -> bool | None:
     """Infer from a member's counters whether it syncs writes to disk. etcd does not report its flags."""
-    count = translate_counters(_COUNTERS, metrics).get("syncs")
+    count = translate_counters(_COUNTER_BY_ETCD_METRIC, metrics).get("syncs")
     if count is None or _WAL_BYTES_METRIC not in metrics:
         return None
     log_bytes = float(metrics[_WAL_BYTES_METRIC])
     new_segments = math.ceil(log_bytes / _WAL_SEGMENT_BYTES)  # rounded up: the WAL may have started nearly full
-    if count > _STARTUP_SYNCS + new_segments:
+    if count > _FSYNCS_AT_STARTUP + new_segments:
         return True
     return False if float(metrics.get("Put", 0)) > _MAX_PUTS_WITHOUT_FSYNC else None
 

@@ -20,9 +20,9 @@ from ycsbpy.databases.common.records import (
     to_json,
     update_json,
 )
-from ycsbpy.databases.etcd.catalog import EtcdCatalog, split_batch
+from ycsbpy.databases.etcd.catalog import EtcdCatalog, split_into_transactions
 from ycsbpy.databases.etcd.checks import check_job_allowed
-from ycsbpy.databases.etcd.members import NO_SUCH_KEY, Channel, MemberConnections, classify_error
+from ycsbpy.databases.etcd.members import KEY_NOT_FOUND_MESSAGE, Channel, MemberConnections, classify_error
 from ycsbpy.databases.etcd.native import EtcdAdapter
 from ycsbpy.databases.etcd.properties import PROPERTIES, make_connectors
 from ycsbpy.databases.etcd.scenario_access import EtcdAccess
@@ -112,7 +112,9 @@ class EtcdDriver(Driver):
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         request = RangeRequest(key=record_key(table, key), serializable=self._uses_serializable_reads)
-        return self._read_result(await self._calls.run(self.members, LOST_READ_OUTCOME, Channel.call, request), fields)
+        return self._parse_read_response(
+            await self._calls.run(self.members, LOST_READ_OUTCOME, Channel.call, request), fields
+        )
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         if count <= 0:  # to etcd, 0 means no limit
@@ -145,66 +147,72 @@ class EtcdDriver(Driver):
         response = await self._calls.run(self.members, LOST_WRITE_OUTCOME, Channel.call, request)
         if not isinstance(response, Result):
             return OK_RESULT
-        return NOT_FOUND_RESULT if response.detail == NO_SUCH_KEY else response
+        return NOT_FOUND_RESULT if response.detail == KEY_NOT_FOUND_MESSAGE else response
 
     async def delete(self, table: str, key: bytes) -> Result:
-        (response,) = await self._send(LOST_WRITE_OUTCOME, [DeleteRangeRequest(key=record_key(table, key))])
-        return _delete_result(response)
+        (response,) = await self._send_batch(LOST_WRITE_OUTCOME, [DeleteRangeRequest(key=record_key(table, key))])
+        return _parse_delete_response(response)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         requests = [
             RangeRequest(key=record_key(table, row.key), serializable=self._uses_serializable_reads) for row in rows
         ]
-        responses = await self._send(LOST_READ_OUTCOME, requests)
-        return [self._read_result(response, row.fields) for row, response in zip(rows, responses, strict=True)]
+        responses = await self._send_batch(LOST_READ_OUTCOME, requests)
+        return [self._parse_read_response(response, row.fields) for row, response in zip(rows, responses, strict=True)]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         last = {row.key: row.values or {} for row in rows}  # a transaction may write a key only once
         requests = [PutRequest(key=record_key(table, key), value=to_json(values)) for key, values in last.items()]
-        responses = dict(zip(last, await self._send(LOST_WRITE_OUTCOME, requests), strict=True))
+        responses = dict(zip(last, await self._send_batch(LOST_WRITE_OUTCOME, requests), strict=True))
         return [response if isinstance(response := responses[row.key], Result) else OK_RESULT for row in rows]
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         changes: dict[bytes, dict[str, bytes]] = {}
         for row in rows:
             changes.setdefault(record_key(table, row.key), {}).update(row.values or {})
-        results = await self._update(changes)
+        results = await self._update_records(changes)
         return [results[record_key(table, row.key)] for row in rows]
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        responses = await self._send(
+        responses = await self._send_batch(
             LOST_WRITE_OUTCOME, [DeleteRangeRequest(key=record_key(table, row.key)) for row in rows]
         )
-        return [_delete_result(response) for response in responses]
+        return [_parse_delete_response(response) for response in responses]
 
-    def _read_result(self, response: Any, fields: Sequence[str] | None) -> Result:
+    def _parse_read_response(self, response: Any, fields: Sequence[str] | None) -> Result:
         if isinstance(response, Result):
             return response
-        return self._fields.read_result(from_json(response.kvs[0].value), fields) if response.kvs else NOT_FOUND_RESULT
+        return (
+            self._fields.build_read_result(from_json(response.kvs[0].value), fields)
+            if response.kvs
+            else NOT_FOUND_RESULT
+        )
 
-    async def _update(self, changes: Mapping[bytes, Row]) -> dict[bytes, Result]:
+    async def _update_records(self, changes: Mapping[bytes, Row]) -> dict[bytes, Result]:
         results, writes = {}, {}
         for key, read in zip(
-            changes, await self._send(LOST_READ_OUTCOME, [RangeRequest(key=key) for key in changes]), strict=True
+            changes, await self._send_batch(LOST_READ_OUTCOME, [RangeRequest(key=key) for key in changes]), strict=True
         ):
             value = _apply_update(read, changes[key])
             if isinstance(value, Result):
                 results[key] = value
             else:
                 writes[key] = _put_if_exists(key, value)
-        for key, response in zip(writes, await self._send(LOST_WRITE_OUTCOME, list(writes.values())), strict=True):
+        for key, response in zip(
+            writes, await self._send_batch(LOST_WRITE_OUTCOME, list(writes.values())), strict=True
+        ):
             if isinstance(response, Result):
                 results[key] = response
             else:
                 results[key] = NOT_FOUND_RESULT if response.succeeded else OK_RESULT
         return results
 
-    async def _send(self, if_lost: Outcome, requests: Sequence[Request]) -> list[Any]:
+    async def _send_batch(self, if_lost: Outcome, requests: Sequence[Request]) -> list[Any]:
         """Send requests, grouped into transactions. Return a response or a failure ``Result`` for each request."""
         if len(requests) == 1:
             return [await self._calls.run(self.members, if_lost, Channel.call, requests[0])]
         responses = []
-        for part in split_batch(requests):
+        for part in split_into_transactions(requests):
             request = TxnRequest(success=[RequestOp(**{_REQUEST_OP_FIELDS[type(each)]: each}) for each in part])  # type: ignore[arg-type]
             response = await self._calls.run(self.members, if_lost, Channel.call, request)
             if isinstance(response, Result):
@@ -214,7 +222,7 @@ class EtcdDriver(Driver):
         return responses
 
     async def request(self, request: object) -> Any:
-        return await self._calls.run_admin(self.members, Channel.call, request)
+        return await self._calls.run_admin_call(self.members, Channel.call, request)
 
 
 def _apply_update(read_response: Any, values: Mapping[str, bytes]) -> bytes | Result:
@@ -235,7 +243,7 @@ def _put_if_exists(key: bytes, value: bytes) -> TxnRequest:
     return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
 
 
-def _delete_result(response: Any) -> Result:
+def _parse_delete_response(response: Any) -> Result:
     if isinstance(response, Result):
         return response
     return OK_RESULT if response.deleted else NOT_FOUND_RESULT

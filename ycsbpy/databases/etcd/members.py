@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.tls import TlsContext
 
 __all__ = [
-    "NO_SUCH_KEY",
+    "KEY_NOT_FOUND_MESSAGE",
     "STALE_TOKEN_ERRORS",
     "Channel",
     "EtcdConnector",
@@ -58,7 +58,7 @@ _NOT_APPLIED_CODES = {
     grpc.StatusCode.UNIMPLEMENTED,
 }
 _UNAVAILABLE_ERRORS = ("etcdserver: no leader", "etcdserver: rpc not supported for learner")
-_RECONNECT_ERRORS = (*_UNAVAILABLE_ERRORS, "etcdserver: request timed out")
+_ERRORS_REQUIRING_RECONNECT = (*_UNAVAILABLE_ERRORS, "etcdserver: request timed out")
 """Error messages after which the driver reconnects. The timeout is included because it is the usual error from a member
 that is cut off from its peers."""
 _NOT_APPLIED_ERRORS = (*_UNAVAILABLE_ERRORS, "etcdserver: too many requests", "grpc: received message larger than max")
@@ -76,7 +76,7 @@ STALE_TOKEN_ERRORS = (
 
 Either the token has expired, or the users, roles or authentication mode have changed since the login.
 """
-NO_SUCH_KEY = "etcdserver: key not found"
+KEY_NOT_FOUND_MESSAGE = "etcdserver: key not found"
 _AUTH_DISABLED_ERROR = "etcdserver: authentication is not enabled"
 
 
@@ -110,7 +110,7 @@ class Channel:
         self._login_lock = asyncio.Lock()
 
     @property
-    def token(self) -> str:
+    def auth_token(self) -> str:
         return dict(self._token or ()).get("token", "")
 
     async def call(self, request: object, *, may_log_in: bool = True) -> Any:
@@ -232,7 +232,7 @@ class MemberConnections(ConnectionSource[Channel]):
     def __init__(self, connectors: Sequence[EtcdConnector]) -> None:
         super().__init__(connectors[0])
         self.connectors = connectors
-        self.renewals = ReconnectTracker(_RECONNECT_ERRORS)
+        self.renewals = ReconnectTracker(_ERRORS_REQUIRING_RECONNECT)
         for connector in connectors:
             connector.reconnects = self.renewals
         self._members = {connector: SharedConnection(connector) for connector in connectors}
@@ -261,7 +261,7 @@ class MemberConnections(ConnectionSource[Channel]):
     async def take(self) -> Channel:
         return self.take_idle() or await next(self._round_robin).take()
 
-    async def valid_token(self, connector: EtcdConnector) -> str:
+    async def fetch_auth_token(self, connector: EtcdConnector) -> str:
         """Return an authentication token that the member currently accepts for reads.
 
         The token is empty if no user is configured. Raises ``ClusterError``.
@@ -273,7 +273,7 @@ class MemberConnections(ConnectionSource[Channel]):
                     await connector.check_serves_reads(channel)
             except (OSError, grpc.aio.AioRpcError):
                 member.discard(channel)
-        return (await member.take()).token
+        return (await member.take()).auth_token
 
     async def _reconnect(self, member: SharedConnection[Channel]) -> None:
         try:

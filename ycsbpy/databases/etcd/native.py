@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 import grpc
 
 from ycsbpy.databases.common.connections import one_line_message
-from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_escapes
+from ycsbpy.databases.common.records import is_json_safe_name, json_unsupported_reason
 from ycsbpy.databases.common.server_adapter import ServerAdapter
 from ycsbpy.databases.etcd.catalog import MAX_TXN_BYTES, MAX_TXN_REQUESTS
-from ycsbpy.databases.etcd.members import NO_SUCH_KEY, STALE_TOKEN_ERRORS, classify_status
+from ycsbpy.databases.etcd.members import KEY_NOT_FOUND_MESSAGE, STALE_TOKEN_ERRORS, classify_status
 from ycsbpy.drivers.engine_adapter import RecordConstraints
 from ycsbpy.drivers.leader_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import field_names, table_range
@@ -54,7 +54,7 @@ class EtcdAdapter(ServerAdapter):
         return super().unsupported_reason(work) or json_unsupported_reason(self._config)
 
     def record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=needs_no_escapes)
+        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_json_safe_name)
 
     def shared_thread_count(self, clients: int) -> int:
         return max(1, min(super().shared_thread_count(clients), clients // _MIN_CLIENTS_PER_THREAD))
@@ -64,7 +64,7 @@ class EtcdAdapter(ServerAdapter):
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         member = self._members.connectors[number % len(self._members.connectors)]
-        token = await self._members.valid_token(member)
+        token = await self._members.fetch_auth_token(member)
         try:
             await wire.connect((member.host, member.port))
             if member.tls is not None:
@@ -80,6 +80,6 @@ class EtcdAdapter(ServerAdapter):
         message, because the outcome depends on both."""
         return classify_status(grpc.StatusCode[code.partition(" ")[0]], message)
 
-    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         prefix, end = table_range(self.table, b"")
-        return prefix, end, self._serializable, MAX_TXN_REQUESTS, MAX_TXN_BYTES, NO_SUCH_KEY
+        return prefix, end, self._serializable, MAX_TXN_REQUESTS, MAX_TXN_BYTES, KEY_NOT_FOUND_MESSAGE

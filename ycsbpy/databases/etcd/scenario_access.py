@@ -12,7 +12,7 @@ import time
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
-from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, split_batch
+from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, split_into_transactions
 from ycsbpy.databases.etcd.members import Channel
 from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommit, unsupported_call_error
 from ycsbpy.drivers.buffered_transaction import BufferedTransaction, checked_keys, checked_pairs, write_conflict
@@ -43,7 +43,7 @@ _LEASE_REUSE_S = 1
 """How long an etcd lease is reused for further puts with the same TTL. The lease is granted for the TTL plus this time,
 so that no key expires early."""
 _MAX_SCAN_LIMIT = 2**62
-_COMPACTED_ERROR = "etcdserver: mvcc: required revision has been compacted"
+_REVISION_COMPACTED_MESSAGE = "etcdserver: mvcc: required revision has been compacted"
 _ADVICE_BY_ERROR = {
     "etcdserver: too many operations in txn request": "write or lock fewer keys at once, or raise etcd's --max-txn-ops",
     "etcdserver: request is too large": "write less at once, or raise etcd's --max-request-bytes",
@@ -78,7 +78,7 @@ class _TableClient:
         response = await self._calls.run(self._members, if_lost, Channel.call, request)
         if not isinstance(response, Result):
             return response
-        if response.detail == _COMPACTED_ERROR:  # another attempt gets a new snapshot
+        if response.detail == _REVISION_COMPACTED_MESSAGE:  # another attempt gets a new snapshot
             raise AccessError(Outcome.FAILED, WRITE_CONFLICT, response.detail)
         advice = _ADVICE_BY_ERROR.get(response.detail)
         raise AccessError(
@@ -118,13 +118,13 @@ class _TableClient:
         response = await self.call(LOST_READ_OUTCOME, request)
         return _ReadResponse(request.revision or response.header.revision, self._index_by_key(response.kvs))
 
-    def write_request(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
+    def build_put_or_delete(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
         """Build a put request, or a delete request if ``value`` is ``None``."""
         if value is None:
             return RequestOp(delete_range=DeleteRangeRequest(key=self.prefix + key))
         return RequestOp(put=PutRequest(key=self.prefix + key, value=value, lease=lease))
 
-    def compare_revision(self, key: bytes, revision: int) -> Compare:
+    def build_revision_condition(self, key: bytes, revision: int) -> Compare:
         """Build the condition that ``key`` was last written at ``revision``. With revision 0, the key must be
         absent."""
         return Compare(key=self.prefix + key, target=Compare.MOD, mod_revision=revision)
@@ -173,10 +173,10 @@ class EtcdAccess(AutoCommit):
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         values = checked_pairs(pairs)
         lease = await self._lease_id_for(ttl)
-        await self._write([self._table.write_request(key, value, lease) for key, value in values.items()])
+        await self._write([self._table.build_put_or_delete(key, value, lease) for key, value in values.items()])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        await self._write([self._table.write_request(key, None) for key in checked_keys(keys)])
+        await self._write([self._table.build_put_or_delete(key, None) for key in checked_keys(keys)])
 
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
@@ -185,10 +185,10 @@ class EtcdAccess(AutoCommit):
             raise unsupported_call_error("atomic")
         table = self._table
         checked_pairs({key: value})
-        condition = table.compare_revision(key, 0)
+        condition = table.build_revision_condition(key, 0)
         if expected is not None:
             condition = Compare(key=table.prefix + key, target=Compare.VALUE, value=expected)
-        write = table.write_request(key, value, await self._lease_id_for(ttl))
+        write = table.build_put_or_delete(key, value, await self._lease_id_for(ttl))
         read = RequestOp(range=RangeRequest(key=table.prefix + key))
         response = await table.call(
             LOST_WRITE_OUTCOME, TxnRequest(compare=[condition], success=[write], failure=[read])
@@ -200,7 +200,7 @@ class EtcdAccess(AutoCommit):
     async def _write(self, writes: Sequence[RequestOp]) -> None:
         """Send puts and deletes in one etcd transaction. With ``tikv.type=raw``, atomicity is not required, so a large
         batch is split into several transactions."""
-        parts = split_batch(writes) if self._is_raw or not writes else [writes]
+        parts = split_into_transactions(writes) if self._is_raw or not writes else [writes]
         for number, part in enumerate(parts):
             try:
                 await self._table.call(LOST_WRITE_OUTCOME, TxnRequest(success=part))
@@ -270,8 +270,8 @@ class _Transaction(BufferedTransaction):
             return
         await self._read([key for key in compared if key not in self._mod_revisions])
         request = TxnRequest(
-            compare=[self._table.compare_revision(key, self._mod_revisions[key]) for key in compared],
-            success=[self._table.write_request(key, value) for key, value in self._writes.items()],
+            compare=[self._table.build_revision_condition(key, self._mod_revisions[key]) for key in compared],
+            success=[self._table.build_put_or_delete(key, value) for key, value in self._writes.items()],
         )
         if not (await self._table.call(LOST_WRITE_OUTCOME if self._writes else LOST_READ_OUTCOME, request)).succeeded:
             raise write_conflict()

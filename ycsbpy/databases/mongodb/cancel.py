@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MongoAbandonedCall"]
 
-_TRANSIENT_CODES = (6, 7, 50, 89, 133, 202, 262, 9001, 11601)
+_RETRYABLE_KILL_ERROR_CODES = (6, 7, 50, 89, 133, 202, 262, 9001, 11601)
 """The error codes after which ``killSessions`` may be retried: timeouts, interruptions, and servers that a router
 cannot reach. Any other code counts as a permanent rejection, because hosted services have their own codes."""
 _PING_TIMEOUT_S = 1.0
@@ -36,7 +36,7 @@ class MongoAbandonedCall(AbandonedCall):
     ``session`` is its ``lsid``, or ``None`` if the server does not support sessions.
     """
 
-    advice = "find them with db.currentOp(), and end them with killOp or killSessions"
+    manual_kill_advice = "find them with db.currentOp(), and end them with killOp or killSessions"
 
     def __init__(self, address: str, client: AsyncMongoClient[Any], session: Mapping[str, Any] | None) -> None:
         self.server_label, self._client, self._session = address, client, session
@@ -56,7 +56,7 @@ class MongoAbandonedCall(AbandonedCall):
         try:
             await self._client.admin.command({"killSessions": [self._session]})
         except OperationFailure as error:
-            if error.code not in _TRANSIENT_CODES:
+            if error.code not in _RETRYABLE_KILL_ERROR_CODES:
                 raise CannotCancelError("it rejects killSessions") from error
             raise
         await asyncio.sleep(_KILL_CHECK_DELAY_S)

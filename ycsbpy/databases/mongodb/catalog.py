@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, TypeVar
 
 from pymongo.errors import OperationFailure
 
-from ycsbpy.databases.mongodb.connector import UNAUTHORIZED, short_error_message
-from ycsbpy.databases.mongodb.databases import ADMIN_DB, METADATA_COLLECTION, first_batch
-from ycsbpy.databases.mongodb.layout import CollectionLayout, read_layout
-from ycsbpy.databases.mongodb.write_concern import is_router
+from ycsbpy.databases.mongodb.connector import UNAUTHORIZED_ERROR_CODE, short_error_message
+from ycsbpy.databases.mongodb.databases import ADMIN_DB, METADATA_COLLECTION, first_cursor_batch
+from ycsbpy.databases.mongodb.layout import CollectionLayout, read_collection_layout
+from ycsbpy.databases.mongodb.write_concern import is_mongos
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
 from ycsbpy.errors import UsageError
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-__all__ = ["MongoCatalog", "binary_fields"]
+__all__ = ["MongoCatalog", "extract_binary_fields"]
 
 T = TypeVar("T")
 
@@ -50,10 +50,10 @@ class MongoCatalog(Catalog):
         self._tables_to_reload: set[str] = set()
 
     def _collection(self, table: str) -> AsyncCollection[Document]:
-        return self._databases.database_of(table).on_primary[table]
+        return self._databases.database_of(table).primary_handle[table]
 
     def _metadata_collection(self, table: str) -> AsyncCollection[Document]:
-        return self._databases.database_of(table).on_primary[METADATA_COLLECTION]
+        return self._databases.database_of(table).primary_handle[METADATA_COLLECTION]
 
     async def notes(self, table: str) -> dict[str, str]:
         try:
@@ -64,12 +64,12 @@ class MongoCatalog(Catalog):
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         entries, entry = self._metadata_collection(table), _metadata_filter(table, name)
-        await self._calls.run_admin(
+        await self._calls.run_admin_call(
             self._sessions, lambda session: entries.replace_one(entry, {"text": text}, upsert=True, session=session)
         )
 
     async def delete_note(self, table: str, name: str) -> None:
-        await self._calls.run_admin(
+        await self._calls.run_admin_call(
             self._sessions,
             lambda session: self._metadata_collection(table).delete_one(_metadata_filter(table, name), session=session),
         )
@@ -84,18 +84,18 @@ class MongoCatalog(Catalog):
         """Raise ``UsageError`` unless the workload can read the table with its own read preference."""
         try:
             await self.run_in_session(
-                partial(self._databases.database_of(table).for_workload[table].find_one, {}, ["_id"])
+                partial(self._databases.database_of(table).workload_handle[table].find_one, {}, ["_id"])
             )
         except _NotAllowedError as error:
             raise UsageError(f"{error}; name a user with a role in mongodb.username and mongodb.password") from None
 
     async def layout(self, table: str) -> CollectionLayout:
-        return await read_layout(self.command_if_allowed, self._databases.database_of(table).name, table)
+        return await read_collection_layout(self.run_command_if_allowed, self._databases.database_of(table).name, table)
 
-    async def list_collection(self, table: str) -> list[Document]:
+    async def fetch_collection_info(self, table: str) -> list[Document]:
         """Return the table's ``listCollections`` entry (name and type), or an empty list if it is missing or hidden."""
-        return first_batch(
-            await self.command_if_allowed(self._databases.database_of(table).name, _list_collection_command(table))
+        return first_cursor_batch(
+            await self.run_command_if_allowed(self._databases.database_of(table).name, _list_collection_command(table))
         )
 
     def keep_layout_on_drop(self, table: str) -> None:
@@ -107,7 +107,7 @@ class MongoCatalog(Catalog):
         listing = (
             _list_collection_command(table) if selection.all_keys else {"listCollections": 1, "filter": {"name": table}}
         )
-        found = first_batch(await self.run_in_session(lambda: home.on_primary.command(listing)))
+        found = first_cursor_batch(await self.run_in_session(lambda: home.primary_handle.command(listing)))
         if not found:
             return ()
         if not selection.all_keys:
@@ -125,11 +125,11 @@ class MongoCatalog(Catalog):
                     return [] if layout.is_default else [f"it keeps its layout: {layout}"]
                 if not layout.is_default:
                     notices = [f"warning: lost with the table: {layout}", f"it could not stay, because {reason}"]
-        if home.name == ADMIN_DB and is_router(await self.command_if_allowed(ADMIN_DB, {"isMaster": 1})):
+        if home.name == ADMIN_DB and is_mongos(await self.run_command_if_allowed(ADMIN_DB, {"isMaster": 1})):
             await self.run_in_session(partial(self._collection(table).delete_many, {}), UNMEASURED_S)
             selection.emptied_whole()
             return ["a sharded cluster cannot drop a collection in admin"]
-        await self.run_in_session(lambda: home.on_primary.drop_collection(table), UNMEASURED_S)
+        await self.run_in_session(lambda: home.primary_handle.drop_collection(table), UNMEASURED_S)
         selection.dropped_whole()
         return notices
 
@@ -140,7 +140,7 @@ class MongoCatalog(Catalog):
             try:
                 await self._collection(table).delete_many({"_id": {"$in": []}})
             except OperationFailure as error:
-                if error.code == UNAUTHORIZED:
+                if error.code == UNAUTHORIZED_ERROR_CODE:
                     return "the user lacks the privilege to remove"
                 if error.code != _ILLEGAL_OPERATION_CODE:  # before MongoDB 5.0, for a capped collection
                     raise
@@ -155,7 +155,7 @@ class MongoCatalog(Catalog):
         MongoDB has no truncate command. Dropping and recreating the collection would lose its sharding chunks and
         zones.
         """
-        async for page in self._key_pages(table):
+        async for page in self._iter_key_pages(table):
             chosen = [key.decode() for key in await selection.choose(page, partial(self._read_rows, table))]
             await self.run_in_session(
                 partial(self._collection(table).delete_many, {"_id": {"$in": chosen}}), UNMEASURED_S
@@ -178,10 +178,10 @@ class MongoCatalog(Catalog):
             )
             if end is not None and type(end["_id"]) is not str:
                 selection.refuse("it has an _id that is not a string")
-        async for page in self._key_pages(table):
+        async for page in self._iter_key_pages(table):
             await selection.check_records(page, partial(self._read_rows, table))
 
-    async def _key_pages(self, table: str) -> AsyncIterator[list[bytes]]:
+    async def _iter_key_pages(self, table: str) -> AsyncIterator[list[bytes]]:
         """Yield all string keys in sorted order, one page at a time."""
         collection = self._collection(table)
         after: Document = {"$gte": ""}
@@ -195,14 +195,14 @@ class MongoCatalog(Catalog):
         documents = await self.run_in_session(
             self._collection(table).find({"_id": {"$in": [key.decode() for key in keys]}}).to_list
         )
-        return {document["_id"].encode(): binary_fields(document) for document in documents}
+        return {document["_id"].encode(): extract_binary_fields(document) for document in documents}
 
-    async def command_if_allowed(self, database: str, command: Document) -> Document:
+    async def run_command_if_allowed(self, database: str, command: Document) -> Document:
         """Run a command on the primary. Return an empty response if the command is forbidden or unsupported."""
 
         async def send() -> Document:
             try:
-                return await self._databases.default.on_primary.client[database].command(command)
+                return await self._databases.default.primary_handle.client[database].command(command)
             except OperationFailure:
                 return {}
 
@@ -220,14 +220,14 @@ class MongoCatalog(Catalog):
                 async with session.bind(end_session=False) if can_bind else nullcontext():
                     return await work()
             except OperationFailure as error:
-                if error.code != UNAUTHORIZED:
+                if error.code != UNAUTHORIZED_ERROR_CODE:
                     raise
                 raise _NotAllowedError(f"mongodb: {short_error_message(error)}") from None
 
-        return await self._calls.run_admin(self._sessions, attempt, seconds=seconds)
+        return await self._calls.run_admin_call(self._sessions, attempt, seconds=seconds)
 
 
-def binary_fields(document: Document) -> dict[str, bytes] | None:
+def extract_binary_fields(document: Document) -> dict[str, bytes] | None:
     """Return a document's fields without ``_id``, or ``None`` if any value is not binary."""
     values = dict(document)
     del values["_id"]

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.mongodb.databases import granted_actions
-from ycsbpy.databases.mongodb.write_concern import is_router
+from ycsbpy.databases.mongodb.write_concern import is_mongos
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.wording import format_count
@@ -26,9 +26,9 @@ __all__ = [
     "check_record_size",
     "check_writable",
     "check_write_concern",
+    "max_write_statement_bytes",
     "noop_write_command",
     "requires_secondaries",
-    "statement_bytes",
 ]
 
 MAX_COMMAND_BYTES = 16 * 2**20
@@ -53,7 +53,7 @@ _PRIVILEGES_BY_OPERATION = {
 }
 
 
-def statement_bytes(key_bytes: int, fields: Collection[str], value_bytes: int) -> int:
+def max_write_statement_bytes(key_bytes: int, fields: Collection[str], value_bytes: int) -> int:
     """Return an upper bound for the size of the statement that writes one record."""
     return (
         _STATEMENT_OVERHEAD_BYTES
@@ -69,7 +69,9 @@ def check_record_size(intent: JobIntent) -> None:
     numbered = len(config.text("keyprefix").encode(errors="replace")) + max(
         config.integer("zeropadding"), _MAX_KEY_DIGITS
     )
-    size = statement_bytes(max(numbered, config.integer("maxkeylength")), field_names(config), intent.max_record_bytes)
+    size = max_write_statement_bytes(
+        max(numbered, config.integer("maxkeylength")), field_names(config), intent.max_record_bytes
+    )
     if intent.max_record_bytes and size > MAX_COMMAND_BYTES:
         raise NotSupportedError(
             f"with their keys and the names of their fields, records have up to {size:,} bytes, and mongodb holds "
@@ -111,7 +113,7 @@ def check_writable(hello: Document, write_concern_w: object, collections: Iterab
     """
     if hello.get("ismaster") is False:
         raise UsageError("mongodb.url names a member that is not the primary; name its replicaSet, or the primary")
-    if requires_secondaries(write_concern_w) and "setName" not in hello and not is_router(hello):
+    if requires_secondaries(write_concern_w) and "setName" not in hello and not is_mongos(hello):
         raise UsageError(
             f"mongodb.url has w={printable(str(write_concern_w))}, but the server is not in a replica set; write w=1"
         )

@@ -43,7 +43,7 @@ __all__ = [
     "LOCAL_READ_CONCERN",
     "NOT_PRIMARY_CODES",
     "PROPERTIES",
-    "UNAUTHORIZED",
+    "UNAUTHORIZED_ERROR_CODE",
     "Document",
     "MongoConnector",
     "classify_error",
@@ -88,11 +88,11 @@ _SERVER_SELECTION_TIMEOUT_S = 5.0
 LOCAL_READ_CONCERN = ReadConcern("local")
 """The read concern that sees every acknowledged write on the primary. The server's default may be ``majority``, which
 does not."""
-UNAUTHORIZED = 13
+UNAUTHORIZED_ERROR_CODE = 13
 _NOT_APPLIED_CODES = {
     2: "bad_value",
     9: "failed_to_parse",
-    UNAUTHORIZED: "unauthorized",
+    UNAUTHORIZED_ERROR_CODE: "unauthorized",
     14: "type_mismatch",
     56: "empty_field_name",
     66: "immutable_field",
@@ -161,7 +161,7 @@ class MongoConnector(Connector[AsyncClientSession]):
 
     def __init__(self, config: Config) -> None:
         url = config.text(_URL_PROPERTY)
-        _check_options(config)
+        _check_url_options(config)
         make_waits_safe_to_cancel()
         self.options = _client_options(config)
         self.reconnects = ReconnectTracker(NOT_PRIMARY_CODES.values())
@@ -181,10 +181,10 @@ class MongoConnector(Connector[AsyncClientSession]):
         self.server_label = f"mongodb at {self.address}"
 
     def exposes_tls_context(self) -> bool:
-        """Return whether this version of PyMongo has the private attribute that ``pymongo_tls`` reads."""
+        """Return whether this version of PyMongo has the private attribute that ``pymongo_tls_context`` reads."""
         return hasattr(self.client.options.pool_options, "_ssl_context")
 
-    def pymongo_tls(self) -> SSLContext | None:
+    def pymongo_tls_context(self) -> SSLContext | None:
         """Return PyMongo's TLS context, or ``None`` without TLS. This is more reliable than parsing the URL, where many
         options imply TLS."""
         pool_options: Any = self.client.options.pool_options
@@ -245,7 +245,11 @@ class MongoConnector(Connector[AsyncClientSession]):
 
     def explain_connect_error(self, error: Exception) -> str:
         reason = short_error_message(error)
-        if _CONNECTION_CLOSED_PATTERN.search(reason) and self.exposes_tls_context() and self.pymongo_tls() is None:
+        if (
+            _CONNECTION_CLOSED_PATTERN.search(reason)
+            and self.exposes_tls_context()
+            and self.pymongo_tls_context() is None
+        ):
             return f"{reason}; if the server requires TLS, add tls=true to mongodb.url"
         return reason
 
@@ -264,7 +268,7 @@ def url_credentials(config: Config) -> str:
     return config.text(_URL_PROPERTY).partition("?")[0].split("://", 1)[-1].rpartition("@")[0]
 
 
-def _check_options(config: Config) -> None:
+def _check_url_options(config: Config) -> None:
     """Raise an error that names any URL option which PyMongo rejects. PyMongo's own message omits the name."""
     for option in _split_url_options(config):
         try:

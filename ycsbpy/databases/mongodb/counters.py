@@ -14,7 +14,7 @@ from ycsbpy.databases.common.watcher import (
     select_settings,
     translate_counters,
 )
-from ycsbpy.databases.mongodb.write_concern import detect_durability, is_router
+from ycsbpy.databases.mongodb.write_concern import detect_durability, is_mongos
 
 if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.connector import Document
@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 
 __all__ = ["read_mongodb_stats"]
 
-_CACHE_SETTING = "wiredTigerCacheSizeGB"
-_COUNTERS: CounterMapping = {
+_CACHE_SIZE_SETTING = "wiredTigerCacheSizeGB"
+_COUNTER_BY_STATUS_FIELD: CounterMapping = {
     "uptimeMillis": ("uptime_s", 1e-3),
     **{f"opcounters.{name}": ("requests", 1) for name in ("query", "insert", "update", "delete")},
     "wiredTiger.log.log sync operations": ("syncs", 1),
@@ -51,7 +51,7 @@ async def read_mongodb_stats(
 
     ``concern`` is the job's write concern. ``database`` and ``layout`` describe the job's table.
     """
-    hello, status = await run_command({"isMaster": 1}), _flatten(await run_command({"serverStatus": 1}))
+    hello, status = await run_command({"isMaster": 1}), _flatten_document(await run_command({"serverStatus": 1}))
     cache = {"WiredTiger's cache": format_byte_size(status.get("wiredTiger.cache.maximum bytes configured"))}
     setup = replace(
         await detect_durability(run_command, hello, concern, database),
@@ -65,21 +65,23 @@ async def read_mongodb_stats(
         if "setName" in hello:
             gap = "the server's counters and the replica set's settings (they need the role clusterMonitor)"
         return ServerReading(setup=setup, missing_data_reason=gap)
-    counters = translate_counters(_COUNTERS, status)
+    counters = translate_counters(_COUNTER_BY_STATUS_FIELD, status)
     if "scanned_rows:" in counters:  # it includes the documents that were found by an index
         counters["scanned_rows:"] -= counters.get("indexed_rows", 0.0)
     if "locks.Global.acquireCount.r" in status:  # the wait counters appear only after the first wait
         counters = {"global_lock_s": 0.0, "table_lock_s": 0.0} | counters
-    gap = "the shards' counters and settings (a router does not report them)" if is_router(hello) else ""
+    gap = "the shards' counters and settings (a router does not report them)" if is_mongos(hello) else ""
     sample = CounterSample(counters, str(status.get("host")))
-    return ServerReading({address: sample}, setup, gap, requests_per_record={"INSERT": 2}, cache_setting=_CACHE_SETTING)
+    return ServerReading(
+        {address: sample}, setup, gap, requests_per_record={"INSERT": 2}, cache_size_setting=_CACHE_SIZE_SETTING
+    )
 
 
-def _flatten(document: Mapping[str, object], prefix: str = "") -> Document:
+def _flatten_document(document: Mapping[str, object], prefix: str = "") -> Document:
     flat: Document = {}
     for name, value in document.items():
         if isinstance(value, Mapping):
-            flat |= _flatten(value, f"{prefix}{name}.")
+            flat |= _flatten_document(value, f"{prefix}{name}.")
         else:
             flat[prefix + name] = value
     return flat

@@ -31,9 +31,9 @@ __all__ = [
     "METADATA_COLLECTION",
     "DatabaseLocator",
     "TableDatabase",
-    "first_batch",
+    "first_cursor_batch",
     "granted_actions",
-    "privileges_of",
+    "parse_privileges",
 ]
 
 ADMIN_DB = "admin"
@@ -46,9 +46,9 @@ class TableDatabase(NamedTuple):
     from the primary."""
 
     name: str
-    for_workload: AsyncDatabase[Document]
+    workload_handle: AsyncDatabase[Document]
     """The database handle with the URL's read preference and read concern."""
-    on_primary: AsyncDatabase[Document]
+    primary_handle: AsyncDatabase[Document]
     """The database handle for reads that must see every acknowledged write, regardless of the URL's options."""
 
 
@@ -78,17 +78,19 @@ class DatabaseLocator:
     async def find_tables_in_admin_db(self) -> None:
         """Find the tables in the ``admin`` database, including those for which a killed load left only metadata."""
         listing = await self._run_admin_command({"listCollections": 1, "nameOnly": True, "authorizedCollections": True})
-        names = {collection["name"] for collection in first_batch(listing)}
+        names = {collection["name"] for collection in first_cursor_batch(listing)}
         if METADATA_COLLECTION in names:
             recorded = await self._run_admin_command({"distinct": METADATA_COLLECTION, "key": "_id.table"})
             names.update(map(str, recorded.get("values", ())))
         self._tables_in_admin = {name for name in names if not name.startswith("system.")}
-        self._privileges = privileges_of(await self._run_admin_command({"connectionStatus": 1, "showPrivileges": True}))
+        self._privileges = parse_privileges(
+            await self._run_admin_command({"connectionStatus": 1, "showPrivileges": True})
+        )
         self._by_table.clear()
 
     async def _run_admin_command(self, command: Document) -> Document:
         try:
-            return await self._admin.for_workload.command(command, read_preference=ReadPreference.PRIMARY_PREFERRED)
+            return await self._admin.workload_handle.command(command, read_preference=ReadPreference.PRIMARY_PREFERRED)
         except OperationFailure:  # the user may not use admin, and so has no table there
             return {}
 
@@ -128,12 +130,12 @@ def _open_database(client: AsyncMongoClient[Document], name: str) -> TableDataba
     )
 
 
-def first_batch(response: Document) -> list[Document]:
+def first_cursor_batch(response: Document) -> list[Document]:
     """Return the documents in the first batch of a cursor response."""
     return list(response.get("cursor", {}).get("firstBatch", ()))
 
 
-def privileges_of(connection_status: Document) -> list[Document]:
+def parse_privileges(connection_status: Document) -> list[Document]:
     """Return the user's privileges. The list is empty if access control is off or the user has no role."""
     return list(connection_status.get("authInfo", {}).get("authenticatedUserPrivileges", ()))
 

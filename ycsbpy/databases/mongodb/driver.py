@@ -21,15 +21,15 @@ from ycsbpy.databases.common.connections import Pool, one_line_message
 from ycsbpy.databases.common.records import BAD_RECORD_RESULT, NOT_FOUND_RESULT, OK_RESULT, FieldOrder
 from ycsbpy.databases.common.watcher import ServerReading, ServerWatcher
 from ycsbpy.databases.mongodb import checks
-from ycsbpy.databases.mongodb.catalog import MongoCatalog, binary_fields
+from ycsbpy.databases.mongodb.catalog import MongoCatalog, extract_binary_fields
 from ycsbpy.databases.mongodb.connector import PROPERTIES, MongoConnector, classify_error, classify_server_error
 from ycsbpy.databases.mongodb.counters import read_mongodb_stats
-from ycsbpy.databases.mongodb.databases import ADMIN_DB, DatabaseLocator, privileges_of
-from ycsbpy.databases.mongodb.native import MongoAdapter, is_plain_name
+from ycsbpy.databases.mongodb.databases import ADMIN_DB, DatabaseLocator, parse_privileges
+from ycsbpy.databases.mongodb.native import MongoAdapter, is_plain_field_name
 from ycsbpy.databases.mongodb.scenario_sessions import MongoSessions, SharedSessionState
 from ycsbpy.databases.mongodb.scenario_tables import MongoTables
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
-from ycsbpy.databases.mongodb.waits import mongodb_sampler
+from ycsbpy.databases.mongodb.waits import create_activity_sampler
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
@@ -55,7 +55,7 @@ _BAD_NAME_RESULT = Result(
     error="bad_name",
     detail="a key must be UTF-8, and the name of a field must not be _id, contain a dot or begin with $",
 )
-_AMBIGUOUS_RESULT = Result(
+_AMBIGUOUS_UPDATE_RESULT = Result(
     Outcome.UNKNOWN, error="ambiguous", detail="the server does not say which records were missing"
 )
 _MAX_COMMAND_RECORDS = 100_000
@@ -75,7 +75,7 @@ class MongoDriver(Driver):
         address=lambda driver: driver.connector.address,
         check_job=lambda driver, intent: driver.check_job(intent),
         check_server=lambda driver, intent: driver.check_server(intent),
-        wait_for_cancellations=lambda driver: driver.connector.cancellations.finish(),
+        wait_for_cancellations=lambda driver: driver.connector.cancellations.wait_for_cancellations(),
         watcher=lambda driver: ServerWatcher(driver.read_stats, driver.ping),
         native=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
         scenario_apis=frozenset({"command"}),
@@ -91,7 +91,7 @@ class MongoDriver(Driver):
         self.databases = DatabaseLocator(config, self._client)
         self._table = config.text("table")
         try:
-            self.databases.default.for_workload.get_collection(self._table)
+            self.databases.default.workload_handle.get_collection(self._table)
         except InvalidName as error:
             raise config.error("table", one_line_message(error)) from None
         if _record_id(b"", [f"{config.text('fieldnameprefix')}0"]) is None:
@@ -103,7 +103,7 @@ class MongoDriver(Driver):
         self._scenario_tables: Sequence[str] = ()
         self._layout = ""
         self._scenario_state = SharedSessionState(self._sessions, self._calls.timeout_s, self.expect_clients)
-        self._write_concern = _optional_field("writeConcern", self._client.write_concern.document)
+        self._write_concern = _field_unless_empty("writeConcern", self._client.write_concern.document)
         self._version = "unknown"
 
     @classmethod
@@ -113,7 +113,7 @@ class MongoDriver(Driver):
     async def open(self) -> None:
         self._version = (await self._run_command({"buildInfo": 1}))["version"]
         if self.databases.must_search_admin_db:
-            await self._calls.run_admin(self._sessions, lambda _: self.databases.find_tables_in_admin_db())
+            await self._calls.run_admin_call(self._sessions, lambda _: self.databases.find_tables_in_admin_db())
 
     def check_job(self, intent: JobIntent) -> None:
         checks.check_record_size(intent)
@@ -133,21 +133,23 @@ class MongoDriver(Driver):
         if intent.is_scenario:  # its required privileges are not known in advance
             self._scenario_state.resumes_load, self._scenario_tables = intent.resumes_load, intent.scenario_tables
             if intent.loads_records:
-                await self._check_writes(intent, database)
+                await self._check_writes_possible(intent, database)
             return
-        if privileges := privileges_of(await self._run_if_supported({"connectionStatus": 1, "showPrivileges": True})):
+        if privileges := parse_privileges(
+            await self._run_if_supported({"connectionStatus": 1, "showPrivileges": True})
+        ):
             checks.check_privileges(intent, database, privileges, self.databases.unused_database_warning())
         else:
             await self._catalog.check_access(table)
         if intent.writes:
-            await self._check_writes(intent, database)
+            await self._check_writes_possible(intent, database)
         if intent.drops_table:
             self._catalog.keep_layout_on_drop(table)
 
-    async def _check_writes(self, intent: JobIntent, database: str) -> None:
-        run_command, copies = self._catalog.command_if_allowed, self._client.write_concern.document.get("w")
+    async def _check_writes_possible(self, intent: JobIntent, database: str) -> None:
+        run_command, copies = self._catalog.run_command_if_allowed, self._client.write_concern.document.get("w")
         # a scenario may use any type
-        collections = [] if intent.is_scenario else await self._catalog.list_collection(intent.table)
+        collections = [] if intent.is_scenario else await self._catalog.fetch_collection_info(intent.table)
         checks.check_writable(await run_command(ADMIN_DB, {"isMaster": 1}), copies, collections)
         if checks.requires_secondaries(copies):
             checks.check_write_concern(
@@ -162,20 +164,20 @@ class MongoDriver(Driver):
         """Read the server's settings and counters."""
         with suppress(ClusterError, TimeoutError):  # still read the counters if a lock or a dead shard blocks this
             async with asyncio.timeout(_LAYOUT_TIMEOUT_S):
-                self._layout = await self._layout_text()
-        run_command = partial(self._catalog.command_if_allowed, ADMIN_DB)
+                self._layout = await self._describe_collection_layouts()
+        run_command = partial(self._catalog.run_command_if_allowed, ADMIN_DB)
         concern, database = self._client.write_concern.document, self.databases.database_of(self._table).name
         reading = await read_mongodb_stats(run_command, self.connector.address, concern, database, self._layout)
-        return replace(reading, sampler=mongodb_sampler(self._client, reading.setup))
+        return replace(reading, sampler=create_activity_sampler(self._client, reading.setup))
 
-    async def _layout_text(self) -> str:
+    async def _describe_collection_layouts(self) -> str:
         if not self._scenario_tables:
             return str(await self._catalog.layout(self._table))
         layouts = {name: await self._catalog.layout(name) for name in self._scenario_tables}
         return printable(", ".join(f"{name} ({layout})" for name, layout in layouts.items() if str(layout)), 400)
 
     async def _run_command(self, command: Document) -> Document:
-        return await self._calls.run_admin(self._sessions, self._read_command, self._table, command)
+        return await self._calls.run_admin_call(self._sessions, self._run_read_command, self._table, command)
 
     async def _run_if_supported(self, command: Document) -> Document:
         """Run a command, and return an empty response if the server rejects it.
@@ -192,7 +194,7 @@ class MongoDriver(Driver):
     async def expect_clients(self, count: int) -> None:
         await self._sessions.fill(count)
         pings = (
-            self._calls.run(self._sessions, LOST_READ_OUTCOME, self._read_command, self._table, {"ping": 1})
+            self._calls.run(self._sessions, LOST_READ_OUTCOME, self._run_read_command, self._table, {"ping": 1})
             for _ in range(count)
         )
         await asyncio.gather(*pings)  # all at once, so PyMongo makes a socket for each
@@ -201,7 +203,7 @@ class MongoDriver(Driver):
         self._calls.close()
         self._scenario_state.close()
         self._sessions.close()
-        await self.connector.cancellations.finish()
+        await self.connector.cancellations.wait_for_cancellations()
         with pymongo.timeout(_CLOSE_TIMEOUT_S):  # PyMongo would wait for a dead server, to end its sessions
             await self._client.close()
 
@@ -228,11 +230,15 @@ class MongoDriver(Driver):
             command["readConcern"] = concern
         if fields:
             command["projection"] = dict.fromkeys(fields, 1)
-        response = await self._calls.run(self._sessions, LOST_READ_OUTCOME, self._read_command, table, command)
+        response = await self._calls.run(self._sessions, LOST_READ_OUTCOME, self._run_read_command, table, command)
         if isinstance(response, Result):
             return response
         documents = response["cursor"]["firstBatch"]
-        return self._fields.read_result(binary_fields(documents[0]), fields) if documents else NOT_FOUND_RESULT
+        return (
+            self._fields.build_read_result(extract_binary_fields(documents[0]), fields)
+            if documents
+            else NOT_FOUND_RESULT
+        )
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         if (name := _record_id(start_key)) is None:
@@ -244,7 +250,7 @@ class MongoDriver(Driver):
             return documents
         rows = []
         for document in documents:
-            if (found := binary_fields(document)) is None:
+            if (found := extract_binary_fields(document)) is None:
                 return BAD_RECORD_RESULT
             rows.append(self._fields.ordered_row(found, fields))
         return Result(Outcome.OK, rows=rows, keys=[document["_id"].encode() for document in documents])
@@ -275,11 +281,11 @@ class MongoDriver(Driver):
         documents = await self._find(table, {"$in": distinct}, wanted, len(distinct))
         if isinstance(documents, Result):
             return [documents] * len(rows)
-        found = {document["_id"]: binary_fields(document) for document in documents}
+        found = {document["_id"]: extract_binary_fields(document) for document in documents}
         results = []
         for name, row in zip(names, rows, strict=True):
             absent = _BAD_NAME_RESULT if name is None else NOT_FOUND_RESULT
-            results.append(self._fields.read_result(found[name], row.fields) if name in found else absent)
+            results.append(self._fields.build_read_result(found[name], row.fields) if name in found else absent)
         return results
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
@@ -316,7 +322,7 @@ class MongoDriver(Driver):
         with force_leader_reads():
             documents = await self._find(table, {"$in": accepted}, ["_id"], len(accepted))
         if isinstance(documents, Result) or len(documents) != matched:
-            return results | dict.fromkeys(accepted, _AMBIGUOUS_RESULT)
+            return results | dict.fromkeys(accepted, _AMBIGUOUS_UPDATE_RESULT)
         return results | dict.fromkeys(set(accepted) - {document["_id"] for document in documents}, NOT_FOUND_RESULT)
 
     async def _delete(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
@@ -329,15 +335,17 @@ class MongoDriver(Driver):
         accepted = [name for name, result in results.items() if result is OK_RESULT]
         return results | dict.fromkeys(accepted[: max(0, len(accepted) - deleted)], NOT_FOUND_RESULT)
 
-    async def _write(self, kind: str, table: str, statements: Mapping[str, Document]) -> tuple[dict[str, Result], int]:
+    async def _write(
+        self, command_name: str, table: str, statements: Mapping[str, Document]
+    ) -> tuple[dict[str, Result], int]:
         """Send one write command. Return each statement's result and the number of matched records."""
         command = {
-            kind: table,
-            _STATEMENT_LIST_FIELDS[kind]: list(statements.values()),
+            command_name: table,
+            _STATEMENT_LIST_FIELDS[command_name]: list(statements.values()),
             "ordered": False,
             **self._write_concern,
         }
-        response = await self._calls.run(self._sessions, LOST_WRITE_OUTCOME, self._write_command, table, command)
+        response = await self._calls.run(self._sessions, LOST_WRITE_OUTCOME, self._run_write_command, table, command)
         if isinstance(response, Result):
             return dict.fromkeys(statements, response), 0
         result = OK_RESULT
@@ -365,14 +373,14 @@ class MongoDriver(Driver):
         """Return the database handle for reading a table. The handle uses the URL's read preference and read concern,
         unless the caller has forced reads from the primary."""
         home = self.databases.database_of(table)
-        return home.on_primary if must_read_leader() else home.for_workload
+        return home.primary_handle if must_read_leader() else home.workload_handle
 
-    def _read_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
+    def _run_read_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
         database = self._database_for_read(table)
         return database.command(command, read_preference=database.read_preference, session=session)
 
-    def _write_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
-        return self.databases.database_of(table).for_workload.command(command, session=session)
+    def _run_write_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
+        return self.databases.database_of(table).workload_handle.command(command, session=session)
 
 
 async def _write_batch(
@@ -398,7 +406,7 @@ def _split_batch(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
     """Split a batch into parts that each fit in one command."""
     part, size = dict[str, "Row"](), 0
     for name, row in rows.items():
-        more = checks.statement_bytes(len(name.encode()), row, sum(map(len, row.values())))
+        more = checks.max_write_statement_bytes(len(name.encode()), row, sum(map(len, row.values())))
         if part and (size + more > checks.MAX_COMMAND_BYTES or len(part) == _MAX_COMMAND_RECORDS):
             yield part
             part, size = {}, 0
@@ -408,13 +416,13 @@ def _split_batch(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
         yield part
 
 
-def _optional_field(name: str, value: Document) -> Document:
+def _field_unless_empty(name: str, value: Document) -> Document:
     return {name: value} if value else {}
 
 
 def _record_id(key: bytes, fields: Iterable[str] = ()) -> str | None:
     """Return a record's ``_id``, or ``None`` if the key is not UTF-8 or a field name is special to MongoDB."""
-    if not all(map(is_plain_name, fields)):
+    if not all(map(is_plain_field_name, fields)):
         return None
     try:
         return key.decode()

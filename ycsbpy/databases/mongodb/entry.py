@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 __all__ = ["MONGODB"]
 
 
-def _read_url(url: DatabaseUrl) -> dict[str, str]:
+def _properties_from_url(url: DatabaseUrl) -> dict[str, str]:
     """Convert a MongoDB URL to property values. Parsing the hosts and options is left to PyMongo."""
     if url.db in ("", "admin"):  # admin only serves the login
         return {"url": url.text}
@@ -25,7 +25,7 @@ MONGODB = ServerEntry(
     driver="ycsbpy.databases.mongodb.driver:MongoDriver",
     libraries=("pymongo",),
     pip_requirements=("pymongo>=4.13", "scramp>=1.4.5"),
-    url=UrlSyntax(schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", read=_read_url),
+    url=UrlSyntax(schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", read=_properties_from_url),
     names_in_other_tools=("mongo", "mongodb-async", "documentdb", "ferretdb"),
     unsupported_property_hints={
         "writeconcern": "write it into the URL, as in mongodb://HOST/DATABASE?w=majority",

@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.mongodb.databases import first_batch
-from ycsbpy.databases.mongodb.write_concern import is_router
+from ycsbpy.databases.mongodb.databases import first_cursor_batch
+from ycsbpy.databases.mongodb.write_concern import is_mongos
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     RunCommand = Callable[[str, Document], Awaitable[Document]]
     """A function that runs a command in a given database on the primary. A rejected command gives an empty response."""
 
-__all__ = ["CollectionLayout", "read_layout"]
+__all__ = ["CollectionLayout", "read_collection_layout"]
 
 _OPTION_LABELS = {
     "validator": "a validator",
@@ -26,7 +26,7 @@ _OPTION_LABELS = {
     "collation": "a collation",
     "viewOn": "a view",
 }
-_DEPENDENT_OPTIONS = ("size", "max", "validationLevel", "validationAction", "pipeline")
+_OPTIONS_OMITTED_FROM_DESCRIPTION = ("size", "max", "validationLevel", "validationAction", "pipeline")
 """Collection options that are omitted when a collection is described, because they only refine another option. For
 example, ``validationLevel`` refines ``validator``."""
 
@@ -35,19 +35,19 @@ example, ``validationLevel`` refines ``validator``."""
 class CollectionLayout:
     """A collection's options, indexes and sharding. Shown in reports, and in the warning about what a drop loses.
 
-    ``indexes`` names all indexes except the one on ``_id``. ``placement`` describes the sharding, and is empty unless
+    ``indexes`` names all indexes except the one on ``_id``. ``sharding_description`` describes the sharding, and is empty unless
     the server is a router (mongos).
     """
 
     options: Document = field(default_factory=dict)
     indexes: tuple[str, ...] = ()
-    placement: str = ""
-    has_default_placement: bool = True
+    sharding_description: str = ""
+    has_default_sharding: bool = True
 
     @property
     def is_default(self) -> bool:
         """Whether the collection has the default layout, so that dropping and reloading it loses nothing."""
-        return not self.options and not self.indexes and self.has_default_placement
+        return not self.options and not self.indexes and self.has_default_sharding
 
     @property
     def size_limit_text(self) -> str:
@@ -58,10 +58,10 @@ class CollectionLayout:
         return f"{cap} and {format_count(int(self.options['max']), 'record')}" if self.options.get("max") else cap
 
     def __str__(self) -> str:
-        parts = [self.placement, self.size_limit_text]
+        parts = [self.sharding_description, self.size_limit_text]
         if self.indexes:
             parts.append(f"{'index' if len(self.indexes) == 1 else 'indexes'} {', '.join(self.indexes)}")
-        named = (name for name in self.options if name not in ("capped", *_DEPENDENT_OPTIONS))
+        named = (name for name in self.options if name not in ("capped", *_OPTIONS_OMITTED_FROM_DESCRIPTION))
         parts += [_OPTION_LABELS.get(name, f"the option {name}") for name in named]
         return printable("; ".join(filter(None, parts)), 300)
 
@@ -69,28 +69,28 @@ class CollectionLayout:
 class _ShardPlacement(NamedTuple):
     """How a collection is distributed over shards."""
 
-    text: str = ""
+    description: str = ""
     is_default: bool = True
     is_sharded: bool = False
 
 
-async def read_layout(run_command: RunCommand, database: str, table: str) -> CollectionLayout:
+async def read_collection_layout(run_command: RunCommand, database: str, table: str) -> CollectionLayout:
     """Read a collection's layout, as far as the user's privileges allow. A missing collection has the default
     layout."""
     listed = await run_command(database, {"listCollections": 1, "filter": {"name": table}})
-    collections = first_batch(listed)
+    collections = first_cursor_batch(listed)
     if listed and not collections:
         return CollectionLayout()
     placement = _ShardPlacement()
-    if is_router(await run_command("admin", {"isMaster": 1})):
+    if is_mongos(await run_command("admin", {"isMaster": 1})):
         placement = await _describe_sharding(run_command, database, table)
-    indexes = first_batch(await run_command(database, {"listIndexes": table}))
+    indexes = first_cursor_batch(await run_command(database, {"listIndexes": table}))
     id_indexes = [{"_id": 1}, {"_id": "hashed"}] if placement.is_sharded else [{"_id": 1}]
     return CollectionLayout(
         options=collections[0].get("options", {}) if collections else {},
         indexes=tuple(index["name"] for index in indexes if dict(index["key"]) not in id_indexes),
-        placement=placement.text,
-        has_default_placement=placement.is_default,
+        sharding_description=placement.description,
+        has_default_sharding=placement.is_default,
     )
 
 
@@ -98,7 +98,7 @@ async def _describe_sharding(run_command: RunCommand, database: str, table: str)
     """Describe how a collection is sharded. The shard key is omitted if the user may not read it, as with the role
     ``readWrite``."""
     statistics = await run_command(database, {"collStats": table})
-    entries = first_batch(
+    entries = first_cursor_batch(
         await run_command("config", {"find": "collections", "filter": {"_id": f"{database}.{table}"}})
     )
     entry = entries[0] if entries else {}

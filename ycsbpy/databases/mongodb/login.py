@@ -19,12 +19,12 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.mongodb.connector import Document
 
-__all__ = ["MECHANISMS", "Credentials", "handshake", "log_in"]
+__all__ = ["SCRAM_MECHANISMS", "Credentials", "handshake", "log_in"]
 
-MECHANISMS = _SHA_256, _SHA_1 = "SCRAM-SHA-256", "SCRAM-SHA-1"
+SCRAM_MECHANISMS = _SHA_256, _SHA_1 = "SCRAM-SHA-256", "SCRAM-SHA-1"
 _OP_MSG = 2013
-_AUTHENTICATION_FAILED = 18
-_HEADER = struct.Struct("<iiiiIB")
+_AUTHENTICATION_FAILED_CODE = 18
+_OP_MSG_HEADER = struct.Struct("<iiiiIB")
 """The ``OP_MSG`` header: messageLength, requestID, responseTo, opCode, flagBits, and the first section's kind."""
 
 
@@ -87,12 +87,12 @@ async def _run_scram_exchange(wire: Wire, user: Credentials, scram: Any) -> None
 
 async def _run_command(wire: Wire, database: str, command: Document) -> Document:
     body = bson.encode({**command, "$db": database})
-    await wire.send(_HEADER.pack(_HEADER.size + len(body), 1, 0, _OP_MSG, 0, 0) + body)
-    length, _, *rest = _HEADER.unpack(await wire.receive(_HEADER.size))
+    await wire.send(_OP_MSG_HEADER.pack(_OP_MSG_HEADER.size + len(body), 1, 0, _OP_MSG, 0, 0) + body)
+    length, _, *rest = _OP_MSG_HEADER.unpack(await wire.receive(_OP_MSG_HEADER.size))
     if rest != [1, _OP_MSG, 0, 0]:
         raise ConnectionError("it speaks another protocol")
-    response: Document = bson.decode(await wire.receive(length - _HEADER.size))
-    if response.get("code") == _AUTHENTICATION_FAILED:
+    response: Document = bson.decode(await wire.receive(length - _OP_MSG_HEADER.size))
+    if response.get("code") == _AUTHENTICATION_FAILED_CODE:
         raise PermissionError(response.get("errmsg"))
     if not response.get("ok"):
         raise ConnectionError(response.get("errmsg", "it refuses the login"))

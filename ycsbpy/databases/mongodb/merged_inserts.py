@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 __all__ = ["InsertBuffer", "MergedInsert"]
 
-_MAX_BYTES, _MAX_DOCUMENTS = 8 * 2**20, 50_000
+_MAX_BUFFERED_BYTES, _MAX_BUFFERED_DOCUMENTS = 8 * 2**20, 50_000
 """The limits for buffered inserts: half of MongoDB's limits for one command."""
 
 
@@ -29,7 +29,7 @@ class MergedInsert:
     """
 
     first_command: Command
-    line: tuple[str, int]
+    source_location: tuple[str, int]
     documents: list[RawBSONDocument] = field(default_factory=list)
 
     @property
@@ -48,7 +48,7 @@ class InsertBuffer:
         self._inserts: dict[object, MergedInsert] = {}
         self._bytes = self._count = 0
 
-    def add(self, command: Command, line: tuple[str, int]) -> bool:
+    def add(self, command: Command, source_location: tuple[str, int]) -> bool:
         """Buffer an insert, and return whether it was accepted.
 
         Other commands, invalid inserts, inserts with options, and inserts that would overflow the buffer are declined.
@@ -63,10 +63,12 @@ class InsertBuffer:
         except (BSONError, OverflowError, TypeError, ValueError):
             return False
         size, count = self._bytes + sum(map(len, encoded)), self._count + len(encoded)
-        if len(encoded) < len(documents) or size > _MAX_BYTES or count > _MAX_DOCUMENTS:
+        if len(encoded) < len(documents) or size > _MAX_BUFFERED_BYTES or count > _MAX_BUFFERED_DOCUMENTS:
             return False
         self._bytes, self._count = size, count
-        insert = self._inserts.setdefault((command.database, collection, line), MergedInsert(command, line))
+        insert = self._inserts.setdefault(
+            (command.database, collection, source_location), MergedInsert(command, source_location)
+        )
         insert.documents.extend(RawBSONDocument(one) for one in encoded)
         return True
 

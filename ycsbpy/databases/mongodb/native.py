@@ -24,7 +24,7 @@ from ycsbpy.databases.mongodb.connector import (
     classify_server_error,
     short_error_message,
 )
-from ycsbpy.databases.mongodb.login import MECHANISMS, Credentials, handshake, log_in
+from ycsbpy.databases.mongodb.login import SCRAM_MECHANISMS, Credentials, handshake, log_in
 from ycsbpy.drivers.engine_adapter import NeedsPythonError, RecordConstraints
 from ycsbpy.drivers.leader_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import field_names
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.databases import DatabaseLocator
     from ycsbpy.drivers.engine_adapter import EngineRequirements
 
-__all__ = ["MongoAdapter", "is_plain_name"]
+__all__ = ["MongoAdapter", "is_plain_field_name"]
 
 _SUPPORTED_URL_OPTION_PATTERN = re.compile(
     "appName|authSource|connectTimeoutMS|directConnection|fsync|heartbeatFrequencyMS|journal|localThresholdMS"
@@ -53,11 +53,15 @@ _SUPPORTED_URL_OPTION_PATTERN = re.compile(
     re.IGNORECASE,
 )
 """Matches the names of the MongoDB URL options with which the native engine can be used, whatever their value."""
-_SUPPORTED_OPTION_VALUES = {"authmechanism": MECHANISMS, "readpreference": ("primary",), "loadbalanced": ("false",)}
+_SUPPORTED_OPTION_VALUES = {
+    "authmechanism": SCRAM_MECHANISMS,
+    "readpreference": ("primary",),
+    "loadbalanced": ("false",),
+}
 _WIRE_VERSION_OF_4_2 = 8
 
 
-def is_plain_name(field: str) -> bool:
+def is_plain_field_name(field: str) -> bool:
     """Return whether a field name has no special meaning in MongoDB."""
     return field != "_id" and "." not in field and not field.startswith("$")
 
@@ -90,7 +94,7 @@ class MongoAdapter(ServerAdapter):
         return super().unsupported_reason(work)
 
     def record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_plain_name)
+        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_plain_field_name)
 
     async def prepare(self) -> None:
         url = self._config.text("mongodb.url")
@@ -105,7 +109,7 @@ class MongoAdapter(ServerAdapter):
             self._user = Credentials(
                 options["username"], options["password"], database, options.get("authmechanism", "")
             )
-        if (pymongo_context := self._connector.pymongo_tls()) is not None:
+        if (pymongo_context := self._connector.pymongo_tls_context()) is not None:
             self._tls = self._tls_context(pymongo_context, options)
 
     def _tls_context(self, pymongo_context: SSLContext, options: Mapping[str, Any]) -> TlsContext:
@@ -142,7 +146,7 @@ class MongoAdapter(ServerAdapter):
         session = {"id": Binary.from_uuid(uuid4())} if "logicalSessionTimeoutMinutes" in hello else None
         wire.cancel_call = partial(self._cancel_call, session)
         options = (reading, writing, {"lsid": session} if session else {})
-        return self.table, self._databases.database_of(self.table).name, *map(_encode_elements, options)
+        return self.table, self._databases.database_of(self.table).name, *map(_encode_bson_elements, options)
 
     def _cancel_call(self, session: Document | None, old_socket: socket.socket | None) -> None:
         if old_socket is not None:
@@ -179,10 +183,10 @@ class MongoAdapter(ServerAdapter):
         result = classify_server_error(error)
         return result._replace(outcome=Outcome.UNKNOWN) if kind == "concern" else result
 
-    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         raise ValueError(f"the codec has no question about {topic}")
 
 
-def _encode_elements(document: Document) -> bytes:
+def _encode_bson_elements(document: Document) -> bytes:
     """Encode a document as BSON elements, without the length prefix and the terminator."""
     return bson.encode(document)[4:-1]

@@ -53,13 +53,13 @@ _CURSOR_ADVICE, _TRANSACTION_ADVICE = (
     "each response already contains all documents of its cursor",
     "write transaction=True instead",
 )
-_REFUSED_COMMANDS = {
+_ADVICE_BY_FORBIDDEN_COMMAND = {
     **dict.fromkeys(("getMore", "killCursors"), _CURSOR_ADVICE),
     **dict.fromkeys(("commitTransaction", "abortTransaction"), _TRANSACTION_ADVICE),
     **dict.fromkeys(("authenticate", "saslStart", "logout"), "later operations get the same connection"),
     "bulkWrite": "write insert, update or delete, which take several statements too",
 }
-_REFUSED_FIELDS = {
+_ADVICE_BY_FORBIDDEN_FIELD = {
     **dict.fromkeys(("lsid", "txnNumber", "startTransaction", "autocommit"), _TRANSACTION_ADVICE),
     "tailable": "its cursor would never end",
     "$readPreference": "write readPreference in mongodb.url",
@@ -127,9 +127,9 @@ class Command(NamedTuple):
         """Whether the command may write many documents. If it fails midway, the server does not report how many it
         changed."""
         if self.name == "update":
-            return any(statement.get("multi") for statement in _documents_in(self.document, "updates"))
+            return any(statement.get("multi") for statement in _documents_in_field(self.document, "updates"))
         if self.name == "delete":
-            return any(not statement.get("limit") for statement in _documents_in(self.document, "deletes"))
+            return any(not statement.get("limit") for statement in _documents_in_field(self.document, "deletes"))
         return self.name == "aggregate" or self.effect is CommandEffect.UNKNOWN
 
     @property
@@ -137,9 +137,9 @@ class Command(NamedTuple):
         """The command's label in reports, such as ``find account by _id``. The label contains no values."""
         document, subject = self.document, self.document[self.name]
         text = f"{self.name} {subject}" if isinstance(subject, str) else self.name
-        if stages := [str(name) for stage in _documents_in(document, "pipeline") for name in stage]:
+        if stages := [str(name) for stage in _documents_in_field(document, "pipeline") for name in stage]:
             return f"{text}: {', '.join(stages)}"
-        statements = _documents_in(document, "updates") or _documents_in(document, "deletes")
+        statements = _documents_in_field(document, "updates") or _documents_in_field(document, "deletes")
         condition = statements[0].get("q") if statements else document.get("filter") or document.get("query")
         return f"{text} by {', '.join(map(str, condition))}" if condition and isinstance(condition, Mapping) else text
 
@@ -153,17 +153,17 @@ def parse_command(args: Sequence[object]) -> Command:
     name = next(iter(document), "")
     if not name or not isinstance(database, str):
         raise UsageError("db.command: the document must begin with the command, and $db must be a name")
-    if name in _REFUSED_COMMANDS:
-        raise UsageError(f"db.command cannot send {name}: {_REFUSED_COMMANDS[name]}")
-    for field in document.keys() & _REFUSED_FIELDS.keys():
-        raise UsageError(f"db.command cannot send {printable(field)}: {_REFUSED_FIELDS[field]}")
+    if name in _ADVICE_BY_FORBIDDEN_COMMAND:
+        raise UsageError(f"db.command cannot send {name}: {_ADVICE_BY_FORBIDDEN_COMMAND[name]}")
+    for field in document.keys() & _ADVICE_BY_FORBIDDEN_FIELD.keys():
+        raise UsageError(f"db.command cannot send {printable(field)}: {_ADVICE_BY_FORBIDDEN_FIELD[field]}")
     if isinstance(concern := document.get("writeConcern"), Mapping) and concern.get("w") == 0:
         raise UsageError("db.command: with w=0, writes are not acknowledged; use w=1")
     effect = _EFFECT_BY_COMMAND.get(name, CommandEffect.UNKNOWN)
     if name == "aggregate":
         if not document.get("explain"):
             document.setdefault("cursor", {})
-        stages = {key for stage in _documents_in(document, "pipeline") for key in stage}
+        stages = {key for stage in _documents_in_field(document, "pipeline") for key in stage}
         if "$changeStream" in stages:
             raise UsageError("db.command cannot send $changeStream: its cursor would never end")
         if stages & {"$out", "$merge"}:
@@ -171,7 +171,7 @@ def parse_command(args: Sequence[object]) -> Command:
     return Command(name, document, database, effect)
 
 
-def _documents_in(document: Document, field: str) -> list[Mapping[str, Any]]:
+def _documents_in_field(document: Document, field: str) -> list[Mapping[str, Any]]:
     """Return the documents in a list field. Other values are skipped, and left for the server to reject."""
     parts = document.get(field)
     return [part for part in parts if isinstance(part, Mapping)] if isinstance(parts, list | tuple) else []

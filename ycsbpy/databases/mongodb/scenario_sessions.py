@@ -61,7 +61,7 @@ __all__ = ["MongoSessions", "SharedSessionState"]
 _MAX_RESULT_BYTES = 64 * 2**20
 """The maximum BSON size of a result. The decoded Python objects need several times as much memory."""
 _ABORT_TIMEOUT_S = 1.0
-_COMMIT = Command("commitTransaction", {"commitTransaction": 1}, "", CommandEffect.WRITES)
+_COMMIT_COMMAND = Command("commitTransaction", {"commitTransaction": 1}, "", CommandEffect.WRITES)
 
 
 class SharedSessionState:
@@ -88,7 +88,7 @@ class SharedSessionState:
 class MongoSessions(SessionFactory):
     def __init__(self, shared: SharedSessionState, table_database: TableDatabase) -> None:
         self.shared, self._table_database = shared, table_database
-        self.database = table_database.for_workload
+        self.database = table_database.workload_handle
         self.calls, self.seconds = shared.measured_calls, shared.measured_calls.timeout_s
         self.statements = StatementTally()
         self.only_reads, self.resumes_load = False, shared.resumes_load
@@ -104,7 +104,7 @@ class MongoSessions(SessionFactory):
     def unmeasured(self, *, only_reads: bool) -> Self:
         other = self.for_operation_kind(0)
         other.calls, other.seconds = self.shared.unmeasured_calls, self.shared.unmeasured_calls.timeout_s
-        other.database, other.only_reads = self._table_database.on_primary, only_reads
+        other.database, other.only_reads = self._table_database.primary_handle, only_reads
         other.resumes_load = False
         return other
 
@@ -140,12 +140,12 @@ class _MongoSession(Session):
         if self._sessions.only_reads and command.effect is CommandEffect.WRITES:
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if command.name == "renameCollection":
-            _check_rename(command.document, self._sessions.database.name)
+            _reject_cross_database_rename(command.document, self._sessions.database.name)
         if self._insert_buffer is None:
             return self._execute(command)
         caller = sys._getframe(2)  # noqa: SLF001  an error comes when the caller has long returned
         if self._insert_buffer.add(command, (caller.f_code.co_filename, caller.f_lineno)):
-            return _immediate_response({"n": len(command.document["documents"]), "ok": 1.0})
+            return _as_awaitable({"n": len(command.document["documents"]), "ok": 1.0})
         return self._flush_and_execute(command)
 
     def merge_inserts(self) -> None:
@@ -158,7 +158,7 @@ class _MongoSession(Session):
                 try:
                     await self._execute(insert.command)
                 except StatementError as error:
-                    error.line = insert.line
+                    error.line = insert.source_location
                     raise
 
     async def _flush_and_execute(self, command: Command) -> Document:
@@ -167,10 +167,10 @@ class _MongoSession(Session):
 
     def _execute(self, command: Command) -> Awaitable[Document]:
         if self._sessions.resumes_load and command.name == "insert" and (ids := _document_ids(command)):
-            return self._insert_missing(command, ids)
+            return self._insert_missing_documents(command, ids)
         return self._send(command)
 
-    async def _insert_missing(self, command: Command, ids: list[object]) -> Document:
+    async def _insert_missing_documents(self, command: Command, ids: list[object]) -> Document:
         """Insert only the documents that do not exist yet.
 
         A resumed load repeats some records, and a duplicate key would abort a transaction.
@@ -194,7 +194,7 @@ class _MongoSession(Session):
     async def _send(self, command: Command) -> Document:
         may_commit = command.effect is not CommandEffect.READS and not self.is_transaction
         response: Document = await self._send_and_record_stats(
-            command, LOST_WRITE_OUTCOME if may_commit else LOST_READ_OUTCOME, self._round_trip
+            command, LOST_WRITE_OUTCOME if may_commit else LOST_READ_OUTCOME, self._run_command_on_session
         )
         self._has_committed |= may_commit
         return response
@@ -220,11 +220,11 @@ class _MongoSession(Session):
         finally:
             counts.record_call(monotonic_ns() - began_ns, has_failed)
 
-    async def _round_trip(
+    async def _run_command_on_session(
         self, session: AsyncClientSession, command: Command, counts: StatementCounter
     ) -> Document | StatementError:
         try:
-            database, document = self._database_of(command), self._with_concerns(command)
+            database, document = self._database_of(command), self._with_read_write_concerns(command)
             may_use_secondary = command.effect is CommandEffect.READS and not self.is_transaction
             read_preference = database.read_preference if may_use_secondary else ReadPreference.PRIMARY
             if command.has_cursor:
@@ -256,7 +256,7 @@ class _MongoSession(Session):
             return usual
         return usual.client.get_database(command.database, read_preference=usual.read_preference)
 
-    def _with_concerns(self, command: Command) -> Document:
+    def _with_read_write_concerns(self, command: Command) -> Document:
         """Return the command document with the URL's read and write concerns as defaults.
 
         Nothing is added in a transaction, where concerns apply to the whole transaction.
@@ -321,7 +321,7 @@ class _MongoTransaction(_MongoSession):
         self.has_ended = True
         if self._pinned.session is not None:
             await self._send_and_record_stats(
-                _COMMIT, LOST_WRITE_OUTCOME if self._has_written else LOST_READ_OUTCOME, self._commit
+                _COMMIT_COMMAND, LOST_WRITE_OUTCOME if self._has_written else LOST_READ_OUTCOME, self._commit
             )
         if self._has_written:
             self._outer.note_commit()
@@ -424,7 +424,7 @@ async def _drain_cursor(
     return {"cursor": {"firstBatch": documents, "id": 0}, "ok": 1.0}
 
 
-async def _immediate_response(response: Document) -> Document:
+async def _as_awaitable(response: Document) -> Document:
     return response
 
 
@@ -440,7 +440,7 @@ def _document_ids(insert: Command) -> list[object]:
         return []
 
 
-def _check_rename(rename: Document, database: str) -> None:
+def _reject_cross_database_rename(rename: Document, database: str) -> None:
     """Reject a ``renameCollection`` that moves a collection from another database to one of the scenario's table names.
 
     The move gives the collection a new UUID. ycsbpy would then assume that the scenario created it, and a later drop

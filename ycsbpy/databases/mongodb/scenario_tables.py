@@ -14,9 +14,9 @@ from pymongo.errors import InvalidName
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
-from ycsbpy.databases.mongodb.databases import METADATA_COLLECTION, first_batch
+from ycsbpy.databases.mongodb.databases import METADATA_COLLECTION, first_cursor_batch
 from ycsbpy.databases.mongodb.idempotence import is_idempotent
-from ycsbpy.databases.mongodb.write_concern import is_router
+from ycsbpy.databases.mongodb.write_concern import is_mongos
 from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.scenario_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
@@ -34,14 +34,14 @@ if TYPE_CHECKING:
 __all__ = ["MongoTables"]
 
 _VIEW_IDENTITY_PREFIX = "view "
-_BUCKETS_PREFIX = "system.buckets."
+_TIME_SERIES_BUCKETS_PREFIX = "system.buckets."
 
 
 class MongoTables(ScenarioTableManager):
     word_for_table = "collection"
 
     def __init__(self, catalog: MongoCatalog, table_database: TableDatabase) -> None:
-        self._catalog, self._database = catalog, table_database.on_primary
+        self._catalog, self._database = catalog, table_database.primary_handle
 
     async def identities(self, names: Sequence[str]) -> dict[str, str]:
         """Return the UUID of each existing collection.
@@ -50,10 +50,10 @@ class MongoTables(ScenarioTableManager):
         """
         listed = await self._list_by_name([self._collection(name).name for name in names])
         buckets = await self._list_by_name(
-            [_BUCKETS_PREFIX + name for name, found in listed.items() if not _uuid_of(found)]
+            [_TIME_SERIES_BUCKETS_PREFIX + name for name, found in listed.items() if not _uuid_of(found)]
         )
         return {
-            name: _collection_identity(listed[name], buckets.get(_BUCKETS_PREFIX + name, {}))
+            name: _collection_identity(listed[name], buckets.get(_TIME_SERIES_BUCKETS_PREFIX + name, {}))
             for name in names
             if name in listed
         }
@@ -134,7 +134,7 @@ class MongoTables(ScenarioTableManager):
         return {found["name"]: found for found in await self._catalog.run_in_session(list_all)}
 
     async def is_sharded(self) -> bool:
-        return is_router(await self._catalog.run_in_session(partial(self._database.command, {"hello": 1})))
+        return is_mongos(await self._catalog.run_in_session(partial(self._database.command, {"hello": 1})))
 
     async def idempotency_predicate(self) -> Callable[[Any], bool]:
         listing = {
@@ -143,7 +143,7 @@ class MongoTables(ScenarioTableManager):
             "nameOnly": True,
             "authorizedCollections": True,
         }
-        time_series = first_batch(await self._catalog.run_in_session(partial(self._database.command, listing)))
+        time_series = first_cursor_batch(await self._catalog.run_in_session(partial(self._database.command, listing)))
         return partial(is_idempotent, [found["name"] for found in time_series])
 
     def _collection(self, name: str) -> AsyncCollection[Document]:

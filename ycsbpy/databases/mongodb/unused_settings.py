@@ -80,7 +80,7 @@ def _tls_warnings(config: Config, connector: MongoConnector) -> Iterator[str]:
         if config.boolean("mongodb.tls_skip_verify") or options.keys() & _INSECURE_TLS_OPTIONS:
             yield "mongodb.url: this version of PyMongo does not reveal whether it uses TLS; tls=true makes sure of it"
         return
-    tls = connector.pymongo_tls()
+    tls = connector.pymongo_tls_context()
     if tls is None:
         for name in _INSECURE_TLS_OPTIONS:
             if options.get(name, "").endswith("=true"):

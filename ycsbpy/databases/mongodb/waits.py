@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.measure.server_info import Setup
 
-__all__ = ["current_op_command", "mongodb_sampler"]
+__all__ = ["create_activity_sampler", "current_op_command"]
 
 _SAMPLE_INTERVAL_S = 0.4
 
@@ -26,7 +26,7 @@ _COMMAND_BY_OP = {"update": "update", "remove": "delete", "insert": "insert"}
 contain the command name itself."""
 
 
-def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> ActivitySampler:
+def create_activity_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> ActivitySampler:
     """Create a sampler that polls ``$currentOp`` to see what the benchmark's operations are waiting for.
 
     Polling takes no session away from the benchmark's clients. PyMongo opens an extra socket if necessary.
@@ -35,7 +35,7 @@ def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> 
     waits_for_replicas = setup is None or setup.copies != 1
 
     async def poll() -> ActivitySample:
-        seen = _parse_sample(await client.admin.command(command), waits_for_replicas=waits_for_replicas)
+        seen = _parse_current_op_response(await client.admin.command(command), waits_for_replicas=waits_for_replicas)
         if client.read_preference.mode != Primary().mode:
             seen += await _sample_secondaries(client, command)
         return ActivitySample(seen)
@@ -51,8 +51,10 @@ async def _sample_secondaries(client: AsyncMongoClient[Document], command: Docum
     secondaries = sum(member.server_type_name == "RSSecondary" for member in members)
     if not secondaries or not client.topology_description.replica_set_name:
         return []
-    seen = _parse_sample(await client.admin.command(command, read_preference=preference), waits_for_replicas=True)
-    return [each._replace(sessions=each.sessions * secondaries) for each in seen]
+    seen = _parse_current_op_response(
+        await client.admin.command(command, read_preference=preference), waits_for_replicas=True
+    )
+    return [each._replace(session_count=each.session_count * secondaries) for each in seen]
 
 
 def current_op_command(application: str) -> Document:
@@ -90,7 +92,7 @@ def _field_names_expression(document: object) -> Document:
     return {"$map": {"input": fields, "in": "$$this.k"}}
 
 
-def _parse_sample(response: Document, *, waits_for_replicas: bool) -> list[SessionGroup]:
+def _parse_current_op_response(response: Document, *, waits_for_replicas: bool) -> list[SessionGroup]:
     """Parse the response to ``current_op_command`` into session counts by activity."""
     seen = []
     for group in response["cursor"]["firstBatch"]:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     RunAdminCommand = Callable[[Document], Awaitable[Document]]
     """A function that runs a command in ``admin`` on the primary. A rejected command gives an empty response."""
 
-__all__ = ["detect_durability", "is_router"]
+__all__ = ["detect_durability", "is_mongos"]
 
 _MAJORITY_JOURNAL_SETTING = "writeConcernMajorityJournalDefault"
 _WIRE_VERSION_OF_7_0, _WIRE_VERSION_OF_8_0 = 21, 25
@@ -32,7 +32,7 @@ _REPLICATED_STORAGE_DOMAINS = (".docdb.amazonaws.com", ".cosmos.azure.com")
 """The domains of DocumentDB and Cosmos DB, whose storage replicates every write regardless of its write concern."""
 
 
-def is_router(hello: Document) -> bool:
+def is_mongos(hello: Document) -> bool:
     """Return whether an ``isMaster`` response comes from a router (mongos)."""
     return hello.get("msg") == "isdbgrid"
 
@@ -40,7 +40,7 @@ def is_router(hello: Document) -> bool:
 async def detect_durability(run_command: RunAdminCommand, hello: Document, concern: Document, database: str) -> Setup:
     """Determine whether a write with this write concern waits for a disk sync, and for how many replicas. Anything that
     the server does not report stays unknown."""
-    if "setName" not in hello and not is_router(hello):
+    if "setName" not in hello and not is_mongos(hello):
         return Setup(
             _standalone_waits_for_sync(hello, concern),
             copies=1,
@@ -52,10 +52,10 @@ async def detect_durability(run_command: RunAdminCommand, hello: Document, conce
     ):
         return Setup()
     if "w" not in concern:
-        concern = {**await _default_concern(run_command), **concern}
+        concern = {**await _fetch_default_write_concern(run_command), **concern}
     if "w" not in concern:
         return Setup(concern.get("j") or None, write_settings=_as_url_options(concern))
-    config = {} if is_router(hello) else (await run_command({"replSetGetConfig": 1})).get("config", {})
+    config = {} if is_mongos(hello) else (await run_command({"replSetGetConfig": 1})).get("config", {})
     members = config.get("members", ())
     with_data = [member for member in members if not member.get("arbiterOnly")]
     setup = Setup(_requests_journal_sync(concern), replicas=len(with_data), write_settings=_as_url_options(concern))
@@ -106,7 +106,7 @@ def _majority_durability(setup: Setup, concern: Document, config: Document) -> S
     return replace(setup, syncs=always_syncs or setup.syncs, copies=copies, write_settings=settings)
 
 
-async def _default_concern(run_command: RunAdminCommand) -> Document:
+async def _fetch_default_write_concern(run_command: RunAdminCommand) -> Document:
     """Fetch the server's default write concern. The result is empty if the server does not report one."""
     response = await run_command({"getDefaultRWConcern": 1})
     implied = {"w": 1} if "defaultWriteConcernSource" in response else {}  # since 5.0, no other setting has a default

@@ -73,7 +73,7 @@ class MysqlAbandonedCall(AbandonedCall):
     ``connect`` opens the connection that sends the ``KILL``, and returns it with its session identity.
     """
 
-    advice = "find them with SHOW PROCESSLIST, and end them with KILL"
+    manual_kill_advice = "find them with SHOW PROCESSLIST, and end them with KILL"
 
     def __init__(
         self,
@@ -112,7 +112,7 @@ class MysqlAbandonedCall(AbandonedCall):
             return True
         for seconds in KILL_POLL_DELAYS_S:
             try:
-                await connection.command(f"KILL CONNECTION {session.connection_id}")
+                await connection.execute_unprepared(f"KILL CONNECTION {session.connection_id}")
             except MySQLError as error:
                 if error.args[0] == ER.NO_SUCH_THREAD:
                     return True

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from asyncmy.connection import Connection
 
 from ycsbpy.databases.common.keepalive import enable_keepalive
-from ycsbpy.databases.mysql.session_setup import IN_TRANSACTION
+from ycsbpy.databases.mysql.session_setup import IN_TRANSACTION_FLAG
 from ycsbpy.databases.sql.dialect import STATEMENT_CACHE_SIZE, SqlConnection
 
 if TYPE_CHECKING:
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mysql.cancel import SessionIdentity
 
-__all__ = ["LibraryConnection", "MysqlConnection", "int_or_zero", "query_text_rows"]
+__all__ = ["AsyncmyConnection", "MysqlConnection", "int_or_zero", "query_text_rows"]
 
 
 def _transport_of(library: Connection) -> Any:
@@ -23,7 +23,7 @@ def _transport_of(library: Connection) -> Any:
     return getattr(library, "_transport", None)
 
 
-class LibraryConnection(Connection):
+class AsyncmyConnection(Connection):
     def close(self) -> None:
         """Close the socket at once, without a TLS shutdown, which might outlast the event loop. asyncmy calls this
         after a failed login."""
@@ -42,7 +42,7 @@ class MysqlConnection(SqlConnection):
             enable_keepalive(self._transport.get_extra_info("socket"))
         self._statements: dict[str, Any] = {}
 
-    async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
+    async def fetch_rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
         statement = self._statements.get(sql) or await self._prepare(sql)
         result = await statement.execute(parameters)
         self.check_committed()
@@ -55,9 +55,9 @@ class MysqlConnection(SqlConnection):
         return result.affected_rows  # type: ignore[no-any-return]
 
     def is_in_transaction(self) -> bool:
-        return bool(self.library.server_status & IN_TRANSACTION)
+        return bool(self.library.server_status & IN_TRANSACTION_FLAG)
 
-    async def command(self, sql: str) -> None:
+    async def execute_unprepared(self, sql: str) -> None:
         await self.library.query(sql)  # a cursor would print the server's notes, which TiDB has for each ANALYZE
 
     async def query(self, sql: str) -> Sequence[Sequence[Any]]:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["fetch_variables", "read_mysql_stats"]
 
-_COUNTERS: CounterMapping = {
+_COUNTER_BY_STATUS_VARIABLE: CounterMapping = {
     "Uptime": ("uptime_s", 1),
     **{f"Com_{name}": ("requests", 1) for name in ("select", "insert", "replace", "update", "delete")},
     "Innodb_buffer_pool_read_requests": ("pages", 1),
@@ -47,46 +47,57 @@ _FILE_IO_QUERY = (
     "WHERE event_name LIKE 'wait/io/file/innodb/%' AND sum_timer_wait > 0"
 )
 _CACHE_SIZE_VARIABLE = "innodb_buffer_pool_size"
-_SIZE_VARIABLES = (_CACHE_SIZE_VARIABLE, "innodb_log_file_size", "innodb_redo_log_capacity")
-_REPORTED_SETTINGS = (*_SIZE_VARIABLES, "innodb_flush_method", "innodb_doublewrite", "log_bin")
-_VARIABLES = (*_REPORTED_SETTINGS, *mysql_writes.VARIABLES, "performance_schema", "hostname", "port", "version")
-_STATUS_VARIABLES = (*_COUNTERS, *mysql_writes.STATUS_VARIABLES)
+_BYTE_SIZE_VARIABLES = (_CACHE_SIZE_VARIABLE, "innodb_log_file_size", "innodb_redo_log_capacity")
+_REPORTED_SETTINGS = (*_BYTE_SIZE_VARIABLES, "innodb_flush_method", "innodb_doublewrite", "log_bin")
+_SYSTEM_VARIABLES_TO_FETCH = (
+    *_REPORTED_SETTINGS,
+    *mysql_writes.DURABILITY_VARIABLES,
+    "performance_schema",
+    "hostname",
+    "port",
+    "version",
+)
+_STATUS_VARIABLES = (*_COUNTER_BY_STATUS_VARIABLE, *mysql_writes.STATUS_VARIABLES)
 
 
 async def read_mysql_stats(query: Query, address: str, engine: str) -> ServerReading:
     """Read the server's settings and counters. ``engine`` is the table's storage engine, or empty if unknown."""
     variables, status = (
-        await fetch_variables(query, "VARIABLES", _VARIABLES),
+        await fetch_variables(query, "VARIABLES", _SYSTEM_VARIABLES_TO_FETCH),
         await fetch_variables(query, "GLOBAL STATUS", _STATUS_VARIABLES),
     )
     identity = f"{variables.get('hostname')}:{variables.get('port')}"
-    counters = translate_counters(_COUNTERS, {"Uptime": status.get("Uptime")})
+    counters = translate_counters(_COUNTER_BY_STATUS_VARIABLE, {"Uptime": status.get("Uptime")})
     if not variables or "Innodb_buffer_pool_reads" not in status:  # a proxy, or another kind of server
         return ServerReading(
             {address: CounterSample(counters, identity)},
             missing_data_reason=f"{ALL_STATS_LABEL} (only those of InnoDB are known)",
         )
     writes = mysql_writes.DurabilitySettings(engine, variables, status)
-    sizes = {name: format_byte_size(variables.get(name)) for name in _SIZE_VARIABLES}
+    sizes = {name: format_byte_size(variables.get(name)) for name in _BYTE_SIZE_VARIABLES}
     setup = replace(
         writes.configured_durability(), settings=select_settings(_REPORTED_SETTINGS, {**variables, **sizes})
     )
     gap = "the server's counters (only those of InnoDB are known)"
     if engine in ("InnoDB", ""):
         files = await _fetch_file_io_counters(query) if variables.get("performance_schema") == "ON" else {}
-        counters, gap = translate_counters(_COUNTERS, status | files), ""
+        counters, gap = translate_counters(_COUNTER_BY_STATUS_VARIABLE, status | files), ""
         if "deadlocks" not in counters:  # MySQL does not count them, but its only conflicts are deadlocks
             counters["serialization_failures"] = 0.0
         counters["untimed_misses"] = counters.get("misses", 0.0)
-    sample = CounterSample(counters | translate_counters(mysql_writes.COUNTERS, status), identity)
+    sample = CounterSample(counters | translate_counters(mysql_writes.DURABILITY_COUNTERS, status), identity)
     return ServerReading(
-        {address: sample}, setup, gap, cache_setting=_CACHE_SIZE_VARIABLE, confirm_durability=writes.confirm_durability
+        {address: sample},
+        setup,
+        gap,
+        cache_size_setting=_CACHE_SIZE_VARIABLE,
+        confirm_durability=writes.confirm_durability,
     )
 
 
-async def fetch_variables(query: Query, what: str, names: Iterable[str]) -> dict[str, str]:
+async def fetch_variables(query: Query, show_target: str, names: Iterable[str]) -> dict[str, str]:
     listed = ", ".join(f"'{name}'" for name in names)
-    return {name: value for name, value, *_ in await query(f"SHOW {what} WHERE Variable_name IN ({listed})")}
+    return {name: value for name, value, *_ in await query(f"SHOW {show_target} WHERE Variable_name IN ({listed})")}
 
 
 async def _fetch_file_io_counters(query: Query) -> dict[str, str]:

@@ -27,7 +27,7 @@ from ycsbpy.databases.mysql.cancel import (
     SessionIdentity,
     parse_session_identity,
 )
-from ycsbpy.databases.mysql.connection import LibraryConnection, MysqlConnection, int_or_zero, query_text_rows
+from ycsbpy.databases.mysql.connection import AsyncmyConnection, MysqlConnection, int_or_zero, query_text_rows
 from ycsbpy.databases.mysql.counters import read_mysql_stats
 from ycsbpy.databases.mysql.login import explain_login_error, log_in
 from ycsbpy.databases.mysql.session_setup import (
@@ -41,15 +41,15 @@ from ycsbpy.databases.mysql.table_design import parse_table_features
 from ycsbpy.databases.mysql.variables import session_variables, set_and_verify_variable
 from ycsbpy.databases.mysql.waits import mysql_sampler
 from ycsbpy.databases.sql.dialect import (
-    NO_TABLE,
-    NOT_ALLOWED,
+    NO_PRIVILEGE_ERROR,
+    NO_TABLE_ERROR,
     Dialect,
     NoTlsError,
     SqlConnection,
     proves_not_applied,
 )
 from ycsbpy.databases.sql.driver import SqlDriver
-from ycsbpy.databases.sql.layout import Column, KeyIndex, TableFeatures
+from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableFeatures
 from ycsbpy.databases.sql.native import SqlAdapter
 from ycsbpy.databases.sql.sampler_connection import SamplerConnection
 from ycsbpy.databases.sql.settings import KEY_COLUMN, Login, login_properties
@@ -76,10 +76,10 @@ if TYPE_CHECKING:
 
 __all__ = ["MysqlDriver"]
 
-_PORT, _TIDB_PORT = 3306, 4000
+_MYSQL_PORT, _TIDB_PORT = 3306, 4000
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
-_ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NOT_ALLOWED)
-_ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, **tidb_errors.ERROR_NAMES}
+_ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NO_PRIVILEGE_ERROR)
+_ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE_ERROR, **tidb_errors.ERROR_NAMES}
 _NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, *tidb_errors.NOT_APPLIED_CODES})
 """Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout, and
 missing or invalid column values."""
@@ -117,13 +117,13 @@ _INNODB_INLINE_VARCHAR_BYTES = 255
 
 
 class _MysqlDialect(Dialect):
-    library = "asyncmy"
+    client_library_name = "asyncmy"
     syntax = MYSQL
     max_parameters = 65535
     analyze_command = "ANALYZE TABLE"
     metadata_column_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
     schema_exists_query = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
-    session_setup = DEFAULT_SESSION_SETUP
+    session_setup_statements = DEFAULT_SESSION_SETUP
     is_tidb = False
     """Whether the server is TiDB. Set by ``detect_server``."""
     identity_query = ""
@@ -133,7 +133,7 @@ class _MysqlDialect(Dialect):
     def __init__(self, config: Config) -> None:
         socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
         is_in_url = is_origin_one_of(config.origin("mysql.port"), Origin.URL, Origin.URL_SCHEME)
-        port = _TIDB_PORT if is_in_url and config.integer("mysql.port") == _TIDB_PORT else _PORT
+        port = _TIDB_PORT if is_in_url and config.integer("mysql.port") == _TIDB_PORT else _MYSQL_PORT
         instances = [parse_host_and_port(config, "tidb.instances", one, port) for one in config.items("tidb.instances")]
         if socket and instances:
             raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
@@ -158,7 +158,7 @@ class _MysqlDialect(Dialect):
 
     async def _log_in(self, host: str, port: int, identity_query: str) -> MysqlConnection:
         login = self.login
-        library = LibraryConnection(  # type: ignore[no-untyped-call]
+        library = AsyncmyConnection(  # type: ignore[no-untyped-call]
             host=host,
             port=port,
             unix_socket=self.socket or None,
@@ -184,9 +184,9 @@ class _MysqlDialect(Dialect):
             raise
         connection = MysqlConnection(library, host, port)
         try:
-            await self._set_up_session(connection, self.session_setup)
+            await self._set_up_session(connection, self.session_setup_statements)
             if set_variables := self.set_variables_sql():
-                await connection.command(set_variables)
+                await connection.execute_unprepared(set_variables)
             if identity_query:
                 await _identify_session(connection, identity_query)
         except BaseException:
@@ -205,7 +205,7 @@ class _MysqlDialect(Dialect):
             if connection.session is not None:
                 self.identity_query = identity_query
         if self.identity_query and not self.is_tidb:  # with a lock, a proxy would stop sharing its sessions
-            self.session_setup = (*self.session_setup, TAG_SESSION_SQL)
+            self.session_setup_statements = (*self.session_setup_statements, TAG_SESSION_SQL)
 
     def cancel_call(self, connection: SqlConnection) -> None:
         assert isinstance(connection, MysqlConnection)
@@ -229,7 +229,7 @@ class _MysqlDialect(Dialect):
     async def _set_up_session(self, connection: MysqlConnection, statements: Sequence[str]) -> None:
         async def status_after(sql: str) -> int:
             try:
-                await connection.command(sql)
+                await connection.execute_unprepared(sql)
             except MySQLError as error:
                 if self.classify_error(error) is None:
                     raise
@@ -244,9 +244,9 @@ class _MysqlDialect(Dialect):
         for state in await query_text_rows(connection, SESSION_STATE_QUERY):
             needed = session_fix_statements(*state)
             await self._set_up_session(connection, needed)
-            self.session_setup = (*DEFAULT_SESSION_SETUP, *needed)
+            self.session_setup_statements = (*DEFAULT_SESSION_SETUP, *needed)
 
-    async def apply_variables(self, connection: SqlConnection) -> str:
+    async def set_session_variables(self, connection: SqlConnection) -> str:
         """Set the user's variables in this session and all later ones. Returns their values for reports."""
         shown = [
             await set_and_verify_variable(connection, variable, is_tidb=self.is_tidb) for variable in self.variables
@@ -256,7 +256,7 @@ class _MysqlDialect(Dialect):
 
     def set_variables_sql(self) -> str:
         is_client_of_run = self.is_run_command and not must_read_leader()
-        assignments = [each.assignment for each in self.variables if is_client_of_run or not each.is_only_for_runs]
+        assignments = [each.assignment_sql for each in self.variables if is_client_of_run or not each.is_only_for_runs]
         return "SET " + ", ".join(assignments) if assignments and self._are_variables_checked else ""
 
     def error_message(self, error: Exception) -> str:
@@ -277,7 +277,7 @@ class _MysqlDialect(Dialect):
             return Result(Outcome.FAILED, error=_FAILOVER_ERRORS[number], detail=detail)
         if sqlstate.startswith("08") or number in _DISCONNECT_ERROR_CODES:
             return None
-        if self.is_tidb and (name := tidb_errors.failure_name(number, message)):
+        if self.is_tidb and (name := tidb_errors.not_applied_error_name(number, message)):
             return Result(Outcome.FAILED, error=name, detail=detail)
         outcome = (
             Outcome.FAILED if proves_not_applied(sqlstate) or number in _NOT_APPLIED_ERROR_CODES else Outcome.UNKNOWN
@@ -289,9 +289,9 @@ class _MysqlDialect(Dialect):
         self.apply_server_info(self._version, {})
         assert isinstance(connection, MysqlConnection)
         connection.server_label = self.server_label_at(connection.host, connection.port)  # the label may now say TiDB
-        return server_name(safe_text(self._version))
+        return product_and_version(safe_text(self._version))
 
-    async def read_limits(self, connection: SqlConnection) -> None:
+    async def fetch_server_limits(self, connection: SqlConnection) -> None:
         self.apply_server_info(
             self._version, {name: value for name, value, *_ in await query_text_rows(connection, _SERVER_LIMITS_QUERY)}
         )
@@ -322,7 +322,7 @@ class _MysqlDialect(Dialect):
     def fold_case(self, table: str) -> str:
         return table.lower() if self._ignores_case else table
 
-    def column_name(self, name: str) -> str:
+    def fold_column_case(self, name: str) -> str:
         return name.lower()
 
     def strip_padding_sql(self, column: str) -> str:
@@ -334,37 +334,37 @@ class _MysqlDialect(Dialect):
     def placeholder(self, number: int) -> str:
         return "?"
 
-    def key_type(self, length: int) -> str:
+    def key_column_type(self, length: int) -> str:
         return f"VARCHAR({length}) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
 
     def upsert_clause(self, keys: Sequence[str], others: Sequence[str]) -> str:
         """Return the upsert clause. REPLACE is not used, because it requires the DELETE privilege."""
         return "ON DUPLICATE KEY UPDATE " + ", ".join(f"{name} = VALUES({name})" for name in others)
 
-    async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
-        rows = await query_text_rows(connection, f"SHOW COLUMNS FROM {self.qualified(table)}")
+    async def fetch_columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
+        rows = await query_text_rows(connection, f"SHOW COLUMNS FROM {self.qualified_name(table)}")
         columns = {}
         for name, kind, nullable, _, default, extra, *_ in rows:
             is_required = nullable == "NO" and default is None and not extra
             columns[name.lower()] = _parse_column_type(kind, is_required=is_required)
         return columns
 
-    async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex:
+    async def fetch_key_index(self, connection: SqlConnection, table: TableName) -> KeyIndexInfo:
         unique: dict[str, list[str]] = {}
         for _, is_not_unique, index, _, column, *_ in await query_text_rows(
-            connection, f"SHOW INDEX FROM {self.qualified(table)}"
+            connection, f"SHOW INDEX FROM {self.qualified_name(table)}"
         ):
             if not int_or_zero(is_not_unique):
                 unique.setdefault(index, []).append(str(column).upper())
-        return KeyIndex(
+        return KeyIndexInfo(
             is_unique=[KEY_COLUMN] in unique.values(), is_primary=unique.get("PRIMARY", [])[:1] == [KEY_COLUMN]
         )
 
     async def fetch_table_features(self, connection: SqlConnection, table: TableName) -> TableFeatures:
-        ((_, definition, *_),) = await query_text_rows(connection, f"SHOW CREATE TABLE {self.qualified(table)}")
+        ((_, definition, *_),) = await query_text_rows(connection, f"SHOW CREATE TABLE {self.qualified_name(table)}")
         design = parse_table_features(definition, self._default_engine)
         if not self.is_tidb:  # TiDB has no triggers
-            has_trigger = await connection.rows(_HAS_TRIGGER_QUERY, [table.schema or None, table.name])
+            has_trigger = await connection.fetch_rows(_HAS_TRIGGER_QUERY, [table.schema or None, table.name])
             return replace(design, custom_features=(*design.custom_features, "triggers")) if has_trigger else design
         return self._key_clustering.add_to_table_features(design, definition)
 
@@ -373,7 +373,9 @@ class _MysqlDialect(Dialect):
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """Run EXPLAIN as plain text, because TiDB 6.0 to 6.4 close the connection if it is prepared."""
-        await connection.command("EXPLAIN " + _PLACEHOLDER_OR_NAME_PATTERN.sub(lambda found: found[1] or "''", sql))
+        await connection.execute_unprepared(
+            "EXPLAIN " + _PLACEHOLDER_OR_NAME_PATTERN.sub(lambda found: found[1] or "''", sql)
+        )
 
     def table_too_wide_reason(self, count: int, length: int) -> str:
         if count >= self._max_columns:
@@ -452,7 +454,7 @@ class _MysqlDialect(Dialect):
         if await _try_create_table(connection, definition):
             return
         await _set_strict_mode(connection, "OFF", len(fields))
-        await connection.command(definition)
+        await connection.execute_unprepared(definition)
 
 
 async def _identify_session(connection: MysqlConnection, identity_query: str) -> None:
@@ -462,7 +464,7 @@ async def _identify_session(connection: MysqlConnection, identity_query: str) ->
 
 async def _set_strict_mode(connection: SqlConnection, value: str, count: int) -> None:
     try:
-        await connection.command(f"SET SESSION innodb_strict_mode = {value}")
+        await connection.execute_unprepared(f"SET SESSION innodb_strict_mode = {value}")
     except MySQLError as error:
         raise NotSupportedError(
             f"MySQL takes {count:,} such fields only without innodb_strict_mode, and the user may not turn "
@@ -473,7 +475,7 @@ async def _set_strict_mode(connection: SqlConnection, value: str, count: int) ->
 async def _try_create_table(connection: SqlConnection, definition: str) -> bool:
     """Try to create a table. Return false if the server rejects its rows as too wide."""
     try:
-        await connection.command(definition)
+        await connection.execute_unprepared(definition)
     except MySQLError as error:
         if error.args[0] not in (ER.TOO_BIG_FIELDLENGTH, ER.TOO_BIG_ROWSIZE):
             raise
@@ -485,12 +487,12 @@ def _parse_column_type(kind: str, *, is_required: bool) -> Column:
     """Parse a column's SQL type. CHAR does not count as padded, because the server strips its padding."""
     text = _TEXT_TYPE_PATTERN.match(kind)
     if text is None:
-        return Column(kind, holds_text=False, length=None, is_padded=False, is_required=is_required)
+        return Column(kind, holds_text=False, max_length=None, is_padded=False, is_required=is_required)
     length = int(text["length"]) if text["length"] else _MAX_BYTES_BY_TEXT_TYPE.get(text["size"])
-    return Column(kind, holds_text=True, length=length, is_padded=text["name"] == "binary", is_required=is_required)
+    return Column(kind, holds_text=True, max_length=length, is_padded=text["name"] == "binary", is_required=is_required)
 
 
-def server_name(version: str) -> str:
+def product_and_version(version: str) -> str:
     """Extract the product name and version from the result of ``VERSION()``."""
     if "-TiDB-" in version:
         return f"TiDB {version.partition('-TiDB-')[2]}"
@@ -509,7 +511,7 @@ class MysqlAdapter(SqlAdapter):
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         """Connect and log in for the native engine. After a failure, the next attempt goes to the next server."""
-        host, port = self._dialect.address_of(number, self._failures[number])
+        host, port = self._dialect.address_for_connection(number, self._failures[number])
         self._failures[number] += 1
         with self._dialect.log_connect_failure(host, port):
             await wire.connect(self._dialect.socket or (host, port))
@@ -536,9 +538,11 @@ class MysqlDriver(SqlDriver):
     dialect: _MysqlDialect
     name: ClassVar[str] = "mysql"
     scenario_tables_class = "ycsbpy.databases.mysql.scenario_tables:MysqlTables"
-    _session_variables = ""
+    _session_variables_text = ""
     properties: ClassVar[Sequence[Property]] = (
-        *login_properties("mysql", _PORT, go_has_tls=False, host="The server's name or address, perhaps with :PORT."),
+        *login_properties(
+            "mysql", _MYSQL_PORT, go_ycsb_has_tls=False, host_help="The server's name or address, perhaps with :PORT."
+        ),
         Property("mysql.socket", Kind.PATH, None, "The server's Unix socket. It replaces mysql.host and mysql.port."),
         Property(
             "mysql.session.*",
@@ -584,17 +588,17 @@ class MysqlDriver(SqlDriver):
         """Whether the server is TiDB. Valid once the driver is open."""
         return self.dialect.is_tidb
 
-    def checks(self, intent: JobIntent) -> SqlJobChecks:
+    def create_job_checks(self, intent: JobIntent) -> SqlJobChecks:
         if intent.config.text("mysql.prepare") == "never":
             if intent.is_scenario:
                 self.dialect.prepares_statements = False
             else:
                 intent.warn(no_effect_warning("mysql.prepare", "it is for scenarios, such as oltp"))
-        return super().checks(intent)
+        return super().create_job_checks(intent)
 
     async def check_server(self, intent: JobIntent) -> None:
-        await self.checks(intent).check_server()
-        if self.dialect.is_run_command and (seconds := sum(each.staleness_s for each in self.dialect.variables)):
+        await self.create_job_checks(intent).check_server()
+        if self.dialect.is_run_command and (seconds := sum(each.read_staleness_s for each in self.dialect.variables)):
             intent.warn(f"tidb_read_staleness: the run first waits {seconds} s, so that it sees all loaded rows")
             await asyncio.sleep(seconds)
 
@@ -603,7 +607,7 @@ class MysqlDriver(SqlDriver):
 
         async def work(connection: SqlConnection) -> Sequence[Sequence[Any]]:
             for sql in statements:
-                await connection.command(sql)
+                await connection.execute_unprepared(sql)
             return await query_text_rows(connection, query)
 
         return await self._catalog.run_long_task(work)
@@ -613,12 +617,12 @@ class MysqlDriver(SqlDriver):
         await try_query("the session's state", dialect.fix_session_defaults)
         server = await super()._detect_server()
         await try_query("the session's number", dialect.identify_session)
-        self._session_variables = await self._calls.run_admin(self._admin_pool, dialect.apply_variables)
-        await try_query("the server's limits", dialect.read_limits)
+        self._session_variables_text = await self._calls.run_admin_call(self._admin_pool, dialect.set_session_variables)
+        await try_query("the server's limits", dialect.fetch_server_limits)
         return server
 
     def describe(self) -> Mapping[str, str]:
-        return {**super().describe(), **drop_empty_values(session=self._session_variables)}
+        return {**super().describe(), **drop_empty_values(session=self._session_variables_text)}
 
     async def read_server_stats(self) -> ServerReading:
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
@@ -626,7 +630,7 @@ class MysqlDriver(SqlDriver):
 
         async def strict_query(sql: str) -> Sequence[Sequence[Any]]:
             with force_leader_reads():
-                return await self._calls.run_admin(self._admin_pool, query_text_rows, sql)
+                return await self._calls.run_admin_call(self._admin_pool, query_text_rows, sql)
 
         if self.dialect.is_tidb:
             from ycsbpy.databases.tidb.counters import read_tidb_stats
@@ -635,7 +639,7 @@ class MysqlDriver(SqlDriver):
             samples = SamplerConnection(self._calls, self._admin_pool)
             return await read_tidb_stats(query, strict_query, self.dialect.address, table, samples)
         reading = await read_mysql_stats(
-            query, self.dialect.address, (await self._written_table_layout()).features.engine
+            query, self.dialect.address, (await self._written_table_layout()).features.storage_engine
         )
         if reading.setup is None:  # it is neither MySQL nor MariaDB
             return reading

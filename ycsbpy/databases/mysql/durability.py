@@ -16,7 +16,7 @@ from ycsbpy.measure.server_info import Setup
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["COUNTERS", "STATUS_VARIABLES", "VARIABLES", "DurabilitySettings"]
+__all__ = ["DURABILITY_COUNTERS", "DURABILITY_VARIABLES", "STATUS_VARIABLES", "DurabilitySettings"]
 
 _FLUSH_LOG_VARIABLE, _REDO_LOG_VARIABLE = "innodb_flush_log_at_trx_commit", "Innodb_redo_log_enabled"
 _REPLICA_COUNT_VARIABLES = {
@@ -24,25 +24,25 @@ _REPLICA_COUNT_VARIABLES = {
     "source": "rpl_semi_sync_source_wait_for_replica_count",
 }
 """The variable that holds the number of semi-synchronous replicas to wait for, in MySQL's old and new terminology."""
-_UNSYNCED_ENGINES = ("MEMORY", "MyISAM")
-_LOCAL_ENGINES = (*_UNSYNCED_ENGINES, "InnoDB", "Aria", "ROCKSDB")
+_ENGINES_WITHOUT_FSYNC = ("MEMORY", "MyISAM")
+_LOCAL_STORAGE_ENGINES = (*_ENGINES_WITHOUT_FSYNC, "InnoDB", "Aria", "ROCKSDB")
 """The storage engines that store rows locally. Others, such as NDB and Spider, may store them on other servers."""
 _CLOUD_VERSION_SUFFIXES = ("-google", "-azure")
 """The server version suffixes that identify Cloud SQL and Azure. Like RDS, these services may mirror the disk to
 another zone, so the number of copies of a write is unknown."""
 
-COUNTERS: CounterMapping = {
+DURABILITY_COUNTERS: CounterMapping = {
     **dict.fromkeys(("Binlog_cache_use", "Binlog_stmt_cache_use", "Binlog_bytes_written"), ("binlog_use", 1)),
     **{f"Rpl_semi_sync_{role}_yes_tx": ("commits_with_replica", 1) for role in _REPLICA_COUNT_VARIABLES},
     **{f"Rpl_semi_sync_{role}_no_tx": ("commits_without_replica", 1) for role in _REPLICA_COUNT_VARIABLES},
 }
 STATUS_VARIABLES = (
-    *COUNTERS,
+    *DURABILITY_COUNTERS,
     _REDO_LOG_VARIABLE,
     "wsrep_cluster_size",
     *(f"Rpl_semi_sync_{role}_clients" for role in _REPLICA_COUNT_VARIABLES),
 )
-VARIABLES = (
+DURABILITY_VARIABLES = (
     *(_FLUSH_LOG_VARIABLE, "innodb_flush_method", "flush", "log_bin", "sql_log_bin", "sync_binlog"),
     *("group_replication_group_name", "aurora_version", "basedir", "version"),
     *_REPLICA_COUNT_VARIABLES.values(),
@@ -61,7 +61,7 @@ class _LogSyncPolicy(NamedTuple):
 class _ReplicationPolicy(NamedTuple):
     """How many servers have a write when it is acknowledged (0 if unknown), and the settings that decide this."""
 
-    servers: int
+    acknowledged_copies: int
     settings: Mapping[str, str]
 
 
@@ -69,12 +69,12 @@ class _ReplicationPolicy(NamedTuple):
 class DurabilitySettings:
     """The settings that determine the durability of acknowledged writes to one table.
 
-    ``engine`` is the table's storage engine, and ``variables`` are the benchmark's session variables.
+    ``storage_engine`` is the table's storage engine, and ``variables`` are the benchmark's session variables.
     """
 
-    engine: str
+    storage_engine: str
     variables: Mapping[str, str]
-    status: Mapping[str, str]
+    status_variables: Mapping[str, str]
 
     def configured_durability(self) -> Setup:
         """Return what the server's settings promise for an acknowledged write: whether it is synced to disk, and how
@@ -84,20 +84,20 @@ class DurabilitySettings:
         engine, binlog, copies = self._engine_sync_policy(), self._binlog_sync_policy(), self._replication_policy()
         return Setup(
             syncs=binlog.waits_for_sync or engine.waits_for_sync,
-            copies=copies.servers,
+            copies=copies.acknowledged_copies,
             write_settings={**engine.settings, **binlog.settings, **copies.settings},
-            only_leader_syncs=copies.servers > 1,
+            only_leader_syncs=copies.acknowledged_copies > 1,
         )
 
-    def confirm_durability(self, setup: Setup, growth: Mapping[str, float]) -> Setup:
+    def confirm_durability(self, setup: Setup, counter_deltas: Mapping[str, float]) -> Setup:
         """Return ``setup`` without the durability guarantees that the server's counters did not confirm during the
         phase. For example, semi-synchronous replication may be enabled although no commit waited for a replica."""
-        if setup.syncs and not self._engine_sync_policy().waits_for_sync and not growth.get("binlog_use"):
+        if setup.syncs and not self._engine_sync_policy().waits_for_sync and not counter_deltas.get("binlog_use"):
             setup = replace(setup, syncs=None)
         role = self._semi_sync_role()
         if not role or self._may_use_other_replication():
             return setup
-        with_replica, alone = growth.get("commits_with_replica"), growth.get("commits_without_replica")
+        with_replica, alone = counter_deltas.get("commits_with_replica"), counter_deltas.get("commits_without_replica")
         if setup.copies == 1:
             return replace(setup, copies=0) if with_replica else setup
         if not alone:
@@ -106,10 +106,10 @@ class DurabilitySettings:
         return replace(setup, copies=0 if with_replica or not setup.copies else 1, write_settings=settings)
 
     def _engine_sync_policy(self) -> _LogSyncPolicy:
-        if self.engine != "InnoDB":
-            never_waits = self.engine in _UNSYNCED_ENGINES and not self._is_on("flush")
-            return _LogSyncPolicy(False if never_waits else None, {"ENGINE": self.engine or "unknown"})
-        if self.status.get(_REDO_LOG_VARIABLE) == "OFF":
+        if self.storage_engine != "InnoDB":
+            never_waits = self.storage_engine in _ENGINES_WITHOUT_FSYNC and not self._is_on("flush")
+            return _LogSyncPolicy(False if never_waits else None, {"ENGINE": self.storage_engine or "unknown"})
+        if self.status_variables.get(_REDO_LOG_VARIABLE) == "OFF":
             return _LogSyncPolicy(waits_for_sync=False, settings={_REDO_LOG_VARIABLE: "OFF"})
         if self.variables.get("innodb_flush_method") == "nosync":
             return _LogSyncPolicy(waits_for_sync=False, settings={"innodb_flush_method": "nosync"})
@@ -133,17 +133,17 @@ class DurabilitySettings:
         if not (role := self._semi_sync_role()):
             return _ReplicationPolicy(1, {})
         settings, clients = {f"rpl_semi_sync_{role}_enabled": "ON"}, f"Rpl_semi_sync_{role}_clients"
-        if self.status.get(clients) == "0":
+        if self.status_variables.get(clients) == "0":
             return _ReplicationPolicy(1, {**settings, clients: "0"})
         return _ReplicationPolicy(1 + int(self.variables.get(_REPLICA_COUNT_VARIABLES[role], 1)), settings)
 
     def _may_use_other_replication(self) -> bool:
         """Return whether writes may be replicated by means other than semi-synchronous replication."""
-        is_galera = self.status.get("wsrep_cluster_size", "0") != "0"
+        is_galera = self.status_variables.get("wsrep_cluster_size", "0") != "0"
         is_group = bool(self.variables.get("group_replication_group_name"))
         is_rds = self.variables.get("basedir", "").startswith("/rdsdbbin/")
         may_mirror_disk = is_rds or any(word in self.variables.get("version", "") for word in _CLOUD_VERSION_SUFFIXES)
-        return is_galera or is_group or may_mirror_disk or self.engine not in _LOCAL_ENGINES
+        return is_galera or is_group or may_mirror_disk or self.storage_engine not in _LOCAL_STORAGE_ENGINES
 
     def _semi_sync_role(self) -> str:
         """Return ``master`` or ``source``, as used in the server's variable names, if semi-synchronous replication is

@@ -28,7 +28,7 @@ _OPTIONAL_CAPABILITIES = (
 """The client capability flags to request. With ``FOUND_ROWS``, an update counts matched rows even if they are
 unchanged."""
 _UTF8MB4, _MAX_PACKET_BYTES = 45, 1 << 30
-_OK, _AUTH_MORE_DATA, _AUTH_SWITCH, _ERROR = b"\x00", b"\x01", b"\xfe", b"\xff"
+_OK_PACKET_HEADER, _AUTH_MORE_DATA, _AUTH_SWITCH, _ERROR_PACKET_HEADER = b"\x00", b"\x01", b"\xfe", b"\xff"
 _FAST_AUTH_SUCCESS, _FULL_AUTH_REQUIRED, _REQUEST_PUBLIC_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
 _SECURE_TRANSPORT_REQUIRED = 3159
 _TWO_BYTE_LENGTH_PREFIX = b"\xfc"
@@ -57,7 +57,7 @@ class _PacketStream:
         header = await self._wire.receive(4)
         self._sequence = (header[3] + 1) % 256
         packet = await self._wire.receive(int.from_bytes(header[:3], "little"))
-        if packet.startswith(_ERROR):
+        if packet.startswith(_ERROR_PACKET_HEADER):
             raise _ServerError(packet)
         return packet
 
@@ -69,13 +69,13 @@ class _PacketStream:
         await self.send(packet)
         return await self.receive()
 
-    async def command(self, sql: str) -> bytes:
+    async def send_query(self, sql: str) -> bytes:
         self._sequence = 0
         return await self.exchange(bytes([COMMAND.COM_QUERY]) + sql.encode())
 
-    async def query_string(self, sql: str) -> str:
+    async def fetch_single_string(self, sql: str) -> str:
         """Run a query that returns a single string of less than 64 KiB, and return the string."""
-        await self.command(sql)
+        await self.send_query(sql)
         _column, _end, row, _end = [await self.receive() for _ in range(4)]
         return row[3 if row.startswith(_TWO_BYTE_LENGTH_PREFIX) else 1 :].decode(errors="replace")
 
@@ -115,10 +115,10 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, identity_query: str
         reply = await _send_password(packets, password, salt, is_secure=dialect.tls is not None or bool(dialect.socket))
 
     _parse_ok_status(reply)  # it must be an OK
-    await set_up_session(partial(_execute_for_status, packets, dialect), dialect.session_setup)
+    await set_up_session(partial(_execute_for_status, packets, dialect), dialect.session_setup_statements)
     if set_variables := dialect.set_variables_sql():
-        await packets.command(set_variables)
-    return parse_session_identity(await packets.query_string(identity_query), number) if identity_query else None
+        await packets.send_query(set_variables)
+    return parse_session_identity(await packets.fetch_single_string(identity_query), number) if identity_query else None
 
 
 def explain_login_error(error: Exception, dialect: Dialect, server_version: str, *, offers_tls: bool) -> str:
@@ -142,7 +142,7 @@ def explain_login_error(error: Exception, dialect: Dialect, server_version: str,
 
 async def _execute_for_status(packets: _PacketStream, dialect: Dialect, sql: str) -> int:
     try:
-        return _parse_ok_status(await packets.command(sql))
+        return _parse_ok_status(await packets.send_query(sql))
     except _ServerError as error:
         if dialect.error_result(error.number, error.sqlstate, str(error)) is None:
             raise
@@ -168,6 +168,6 @@ def _read_greeting(packet: bytes) -> tuple[int, int, bytes, bytes]:
 
 def _parse_ok_status(packet: bytes) -> int:
     """Return the status flags of an OK packet with no affected rows."""
-    if not packet.startswith(_OK) or len(packet) < 5:
+    if not packet.startswith(_OK_PACKET_HEADER) or len(packet) < 5:
         raise ConnectionError("its response to the login is not understood")
     return int.from_bytes(packet[3:5], "little")

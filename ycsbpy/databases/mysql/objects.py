@@ -19,7 +19,7 @@ import re
 import secrets
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.sql.dialect import NOT_ALLOWED
+from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR
 from ycsbpy.databases.sql.schema.objects import (
     SHARED_OBJECT_KINDS,
     DependentObject,
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 __all__ = ["MysqlObjects"]
 
 _OWNERSHIP_MARKER_PATTERN = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
-_VIEW_MARKER = "a view"
+_VIEW_IDENTITY_PREFIX = "a view"
 _FROM_TABLES_SQL = "FROM information_schema.tables"
 _TABLE_ID_QUERIES = (
     "SELECT name, table_id FROM information_schema.innodb_tables WHERE name LIKE CONCAT(?, '/%')",  # MySQL 8
@@ -83,7 +83,7 @@ class _TableIdentity(NamedTuple):
 class _ForeignKey(NamedTuple):
     name: str
     table: str
-    target: str
+    referenced_table: str
     """The referenced table. Like ``table``, it is quoted and schema-qualified."""
 
 
@@ -91,14 +91,14 @@ class MysqlObjects(SchemaObjects):
     listable_object_families = frozenset({"table", *_OBJECT_LIST_QUERIES})
     _table_id_queries: Sequence[str] = _TABLE_ID_QUERIES
     """The table id queries that the server has not rejected so far."""
-    _state: SessionState | None = None
+    _cached_session_state: SessionState | None = None
 
     async def session_state(self) -> SessionState:
-        if self._state is None:
-            [[database, mode]] = await self.rows("SELECT DATABASE(), @@sql_mode")
+        if self._cached_session_state is None:
+            [[database, mode]] = await self.fetch_text_rows("SELECT DATABASE(), @@sql_mode")
             quotes = "'\"" if "NO_BACKSLASH_ESCAPES" in mode else '"' if "ANSI_QUOTES" in mode else ""
-            self._state = SessionState(database, (database,), quotes)
-        return self._state
+            self._cached_session_state = SessionState(database, (database,), quotes)
+        return self._cached_session_state
 
     async def resolve_names(self, names: Sequence[str]) -> dict[str, tuple[str, str]]:
         """Resolve each table name to its database and unquoted name."""
@@ -106,11 +106,13 @@ class MysqlObjects(SchemaObjects):
         parts = {name: [part.strip('"`') for part in split_table_name(name)] for name in names}
         return {name: ([database, *each][-2], each[-1]) for name, each in parts.items()}
 
-    async def tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
+    async def fetch_tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
         resolved, folded = await self.resolve_names(names), self.dialect.fold_case
         found: dict[tuple[str, str], DatabaseObject] = {}
         for schema in {schema for schema, _ in resolved.values()}:
-            listed = await self._tables_in(schema, {table for there, table in resolved.values() if there == schema})
+            listed = await self._fetch_tables_in_schema(
+                schema, {table for there, table in resolved.values() if there == schema}
+            )
             found |= {(schema, folded(each.name)): each for each in listed}
         keys = {name: (schema, folded(table)) for name, (schema, table) in resolved.items()}
         return {name: found[key] for name, key in keys.items() if key in found}
@@ -120,9 +122,9 @@ class MysqlObjects(SchemaObjects):
     ) -> list[DatabaseObject]:
         found, wanted = [], {name.lower() for name in names}
         for schema in schemas:
-            found += await self._tables_in(schema, names) if "table" in families else []
+            found += await self._fetch_tables_in_schema(schema, names) if "table" in families else []
             for family in sorted(_OBJECT_LIST_QUERIES.keys() & families & self.listable_object_families):
-                rows = await self.optional_rows(f"each {family}", _OBJECT_LIST_QUERIES[family], schema)
+                rows = await self.try_fetch_text_rows(f"each {family}", _OBJECT_LIST_QUERIES[family], schema)
                 self.listable_object_families -= {family} if rows is None else set()
                 found += [self._non_table_object(schema, *row) for row in rows or ()]
         return [each for each in found if "" in wanted or each.name.lower() in wanted]
@@ -137,18 +139,18 @@ class MysqlObjects(SchemaObjects):
             )
         return DatabaseObject(kind.lower(), schema, name, reference, _checksum("/".join(identity_parts)), table, parent)
 
-    async def _tables_in(self, schema: str, names: Collection[str]) -> list[DatabaseObject]:
+    async def _fetch_tables_in_schema(self, schema: str, names: Collection[str]) -> list[DatabaseObject]:
         """Return the schema's tables, views and sequences with these names, ignoring case."""
         names = [] if "" in names else sorted(name.lower() for name in names)
         chosen = "table_schema = ?" + (
             f" AND LOWER(table_name) IN ({self.dialect.placeholders(len(names))})" if names else ""
         )
         columns = "table_schema, table_name, table_type, table_comment, UNIX_TIMESTAMP(create_time)"
-        listed = await self.rows(f"SELECT {columns} {_FROM_TABLES_SQL} WHERE {chosen}", schema, *names)
+        listed = await self.fetch_text_rows(f"SELECT {columns} {_FROM_TABLES_SQL} WHERE {chosen}", schema, *names)
         kinds, queries = {row[2] for row in listed}, {}
         if "VIEW" in kinds:
             sql = f"SELECT table_name, view_definition FROM information_schema.views WHERE {chosen}"
-            queries = {row[0]: row[1] for row in await self.rows(sql, schema, *names)}
+            queries = {row[0]: row[1] for row in await self.fetch_text_rows(sql, schema, *names)}
         numbers = await self._fetch_table_ids(schema) if kinds - {"VIEW"} else {}
         found = []
         for found_in, name, table_type, comment, created_s in listed:
@@ -158,7 +160,7 @@ class MysqlObjects(SchemaObjects):
                 marker[0] if marker else "", numbers.get(f"{found_in}/{name}", ""), _whole_seconds(created_s)
             )
             if kind == "view":
-                identity_parts = _TableIdentity(_VIEW_MARKER, _checksum(queries.get(name, "")))
+                identity_parts = _TableIdentity(_VIEW_IDENTITY_PREFIX, _checksum(queries.get(name, "")))
             found.append(
                 DatabaseObject(kind, found_in, name, self._qualified_name(found_in, name), "/".join(identity_parts))
             )
@@ -167,7 +169,7 @@ class MysqlObjects(SchemaObjects):
     async def _fetch_table_ids(self, schema: str) -> dict[str, str]:
         while self._table_id_queries:
             if (
-                rows := await self.optional_rows(self._table_id_queries[0], self._table_id_queries[0], schema)
+                rows := await self.try_fetch_text_rows(self._table_id_queries[0], self._table_id_queries[0], schema)
             ) is not None:
                 return {row[0]: row[1] for row in rows}
             self._table_id_queries = self._table_id_queries[1:]
@@ -191,7 +193,7 @@ class MysqlObjects(SchemaObjects):
 
     def table_id_of(self, identity: str) -> str:
         identity_parts = _TableIdentity.parse(identity)
-        return "" if identity_parts.ownership_marker == _VIEW_MARKER else identity_parts.table_id
+        return "" if identity_parts.ownership_marker == _VIEW_IDENTITY_PREFIX else identity_parts.table_id
 
     def stable_identity(self, identity: str) -> str:
         """Return the part of a table's identity that survives ``ALTER TABLE``: the random marker that ycsbpy put into
@@ -200,10 +202,10 @@ class MysqlObjects(SchemaObjects):
         return marker if _OWNERSHIP_MARKER_PATTERN.fullmatch(marker) else identity
 
     async def routine_body(self, routine: DatabaseObject) -> str:
-        rows = await self.rows(_OBJECT_LIST_QUERIES["function"], routine.schema)
+        rows = await self.fetch_text_rows(_OBJECT_LIST_QUERIES["function"], routine.schema)
         return next((body for kind, name, *_, body in rows if (kind.lower(), name) == (routine.kind, routine.name)), "")
 
-    async def matching_identities(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
+    async def keys_with_same_identity(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         same, doubtful = set(), {}
         for key in present.keys() & recorded.keys():
             then, now = _TableIdentity.parse(recorded[key]), _TableIdentity.parse(present[key])
@@ -211,10 +213,10 @@ class MysqlObjects(SchemaObjects):
             if then.ownership_marker != now.ownership_marker:
                 continue
             if (then.table_id and then.table_id == now.table_id) or (
-                now.ownership_marker == _VIEW_MARKER and has_only_mark
+                now.ownership_marker == _VIEW_IDENTITY_PREFIX and has_only_mark
             ):
                 same.add(key)
-            elif now.ownership_marker != _VIEW_MARKER and (has_only_mark or then.created_s == now.created_s):
+            elif now.ownership_marker != _VIEW_IDENTITY_PREFIX and (has_only_mark or then.created_s == now.created_s):
                 doubtful[key] = now
         copies = await self._find_possible_table_copies(doubtful.values())
         return [key for key in present if key in same or (key in doubtful and doubtful[key] not in copies)]
@@ -235,7 +237,7 @@ class MysqlObjects(SchemaObjects):
             return set()
         times: dict[str, list[int]] = {}
         sql = f"SELECT table_comment, UNIX_TIMESTAMP(create_time) {_FROM_TABLES_SQL} WHERE table_comment LIKE ?"
-        for comment, created_s in await self.rows(sql, "%(ycsbpy %)"):
+        for comment, created_s in await self.fetch_text_rows(sql, "%(ycsbpy %)"):
             if marker := _OWNERSHIP_MARKER_PATTERN.search(comment):
                 times.setdefault(marker[0], []).append(int(_whole_seconds(created_s)))
         return {
@@ -251,7 +253,7 @@ class MysqlObjects(SchemaObjects):
         for schema in {each.schema for each in tables.values()}:
             names = [each.name for each in tables.values() if each.schema == schema]
             chosen = f"table_schema = ? AND table_name IN ({self.dialect.placeholders(len(names))})"
-            for name, comment in await self.rows(
+            for name, comment in await self.fetch_text_rows(
                 f"SELECT table_name, table_comment {_FROM_TABLES_SQL} WHERE {chosen}", schema, *names
             ):
                 if self._qualified_name(schema, name) in tables:
@@ -262,7 +264,7 @@ class MysqlObjects(SchemaObjects):
         plain = re.sub(r"['\\\0]", " ", comment)[:1000]  # so that sql_mode cannot change its meaning
         marked = f"{plain} (ycsbpy {secrets.token_hex(6)})".strip()
         sql = f"ALTER TABLE {table} COMMENT = '{marked}'"
-        await self._catalog.run_admin(lambda connection: connection.command(sql), NOT_ALLOWED)
+        await self._catalog.run_admin_call(lambda connection: connection.execute_unprepared(sql), NO_PRIVILEGE_ERROR)
 
     async def dependents(self, objects: Sequence[DatabaseObject]) -> list[DependentObject]:
         """Return the other objects that depend on ``objects``.
@@ -277,12 +279,12 @@ class MysqlObjects(SchemaObjects):
         return found + [DependentObject(str(each), False) for each in inside if object_key(each) not in ours]
 
     async def _foreign_keys_to(self, tables: Collection[str]) -> list[_ForeignKey]:
-        rows = await self.optional_rows("the foreign keys", _FOREIGN_KEYS_QUERY) if tables else None
+        rows = await self.try_fetch_text_rows("the foreign keys", _FOREIGN_KEYS_QUERY) if tables else None
         keys = (
             _ForeignKey(name, self._qualified_name(schema, table), self._qualified_name(*target))
             for schema, table, name, *target in rows or ()
         )
-        return [key for key in keys if key.target in tables]
+        return [key for key in keys if key.referenced_table in tables]
 
     async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool) -> None:
         """Drop the objects, first removing the foreign keys between them if necessary.

@@ -19,7 +19,7 @@ __all__ = ["MysqlTables"]
 
 class MysqlTables(SqlTables):
     stores_in_key_order = True
-    _objects_class = MysqlObjects
+    _schema_objects_class = MysqlObjects
 
     async def drop_statement(self, names: Sequence[str]) -> str:
         """Return SQL with which the user can drop the tables manually. The SQL disables foreign key checks, because
@@ -31,16 +31,16 @@ class MysqlTables(SqlTables):
 
     async def why_not_durable(self, names: Sequence[str]) -> str:
         lacking = await self._rows("SELECT engine FROM information_schema.engines WHERE transactions <> 'YES'")
-        for name, engine in (await self._engines(names)).items():
+        for name, engine in (await self._fetch_storage_engines(names)).items():
             if [engine] in lacking:
                 return f"the table {printable(name)} has the engine {engine}, which has no transactions"
         return ""
 
     async def have_same_storage(self, names: Sequence[str]) -> bool:
-        engines = await self._engines(names)
+        engines = await self._fetch_storage_engines(names)
         return len(engines) == len(names) and len(set(engines.values())) == 1
 
-    async def _engines(self, names: Sequence[str]) -> dict[str, str]:
+    async def _fetch_storage_engines(self, names: Sequence[str]) -> dict[str, str]:
         resolved, folded = await cast("MysqlObjects", self._objects).resolve_names(names), self._dialect.fold_case
         engines: dict[str, str] = {}
         for schema in {schema for schema, _ in resolved.values()}:

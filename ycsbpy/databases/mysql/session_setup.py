@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "DEFAULT_SESSION_SETUP",
-    "IN_TRANSACTION",
+    "IN_TRANSACTION_FLAG",
     "MODES_THAT_CHANGE_VALUES",
     "SESSION_STATE_QUERY",
     "TAG_SESSION_SQL",
@@ -22,7 +22,7 @@ __all__ = [
     "set_up_session",
 ]
 
-IN_TRANSACTION = 1
+IN_TRANSACTION_FLAG = 1
 """The server status flag for an open transaction."""
 
 DEFAULT_SESSION_SETUP: tuple[str, ...] = (
@@ -36,7 +36,7 @@ SESSION_STATE_QUERY = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode 
 """The query for the session settings that could falsify results. It has an explicit LIMIT, so that it returns a row
 even with ``sql_select_limit=0``."""
 
-_NO_LIMIT = 2**64 - 1
+_NO_SELECT_LIMIT = 2**64 - 1
 MODES_THAT_CHANGE_VALUES = ("PAD_CHAR_TO_FULL_LENGTH", "EMPTY_STRING_IS_NULL")
 
 
@@ -46,8 +46,8 @@ def session_fix_statements(select_limit: object, completion_type: object, sql_mo
     They are sent only if needed, because a proxy may treat a session differently once it has set a variable.
     """
     statements = []
-    if str(select_limit) != str(_NO_LIMIT):  # a read would not find all its records
-        statements.append(f"SET SESSION sql_select_limit = {_NO_LIMIT}")
+    if str(select_limit) != str(_NO_SELECT_LIMIT):  # a read would not find all its records
+        statements.append(f"SET SESSION sql_select_limit = {_NO_SELECT_LIMIT}")
     if str(completion_type) not in ("NO_CHAIN", "0"):  # COMMIT would begin a transaction, or end the connection
         statements.append("SET SESSION completion_type = 0")
     modes = [mode for mode in MODES_THAT_CHANGE_VALUES if mode in str(sql_mode)]
@@ -63,5 +63,5 @@ async def set_up_session(command: Callable[[str], Awaitable[int]], statements: I
     status = 0
     for sql in statements:
         status |= await command(sql)
-    if status & IN_TRANSACTION:
+    if status & IN_TRANSACTION_FLAG:
         await command("COMMIT AND NO CHAIN NO RELEASE")

@@ -10,12 +10,12 @@ import re
 from ycsbpy.databases.sql.layout import TableFeatures
 from ycsbpy.wording import format_count
 
-__all__ = ["NONCLUSTERED", "parse_table_features"]
+__all__ = ["NONCLUSTERED_KEY_LABEL", "parse_table_features"]
 
-NONCLUSTERED = "a NONCLUSTERED primary key"
+NONCLUSTERED_KEY_LABEL = "a NONCLUSTERED primary key"
 
-_STRING_LITERAL = r"'(?:[^'\\]|\\.|'')*'"
-_FREE_TEXT_OPTION_PATTERN = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_STRING_LITERAL}", re.DOTALL)
+_STRING_LITERAL_PATTERN = r"'(?:[^'\\]|\\.|'')*'"
+_FREE_TEXT_OPTION_PATTERN = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_STRING_LITERAL_PATTERN}", re.DOTALL)
 """Matches the COMMENT and CONNECTION strings, which are removed before parsing. A CONNECTION can contain a password."""
 _VERSION_COMMENT_PATTERN = re.compile(r"/\*(?:T!\[\w+\]|[TM]?!\d*)|\*/")
 _STANDARD_OPTION_PATTERN = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO_INCREMENT|PAGE_CHECKSUM)=\w+")
@@ -35,7 +35,7 @@ def parse_table_features(definition: str, default_engine: str) -> TableFeatures:
     if engine and engine != default_engine:
         traits.append(f"ENGINE={engine}")
     if re.search(r"PRIMARY KEY .*NONCLUSTERED", body):
-        traits.append(NONCLUSTERED)
+        traits.append(NONCLUSTERED_KEY_LABEL)
     traits += ["the index " + name.strip('`"') for name in _SECONDARY_INDEX_PATTERN.findall(body)]
     if re.search(r"^\s+CONSTRAINT |\bCHECK \(", body, re.MULTILINE):
         traits.append("constraints")

@@ -18,7 +18,7 @@ from ycsbpy.config.masking import masked, safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.databases.mysql.connection import int_or_zero, query_text_rows
 from ycsbpy.databases.mysql.session_setup import MODES_THAT_CHANGE_VALUES
-from ycsbpy.databases.sql.settings import split_options
+from ycsbpy.databases.sql.settings import split_name_and_options
 from ycsbpy.errors import PropertyError
 
 if TYPE_CHECKING:
@@ -63,15 +63,15 @@ class SessionVariable(NamedTuple):
     """A session variable, with its value as an SQL literal and the origin of the setting."""
 
     name: str
-    literal: str
+    value_sql: str
     origin: str
 
     @property
-    def assignment(self) -> str:
+    def assignment_sql(self) -> str:
         if self.name == "sql_mode":  # sessions stay strict, as in ``DEFAULT_SESSION_SETUP``
-            modes = self.literal.replace("DEFAULT", "@@sql_mode")
+            modes = self.value_sql.replace("DEFAULT", "@@sql_mode")
             return f"@@SESSION.sql_mode = CONCAT({modes}, ',STRICT_ALL_TABLES')"
-        return f"@@SESSION.{self.name} = {self.literal}"
+        return f"@@SESSION.{self.name} = {self.value_sql}"
 
     @property
     def is_only_for_runs(self) -> bool:
@@ -80,12 +80,12 @@ class SessionVariable(NamedTuple):
         return _RUN_ONLY_VARIABLE_PATTERN.fullmatch(self.name) is not None
 
     @property
-    def staleness_s(self) -> int:
+    def read_staleness_s(self) -> int:
         """The seconds by which this variable makes reads lag behind writes; 0 except for ``tidb_read_staleness``."""
-        seconds = int_or_zero(self.literal.strip("'-")) if self.name == "tidb_read_staleness" else 0
+        seconds = int_or_zero(self.value_sql.strip("'-")) if self.name == "tidb_read_staleness" else 0
         return min(seconds, _MAX_STALENESS_WAIT_S)
 
-    def error(self, reason: str) -> PropertyError:
+    def build_error(self, reason: str) -> PropertyError:
         return PropertyError(_PROPERTY_PREFIX + printable(self.name), safe_text(reason), self.origin)
 
 
@@ -93,7 +93,7 @@ def session_variables(config: Config) -> list[SessionVariable]:
     """Return the job's session variables. A property overrides the same name in ``mysql.db``. Raises
     ``PropertyError``."""
     written = {}
-    for name, value in parse_qsl(split_options(config.text("mysql.db"))[1], keep_blank_values=True):
+    for name, value in parse_qsl(split_name_and_options(config.text("mysql.db"))[1], keep_blank_values=True):
         if not _GO_DRIVER_OPTION_PATTERN.fullmatch(name):
             written[name.lower()] = value, "mysql.db"
         elif (name, value.split(",")[0]) != ("charset", "utf8mb4"):
@@ -105,19 +105,19 @@ def session_variables(config: Config) -> list[SessionVariable]:
     return [_validate_variable(SessionVariable(name, value.strip(), where)) for name, (value, where) in written.items()]
 
 
-def _validate_variable(written: SessionVariable) -> SessionVariable:
+def _validate_variable(variable: SessionVariable) -> SessionVariable:
     """Validate a variable, and convert its value to an SQL literal that is safe to embed in a SET statement."""
-    if not re.fullmatch(r"[a-z]\w*", written.name, re.ASCII):
-        raise written.error("is not the name of a session variable")
-    value = _STRING_VALUE_PATTERN.fullmatch(written.literal)
-    if value is None or not written.literal.isprintable():
-        raise written.error("the value must be a number, or printable text without backslashes and inner quotes")
+    if not re.fullmatch(r"[a-z]\w*", variable.name, re.ASCII):
+        raise variable.build_error("is not the name of a session variable")
+    value = _STRING_VALUE_PATTERN.fullmatch(variable.value_sql)
+    if value is None or not variable.value_sql.isprintable():
+        raise variable.build_error("the value must be a number, or printable text without backslashes and inner quotes")
     for names, allowed, reason in _RESTRICTED_VARIABLES:
-        if re.fullmatch(names, written.name) and not re.fullmatch(allowed, value["text"], re.IGNORECASE):
-            raise written.error(f"cannot be {printable(written.literal) or 'empty'}, because {reason}")
-    if _UNQUOTED_VALUE_PATTERN.fullmatch(written.literal):
-        return written._replace(literal=written.literal.upper())
-    return written._replace(literal=f"'{value['text']}'")
+        if re.fullmatch(names, variable.name) and not re.fullmatch(allowed, value["text"], re.IGNORECASE):
+            raise variable.build_error(f"cannot be {printable(variable.value_sql) or 'empty'}, because {reason}")
+    if _UNQUOTED_VALUE_PATTERN.fullmatch(variable.value_sql):
+        return variable._replace(value_sql=variable.value_sql.upper())
+    return variable._replace(value_sql=f"'{value['text']}'")
 
 
 async def set_and_verify_variable(connection: SqlConnection, variable: SessionVariable, *, is_tidb: bool) -> str:
@@ -125,21 +125,21 @@ async def set_and_verify_variable(connection: SqlConnection, variable: SessionVa
     ``PropertyError`` if the server refuses the variable, or takes another value instead."""
     remarks = await _check_tidb_variable(connection, variable) if is_tidb else []
     try:
-        await connection.command(f"SET {variable.assignment}")
+        await connection.execute_unprepared(f"SET {variable.assignment_sql}")
         warnings = {code: message for _, code, message in await query_text_rows(connection, "SHOW WARNINGS")}
         ((value,),) = await query_text_rows(connection, f"SELECT @@{variable.name}")
         if variable.is_only_for_runs:
-            await connection.command(f"SET @@SESSION.{variable.name} = DEFAULT")
+            await connection.execute_unprepared(f"SET @@SESSION.{variable.name} = DEFAULT")
             remarks.append("only in runs")
     except MySQLError as error:
         if not getattr(error, "sqlstate", None):  # the connection has failed
             raise
-        raise variable.error(f"the server rejects it: {printable(str(error.args[-1]), 200)}") from error
+        raise variable.build_error(f"the server rejects it: {printable(str(error.args[-1]), 200)}") from error
     if variable.name == "optimizer_switch":  # the server lists dozens of switches that the user has not set
-        value = variable.literal
+        value = variable.value_sql
     shown = printable(masked(variable.name, str(value)), 200).replace(",", ", ")  # so that lines can wrap
     if ER.TRUNCATED_WRONG_VALUE in warnings:
-        raise variable.error(f"the server would use {shown} instead of {variable.literal}")
+        raise variable.build_error(f"the server would use {shown} instead of {variable.value_sql}")
     return f"{variable.name}={shown}" + "".join(f" ({printable(text, 200)})" for text in (*remarks, *warnings.values()))
 
 
@@ -149,7 +149,9 @@ async def _check_tidb_variable(connection: SqlConnection, variable: SessionVaria
     with suppress(MySQLError):  # old versions lack the table
         for scope, is_noop in await query_text_rows(connection, _TIDB_VARIABLE_INFO_QUERY.format(variable.name)):
             if "INSTANCE" in scope:
-                raise variable.error("is not a session variable: TiDB would change it for all clients of the node")
+                raise variable.build_error(
+                    "is not a session variable: TiDB would change it for all clients of the node"
+                )
             if is_noop == "YES":
                 return ["no effect in TiDB"]
     return []

@@ -34,7 +34,7 @@ _SAMPLE_INTERVAL_S = 0.25
 _MIN_SAMPLE_INTERVAL_S = 0.105
 """The minimum sampling interval. InnoDB caches its transaction and lock tables, and refreshes them only after 0.1 s
 without a read."""
-_MAX_LOCK_WAITERS = 64
+_MAX_SESSIONS_FOR_LOCK_SAMPLING = 64
 """The number of active sessions above which row lock waits are not sampled. InnoDB grants no locks while it lists the
 waits, so with more sessions the query would slow down the benchmark."""
 SESSION_TAG_COLUMN = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
@@ -43,7 +43,7 @@ FROM information_schema.processlist
 WHERE user = SUBSTRING_INDEX(USER(), '@', 1) AND db <=> DATABASE() AND id <> CONNECTION_ID()"""  # noqa: S608  constants
 _ROW_LOCKS_QUERY = """SELECT trx_mysql_thread_id, trx_state = 'LOCK WAIT' FROM information_schema.innodb_trx
 WHERE trx_state = 'LOCK WAIT' OR trx_id IN ({blocking}) ORDER BY trx_started"""
-_BLOCKER_QUERIES = (
+_LOCK_HOLDER_QUERIES = (
     "SELECT blocking_trx_id FROM information_schema.innodb_lock_waits",
     "SELECT blocking_engine_transaction_id FROM performance_schema.data_lock_waits",  # since MySQL 8
 )
@@ -64,23 +64,23 @@ _UNPREPARED_SQL_PATTERN = re.compile(r"COMMIT|LOCK TABLE", re.IGNORECASE)
 def mysql_sampler(calls: CallRunner, admin_pool: Pool[SqlConnection]) -> ActivitySampler:
     connection = SamplerConnection(calls, admin_pool)
     benchmark_sessions: set[int] = set()
-    lock_queries = [_ROW_LOCKS_QUERY.format(blocking=blocking) for blocking in _BLOCKER_QUERIES]
+    lock_queries = [_ROW_LOCKS_QUERY.format(blocking=blocking) for blocking in _LOCK_HOLDER_QUERIES]
 
     async def row_locks() -> Sequence[Sequence[Any]]:
         while lock_queries:
             try:
-                return await connection.rows(lock_queries[0])
+                return await connection.fetch_rows(lock_queries[0])
             except ClusterError:  # the server lacks this table, or the user the privilege
                 del lock_queries[0]
         return ()
 
     async def poll() -> ActivitySample:
-        rows = await connection.rows(SESSIONS_QUERY)
+        rows = await connection.fetch_rows(SESSIONS_QUERY)
         benchmark_sessions.update(number for number, *_, is_marked in rows if is_marked)
         sessions = [row[:-1] for row in rows]
         active = sum(text is not None for *_, text in sessions)
         return parse_activity_sample(
-            sessions, await row_locks() if 0 < active <= _MAX_LOCK_WAITERS else (), benchmark_sessions
+            sessions, await row_locks() if 0 < active <= _MAX_SESSIONS_FOR_LOCK_SAMPLING else (), benchmark_sessions
         )
 
     return ActivitySampler(poll, _SAMPLE_INTERVAL_S, min_pause_s=_MIN_SAMPLE_INTERVAL_S, close=connection.close)

@@ -34,7 +34,7 @@ class PostgresAbandonedCall(AbandonedCall):
     This object owns and closes the statement's socket, which is ``None`` if the connection was lost.
     """
 
-    advice = "find them in pg_stat_activity, and end them with pg_terminate_backend(pid)"
+    manual_kill_advice = "find them in pg_stat_activity, and end them with pg_terminate_backend(pid)"
 
     def __init__(
         self, settings: PostgresSettings, attempt: ConnectAttempt, key: bytes | None, call_socket: socket.socket | None

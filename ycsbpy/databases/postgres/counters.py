@@ -31,7 +31,7 @@ __all__ = ["FLUSH_STATS_SQL", "read_postgres_stats"]
 FLUSH_STATS_SQL = "SELECT pg_stat_force_next_flush()"
 """Makes a session flush its statistics. Available since PostgreSQL 15."""
 
-_COUNTERS: CounterMapping = {
+_COUNTER_BY_STATS_COLUMN: CounterMapping = {
     "uptime": ("uptime_s", 1),
     "transactions": ("requests", 1),
     "next_xid": ("writes", 1),
@@ -47,7 +47,7 @@ _COUNTERS: CounterMapping = {
 }
 _CACHE_SIZE_SETTING = "shared_buffers"
 _REPORTED_SETTINGS = (_CACHE_SIZE_SETTING, "max_wal_size", "wal_level", "full_page_writes", "autovacuum")
-_EXTRA_SETTINGS = (
+_OTHER_SETTINGS_TO_FETCH = (
     *("fsync", "synchronous_commit", "synchronous_standby_names", "max_wal_senders", "server_version_num"),
     *("track_io_timing", "track_wal_io_timing"),
 )
@@ -70,7 +70,7 @@ UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.
 """A CTE that lists a table and its partitions without waiting for locks."""
 _PERSISTENCE_QUERY = f"""{_PARTITIONS_CTE} SELECT array_agg(DISTINCT concat(relkind, relpersistence)) AS storage
 FROM pg_catalog.pg_class JOIN tree USING (oid) WHERE relkind <> 'p'"""  # noqa: S608  constants
-_LOGGED, _UNLOGGED = "rp", "ru"
+_LOGGED_TABLE_CODE, _UNLOGGED_TABLE_CODE = "rp", "ru"
 """The ``relkind`` and ``relpersistence`` codes of logged and unlogged ordinary tables. Other relations, such as views
 and foreign tables, store their rows elsewhere, so their durability is unknown."""
 _FULL_SCANS_QUERY = """\
@@ -93,7 +93,7 @@ async def read_postgres_stats(
     """Read the server's settings and counters. ``table`` is quoted."""
     if not is_postgres:
         return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (only those of PostgreSQL itself are known)")
-    rows = await query(_SETTINGS_QUERY, " ".join((*_REPORTED_SETTINGS, *_EXTRA_SETTINGS)))
+    rows = await query(_SETTINGS_QUERY, " ".join((*_REPORTED_SETTINGS, *_OTHER_SETTINGS_TO_FETCH)))
     settings = {name.decode(): value.decode(errors="replace") for name, value in rows}
     if "fsync" not in settings:
         return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (the user may not read pg_settings)")
@@ -104,7 +104,7 @@ async def read_postgres_stats(
     setup = _derive_durability(settings, set(storage))
     if "track_wal_io_timing" in settings:  # since 14
         values |= await _fetch_row(query, _WAL_STATS_QUERY if version < 18 else _WAL_STATS_QUERY_SINCE_18)
-    counters = translate_counters(_COUNTERS, values | await _fetch_row(query, _INDEX_STATS_QUERY))
+    counters = translate_counters(_COUNTER_BY_STATS_COLUMN, values | await _fetch_row(query, _INDEX_STATS_QUERY))
     for name, scans, rows in await query(_FULL_SCANS_QUERY):
         shown = name.decode(errors="replace")
         counters |= {f"full_scans:{shown}": scans, f"scanned_rows:{shown}": rows}
@@ -116,7 +116,9 @@ async def read_postgres_stats(
         counters.pop("requests", None)
     helpers = (await _fetch_row(query, _BACKGROUND_PIDS_QUERY)).get("helpers") or ()
     sample = CounterSample(counters, str(values.get("place")), background_pids=frozenset(helpers))
-    return ServerReading({address: sample}, setup, gap, counter_lag_s=_STATS_LAG_S, cache_setting=_CACHE_SIZE_SETTING)
+    return ServerReading(
+        {address: sample}, setup, gap, counter_lag_s=_STATS_LAG_S, cache_size_setting=_CACHE_SIZE_SETTING
+    )
 
 
 async def _fetch_row(query: Query, sql: str, *parameters: str) -> dict[str, Any]:
@@ -131,14 +133,14 @@ def _derive_durability(settings: Mapping[str, str], storage: set[str]) -> Setup:
     and ``pg.options``.
     """
     others = select_settings(_REPORTED_SETTINGS, settings)
-    if storage == {_UNLOGGED}:
+    if storage == {_UNLOGGED_TABLE_CODE}:
         return Setup(syncs=False, copies=1, write_settings={"table": "UNLOGGED"}, settings=others)
-    if storage != {_LOGGED}:
+    if storage != {_LOGGED_TABLE_CODE}:
         return Setup(settings=others)
     deciding = select_settings(["fsync", "synchronous_commit"], settings)
     level = settings["synchronous_commit"]
     syncs = settings["fsync"] == "on" and level != "off"
-    if not (standbys := _awaited_standbys(settings)):
+    if not (standbys := _count_sync_standbys(settings)):
         return Setup(syncs, copies=1, write_settings=deciding, settings=others)
     deciding |= select_settings(["synchronous_standby_names"], settings)
     if level == "remote_write":
@@ -147,7 +149,7 @@ def _derive_durability(settings: Mapping[str, str], storage: set[str]) -> Setup:
     return Setup(syncs or None, copies=1 + standbys, write_settings=deciding, settings=others)
 
 
-def _awaited_standbys(settings: Mapping[str, str]) -> int:
+def _count_sync_standbys(settings: Mapping[str, str]) -> int:
     """Return the number of synchronous standbys that a commit waits for."""
     names = settings.get("synchronous_standby_names", "").strip()
     if not names or settings["synchronous_commit"] in ("off", "local") or settings.get("max_wal_senders") == "0":

@@ -29,15 +29,15 @@ from ycsbpy.databases.postgres.settings import PostgresSettings
 from ycsbpy.databases.postgres.table_design import read_table_features
 from ycsbpy.databases.postgres.waits import postgres_sampler
 from ycsbpy.databases.sql.dialect import (
-    NO_TABLE,
-    NOT_ALLOWED,
+    NO_PRIVILEGE_ERROR,
+    NO_TABLE_ERROR,
     STATEMENT_CACHE_SIZE,
     Dialect,
     SqlConnection,
     proves_not_applied,
 )
 from ycsbpy.databases.sql.driver import SqlDriver
-from ycsbpy.databases.sql.layout import Column, KeyIndex, TableFeatures
+from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableFeatures
 from ycsbpy.databases.sql.native import SqlAdapter
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.databases.sql.statements.parsing import POSTGRES
@@ -88,10 +88,10 @@ _CREATE_PRIVILEGE_QUERY = (
     "SELECT has_schema_privilege(coalesce(nullif($1::text, ''), current_schema()::text), 'CREATE')"
 )
 _FORCE_PRIMARY_CTE = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
-_ERROR_NAMES = {"42P01": NO_TABLE, "3F000": NO_TABLE, "42501": NOT_ALLOWED}
+_ERROR_NAMES = {"42P01": NO_TABLE_ERROR, "3F000": NO_TABLE_ERROR, "42501": NO_PRIVILEGE_ERROR}
 _DISCONNECT_SQLSTATES = ("08", "57P")
 """The SQLSTATE prefixes after which the server closes the connection."""
-_LOWER_CASE = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
+_ASCII_TO_LOWER_CASE = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
 
 
 class _Connection(SqlConnection):
@@ -112,7 +112,7 @@ class _Connection(SqlConnection):
         self._prepares_statements = prepares_statements
         self._statements: dict[str, Any] = {}
 
-    async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
+    async def fetch_rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
         if must_read_leader():
             sql = _route_to_primary(sql)
         statement = self._statements.get(sql) or await self._prepare(sql)
@@ -125,10 +125,10 @@ class _Connection(SqlConnection):
         return rows
 
     async def execute_write(self, sql: str, parameters: Sequence[object]) -> int:
-        await self.rows(sql, parameters)
+        await self.fetch_rows(sql, parameters)
         return int(self._statements[sql].get_statusmsg().rpartition(" ")[2])
 
-    async def command(self, sql: str) -> None:
+    async def execute_unprepared(self, sql: str) -> None:
         await self._library.execute(sql)
 
     async def _prepare(self, sql: str) -> Any:
@@ -145,7 +145,7 @@ class _Connection(SqlConnection):
         """Return the backend pid reported at login. A proxy may make one up."""
         return self._library.get_server_pid()  # type: ignore[no-any-return]
 
-    def abandoned_call(self, settings: PostgresSettings) -> PostgresAbandonedCall | None:
+    def detach_running_call(self, settings: PostgresSettings) -> PostgresAbandonedCall | None:
         """Return a handle for cancelling the running statement after the client has stopped waiting for it. Return
         ``None`` if the response has arrived after all."""
         if not self.is_open():
@@ -165,7 +165,7 @@ class _Connection(SqlConnection):
 
 
 class PostgresDialect(Dialect):
-    library = "asyncpg"
+    client_library_name = "asyncpg"
     syntax = POSTGRES
     max_parameters = 32767
     analyze_command = "ANALYZE"
@@ -220,7 +220,7 @@ class PostgresDialect(Dialect):
 
     def cancel_call(self, connection: SqlConnection) -> None:
         assert isinstance(connection, _Connection)
-        if (abandoned := connection.abandoned_call(self.settings)) is not None:
+        if (abandoned := connection.detach_running_call(self.settings)) is not None:
             self.cancellations.add(abandoned)
 
     def classify_error(self, error: Exception) -> Result | None:
@@ -239,7 +239,7 @@ class PostgresDialect(Dialect):
 
     async def detect_server(self, connection: SqlConnection) -> str:
         assert isinstance(connection, _Connection)
-        ((version, process, read_only),) = await connection.rows(_SERVER_INFO_QUERY, [])
+        ((version, process, read_only),) = await connection.fetch_rows(_SERVER_INFO_QUERY, [])
         self.has_pooler = process != connection.pid_at_login() and not await self._has_dedicated_session(connection)
         self.prepares_statements = self._prepare_mode == "always" or (
             self._prepare_mode == "auto" and not self.has_pooler
@@ -249,7 +249,7 @@ class PostgresDialect(Dialect):
         self._has_pages = not self._is_cockroach and b"-YB-" not in version
         if self._is_cockroach:
             self.max_statement_bytes = 16 * 2**20
-        return server_name(safe_text(version.decode(errors="replace")))
+        return product_and_version(safe_text(version.decode(errors="replace")))
 
     async def _has_dedicated_session(self, connection: SqlConnection) -> bool:
         """Return whether the proxy in front of the server gives each client a dedicated session."""
@@ -261,9 +261,9 @@ class PostgresDialect(Dialect):
 
     def fold_case(self, table: str) -> str:
         """Convert a name to lower case, as the server does with go-ycsb's unquoted names."""
-        return table.translate(_LOWER_CASE)
+        return table.translate(_ASCII_TO_LOWER_CASE)
 
-    def column_name(self, name: str) -> str:
+    def fold_column_case(self, name: str) -> str:
         return self.fold_case(name)
 
     def strip_padding_sql(self, column: str) -> str:
@@ -280,7 +280,7 @@ class PostgresDialect(Dialect):
     def placeholder(self, number: int) -> str:
         return f"${number}"
 
-    def key_type(self, length: int) -> str:
+    def key_column_type(self, length: int) -> str:
         """Return a VARCHAR type that sorts bytewise. CockroachDB does so by default, and may lack the "C" collation."""
         return f"VARCHAR({length})" if self._is_cockroach else f'VARCHAR({length}) COLLATE "C"'
 
@@ -288,16 +288,16 @@ class PostgresDialect(Dialect):
         changes = ", ".join(f"{name} = excluded.{name}" for name in others)
         return f"ON CONFLICT ({', '.join(keys)}) DO UPDATE SET {changes}"
 
-    async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
-        rows = await connection.rows(_COLUMNS_QUERY, [self.qualified(table)])
+    async def fetch_columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
+        rows = await connection.fetch_rows(_COLUMNS_QUERY, [self.qualified_name(table)])
         return {name.decode(): _parse_column_type(kind.decode(), is_required=required) for name, kind, required in rows}
 
-    async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex:
-        rows = await connection.rows(_UNIQUE_KEYS_QUERY, [self.qualified(table), KEY_COLUMN.lower()])
-        return KeyIndex(is_unique=bool(rows), is_primary=any(is_primary for (is_primary,) in rows))
+    async def fetch_key_index(self, connection: SqlConnection, table: TableName) -> KeyIndexInfo:
+        rows = await connection.fetch_rows(_UNIQUE_KEYS_QUERY, [self.qualified_name(table), KEY_COLUMN.lower()])
+        return KeyIndexInfo(is_unique=bool(rows), is_primary=any(is_primary for (is_primary,) in rows))
 
     async def fetch_table_features(self, connection: SqlConnection, table: TableName) -> TableFeatures:
-        return await read_table_features(connection, self.qualified(table))
+        return await read_table_features(connection, self.qualified_name(table))
 
     def table_too_wide_reason(self, count: int, length: int) -> str:
         if self._is_cockroach:
@@ -317,14 +317,14 @@ class PostgresDialect(Dialect):
         return f"the server accepts at most {self.max_statement_bytes:,} per statement; lower fieldcount or fieldlength"
 
     async def may_create_table(self, connection: SqlConnection, table: TableName) -> bool:
-        ((response,),) = await connection.rows(_CREATE_PRIVILEGE_QUERY, [self.fold_case(table.schema)])
+        ((response,),) = await connection.fetch_rows(_CREATE_PRIVILEGE_QUERY, [self.fold_case(table.schema)])
         return response is not False
 
     async def create_table(
         self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
     ) -> None:
         value_type = f"VARCHAR({length})" if length <= _MAX_VARCHAR_LENGTH else "TEXT"
-        await connection.command(self.create_table_sql(table, fields, value_type))
+        await connection.execute_unprepared(self.create_table_sql(table, fields, value_type))
 
 
 async def _is_login_forwarded(connection: SqlConnection, name: str) -> bool:
@@ -333,7 +333,7 @@ async def _is_login_forwarded(connection: SqlConnection, name: str) -> bool:
     This is false behind a pooler, which logs in itself and then sets each client's name with ``SET``.
     """
     try:
-        rows = await connection.rows(_LOGIN_APPLICATION_NAME_QUERY, [])
+        rows = await connection.fetch_rows(_LOGIN_APPLICATION_NAME_QUERY, [])
     except asyncpg.PostgresError:
         return False
     return any(found == name.encode()[:_MAX_NAME_BYTES] for (found,) in rows)
@@ -346,7 +346,7 @@ async def _is_pgpool(connection: SqlConnection) -> bool:
     each client keeps its server sessions, so no pooler workarounds are needed.
     """
     try:
-        await connection.command("SHOW pool_version")
+        await connection.execute_unprepared("SHOW pool_version")
     except asyncpg.PostgresError:
         return False
     return True
@@ -366,12 +366,14 @@ def _route_to_primary(sql: str) -> str:
 def _parse_column_type(kind: str, *, is_required: bool) -> Column:
     text = _TEXT_TYPE_PATTERN.fullmatch(kind)
     if text is None:
-        return Column(kind, holds_text=False, length=None, is_padded=False, is_required=is_required)
+        return Column(kind, holds_text=False, max_length=None, is_padded=False, is_required=is_required)
     length = int(text["length"]) if text["length"] else None
-    return Column(kind, holds_text=True, length=length, is_padded=text["name"] == "character", is_required=is_required)
+    return Column(
+        kind, holds_text=True, max_length=length, is_padded=text["name"] == "character", is_required=is_required
+    )
 
 
-def server_name(version: str) -> str:
+def product_and_version(version: str) -> str:
     """Extract the product name and version from the result of ``version()``."""
     return re.split(r" \(| on |,", version)[0]
 
@@ -384,13 +386,13 @@ class PostgresAdapter(SqlAdapter):
         super().__init__(driver)
         self._must_read_leader = must_read_leader()  # the engine's threads and logins run in other contexts
 
-    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Return the settings or SQL text that the native engine requests.
 
         Reads that verify data get a CTE that makes Pgpool-II send them to the primary. The CTE is put in a subquery,
         because the engine requires reads to begin with SELECT.
         """
-        response = super().handle_query(topic, args)
+        response = super().handle_engine_request(topic, args)
         if self._must_read_leader and topic in ("read", "read_many"):
             (query,) = response
             return (f"SELECT * FROM ({_FORCE_PRIMARY_CTE}{query!s}) AS found",)  # noqa: S608  it is our own statement
@@ -405,9 +407,9 @@ class PostgresAdapter(SqlAdapter):
                     f"the engine's TLS cannot honour {settings.python_only_property}", "leave that setting out"
                 )
             handshake = Handshake(wire, self._dialect.session_settings(), attempt)
-            request = await handshake.begin()
+            request = await handshake.start_login()
             await handshake.authenticate(request, wire.native.peer_certificate)
-            await handshake.finish()
+            await handshake.wait_until_ready()
             abandoned = partial(PostgresAbandonedCall, settings, attempt, handshake.cancel_key)
             wire.cancel_call = lambda duplicate: self._dialect.cancellations.add(abandoned(duplicate))
 
@@ -440,13 +442,13 @@ class PostgresDriver(SqlDriver):
 
     async def read_server_stats(self) -> ServerReading:
         def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:
-            return self._query_or_empty(self._admin_pool, lambda connection: connection.rows(sql, parameters))
+            return self._query_or_empty(self._admin_pool, lambda connection: connection.fetch_rows(sql, parameters))
 
         dialect = self.dialect
         is_postgres = self._server.startswith("PostgreSQL") and "-YB-" not in self._server
         if is_postgres and not dialect.has_pooler and re.match(r"PostgreSQL (1[5-9]|[2-9][0-9])", self._server):
             await self._flush_stats()
-        table = dialect.qualified((await self._written_table_layout()).name)
+        table = dialect.qualified_name((await self._written_table_layout()).name)
         has_pooler = dialect.has_pooler
         reading = await read_postgres_stats(
             query, dialect.address, table, is_postgres=is_postgres, has_pooler=has_pooler
@@ -462,7 +464,7 @@ class PostgresDriver(SqlDriver):
         """Make the clients' idle sessions flush their pending statistics."""
 
         async def publish(connection: SqlConnection) -> Sequence[Sequence[Any]]:
-            await connection.command(FLUSH_STATS_SQL)
+            await connection.execute_unprepared(FLUSH_STATS_SQL)
             return ()
 
         idle = list(iter(self._pool.take_idle, None))

@@ -31,7 +31,11 @@ class HostSelector:
 
     def __init__(self, settings: PostgresSettings, explain_error: Callable[[Exception], str]) -> None:
         self._settings, self._explain_error = settings, explain_error
-        self._roles = ("standby", "any") if settings.wanted_role == "prefer-standby" else (settings.wanted_role,)
+        self._roles = (
+            ("standby", "any")
+            if settings.target_session_attrs == "prefer-standby"
+            else (settings.target_session_attrs,)
+        )
         self._uses_tls: dict[ServerAddress, bool] = {}
         """Whether each server is reached over TLS, as decided by the first connection to it."""
         self._round_robin_index = 0
@@ -48,7 +52,7 @@ class HostSelector:
         server."""
         settings, servers = self._settings, self._servers_to_try()
         if len(servers) == len(self._roles) == 1:
-            return await self._connect_to(servers[0], settings.wanted_role, log_in)
+            return await self._connect_to(servers[0], settings.target_session_attrs, log_in)
         reasons: dict[ServerAddress, str] = {}
         down: list[ServerAddress] = []
         for role in self._acceptable_roles():
@@ -97,7 +101,7 @@ class HostSelector:
         self, server: ServerAddress, role: str, log_in: Callable[[ConnectAttempt], Awaitable[T]]
     ) -> T:
         """Log in to one server. With ``sslmode`` ``prefer`` or ``allow``, retry a rejected login with TLS toggled."""
-        order = (False,) if server.socket else self._settings.use_tls_per_attempt
+        order = (False,) if server.unix_socket_path else self._settings.use_tls_per_attempt
         if server in self._uses_tls:
             order = (self._uses_tls[server],)
         rejections: dict[str, None] = {}
@@ -114,6 +118,6 @@ class HostSelector:
                 self._uses_tls[server], self.last_success = uses_tls, attempt
                 return connection
         reason = "; ".join(rejections)
-        if not any(order) and not server.socket and "pg_hba.conf" in reason:
+        if not any(order) and not server.unix_socket_path and "pg_hba.conf" in reason:
             reason += "; if the server requires TLS, set pg.sslmode=require"
         raise ConnectionError(reason)

@@ -99,9 +99,9 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
         elif text != format_value(config.value(f"pg.{option}") or ""):
             config = config.with_warning(f"{variable}: has no effect: it applies only to {condition}; set pg.{option}")
     if config.value("pg.service"):
-        values |= _read_service(config, _OptionValue(config.text("pg.service"), config.origin("pg.service")))
+        values |= _read_service_options(config, _OptionValue(config.text("pg.service"), config.origin("pg.service")))
     elif "service" in values:
-        values |= _read_service(config, values["service"])
+        values |= _read_service_options(config, values["service"])
     config = _fill_unset_properties(config, values)
     for warning in _ignored_setting_warnings(config):
         config = config.with_warning(warning)
@@ -189,7 +189,7 @@ def login_files() -> Iterator[tuple[str, Path | str]]:
         yield f"the file of {variable}", os.environ.get(variable, "")
 
 
-def _read_service(config: Config, service: _OptionValue) -> dict[str, _OptionValue]:
+def _read_service_options(config: Config, service: _OptionValue) -> dict[str, _OptionValue]:
     """Read a service's options from the first service file that defines it."""
     files = _service_files()
     for file in files:

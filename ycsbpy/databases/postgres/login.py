@@ -33,15 +33,24 @@ ROUTE_TO_PRIMARY_HINT = "/*NO LOAD BALANCE*/ "
 """A comment prefix that makes Pgpool-II send the statement to the primary."""
 
 _PROTOCOL_VERSION_3, _SSL_REQUEST_CODE = 3 << 16, 80877103
-_OK, _CLEARTEXT, _MD5, _GSS, _SSPI, _SASL, _SASL_MORE, _SASL_END = 0, 3, 5, 7, 9, 10, 11, 12
+_AUTH_OK, _AUTH_CLEARTEXT, _AUTH_MD5, _AUTH_GSS, _AUTH_SSPI, _AUTH_SASL, _AUTH_SASL_CONTINUE, _AUTH_SASL_FINAL = (
+    0,
+    3,
+    5,
+    7,
+    9,
+    10,
+    11,
+    12,
+)
 _SCRAM, _SCRAM_PLUS = "SCRAM-SHA-256", "SCRAM-SHA-256-PLUS"
 _AUTH_METHOD_NAMES = {
-    _OK: "none",
-    _CLEARTEXT: "password",
-    _MD5: "md5",
-    _GSS: "gss",
-    _SSPI: "sspi",
-    _SASL: "scram-sha-256",
+    _AUTH_OK: "none",
+    _AUTH_CLEARTEXT: "password",
+    _AUTH_MD5: "md5",
+    _AUTH_GSS: "gss",
+    _AUTH_SSPI: "sspi",
+    _AUTH_SASL: "scram-sha-256",
 }
 _UNAVAILABLE_SQLSTATES = (b"57P03", b"53300")
 """The SQLSTATEs of a server that is starting or has too many connections. These errors are unrelated to TLS, so the
@@ -67,7 +76,7 @@ class ConnectAttempt(NamedTuple):
 
     server: ServerAddress
     tls: TlsContext | None
-    role: str
+    target_session_attrs: str
     """The required server role, as a value of ``target_session_attrs``."""
 
 
@@ -79,15 +88,15 @@ class AuthRequest(NamedTuple):
 
     @property
     def needs_password(self) -> bool:
-        return self.method in (_CLEARTEXT, _MD5, _SASL)
+        return self.method in (_AUTH_CLEARTEXT, _AUTH_MD5, _AUTH_SASL)
 
     @property
-    def message(self) -> bytes:
+    def wire_bytes(self) -> bytes:
         """The request in its original wire format."""
         return b"R" + struct.pack(">II", 8 + len(self.data), self.method) + self.data
 
 
-class _Channel(Protocol):
+class _ByteStream(Protocol):
     """The byte stream for a login: a ``Wire`` for the native engine, or a ``LoginStream`` for asyncpg."""
 
     async def connect(self, address: tuple[str, int] | str) -> None: ...
@@ -99,15 +108,15 @@ class _Channel(Protocol):
 class Handshake:
     """Performs the login handshake for one connection attempt. The methods raise ``OSError``, and have no timeout."""
 
-    def __init__(self, channel: _Channel, settings: PostgresSettings, attempt: ConnectAttempt) -> None:
+    def __init__(self, channel: _ByteStream, settings: PostgresSettings, attempt: ConnectAttempt) -> None:
         self._channel, self._settings, self._attempt = channel, settings, attempt
         self.cancel_key = b""
-        """The key for cancelling the session's statements. Set by ``finish``."""
+        """The key for cancelling the session's statements. Set by ``wait_until_ready``."""
 
     async def connect(self) -> None:
         """Connect, with TLS if the attempt has it. Raises ``NoTlsError``."""
         server, tls = self._attempt.server, self._attempt.tls
-        await self._channel.connect(server.target)
+        await self._channel.connect(server.connect_address)
         if tls is not None and self._settings.starts_with_tls:
             try:
                 await self._channel.start_tls(tls, server.host)
@@ -119,7 +128,7 @@ class Handshake:
             await self._request_tls()
             await self._channel.start_tls(tls, server.host)
 
-    async def begin(self) -> AuthRequest:
+    async def start_login(self) -> AuthRequest:
         """Connect, send the startup message, and return the server's authentication request if the settings allow its
         method.
 
@@ -142,7 +151,7 @@ class Handshake:
 
     def _check_auth_method(self, request: AuthRequest) -> None:
         name, allowed = _AUTH_METHOD_NAMES.get(request.method, "unknown"), self._settings.allowed_auth_methods
-        if request.method == _SASL and _SCRAM.encode() not in request.data:
+        if request.method == _AUTH_SASL and _SCRAM.encode() not in request.data:
             raise ConnectionError("it asks for an authentication method that ycsbpy does not support, such as OAuth")
         if allowed is not None and name not in allowed:
             raise ConnectionError(
@@ -152,7 +161,7 @@ class Handshake:
             raise ConnectionError("it offers no SCRAM login over TLS, which pg.channel_binding=require needs")
 
     def _can_bind_channel(self, request: AuthRequest) -> bool:
-        is_offered = request.method == _SASL and _SCRAM_PLUS.encode() in request.data.split(b"\0")
+        is_offered = request.method == _AUTH_SASL and _SCRAM_PLUS.encode() in request.data.split(b"\0")
         return is_offered and self._attempt.tls is not None
 
     async def authenticate(self, request: AuthRequest, certificate: Callable[[], bytes]) -> AuthRequest:
@@ -161,23 +170,25 @@ class Handshake:
         ``certificate`` returns the server's certificate in DER. Raises ``NeedsPythonError`` for a method that only
         asyncpg supports.
         """
-        if request.method == _OK:
+        if request.method == _AUTH_OK:
             return request
         if not request.needs_password:
             raise NeedsPythonError(
                 "the engine knows only PostgreSQL's logins with a password or a certificate", "use such a user"
             )
         password = self._settings.password_for(self._attempt.server)
-        if request.method == _CLEARTEXT:
+        if request.method == _AUTH_CLEARTEXT:
             await self._send(b"p", password.encode() + b"\0")
-        elif request.method == _MD5:
+        elif request.method == _AUTH_MD5:
             stored = _md5((password + self._settings.login.user).encode())
             await self._send(b"p", b"md5%s\0" % _md5(stored + request.data))
         else:
-            await self._scram(request, password, certificate)
-        return await self._receive_auth_request(_OK)
+            await self._authenticate_with_scram(request, password, certificate)
+        return await self._receive_auth_request(_AUTH_OK)
 
-    async def _scram(self, request: AuthRequest, password: str, certificate: Callable[[], bytes]) -> None:
+    async def _authenticate_with_scram(
+        self, request: AuthRequest, password: str, certificate: Callable[[], bytes]
+    ) -> None:
         try:
             from scramp import ScramClient, ScramException
         except ImportError:
@@ -191,41 +202,41 @@ class Handshake:
             client = ScramClient([mechanism], "user", password, binding)  # the server knows the name already
             first = client.get_client_first().encode()
             await self._send(b"p", mechanism.encode() + struct.pack(">xI", len(first)) + first)
-            client.set_server_first((await self._receive_auth_request(_SASL_MORE)).data.decode())
+            client.set_server_first((await self._receive_auth_request(_AUTH_SASL_CONTINUE)).data.decode())
             await self._send(b"p", client.get_client_final().encode())
         except ScramException:
             raise NeedsPythonError(
                 "scramp does not take this password, or this server's challenge", "try another password"
             ) from None
-        client.set_server_final((await self._receive_auth_request(_SASL_END)).data.decode())
+        client.set_server_final((await self._receive_auth_request(_AUTH_SASL_FINAL)).data.decode())
 
-    async def finish(self) -> None:
+    async def wait_until_ready(self) -> None:
         """Wait until the session is ready. Raises ``WrongRoleError``."""
         reported = {}
-        while (message := await self._receive()).kind != b"Z":
-            if message.kind == b"S":
+        while (message := await self._receive()).type_byte != b"Z":
+            if message.type_byte == b"S":
                 name, value, _ = message.body.split(b"\0")
                 reported[name] = value == b"on"
-            elif message.kind == b"K":
+            elif message.type_byte == b"K":
                 self.cancel_key = message.body
-        if (role := self._attempt.role) == "any":
+        if (role := self._attempt.target_session_attrs) == "any":
             return
         if reported.keys() >= {b"in_hot_standby", b"default_transaction_read_only"}:
             is_standby = reported[b"in_hot_standby"]
             only_reads = is_standby or reported[b"default_transaction_read_only"]
         else:
-            is_standby, only_reads = await self._query_role()
+            is_standby, only_reads = await self._query_standby_and_read_only()
         fits = {"primary": not is_standby, "standby": is_standby, "read-write": not only_reads, "read-only": only_reads}
         if not fits[role]:
             raise WrongRoleError(role)
 
-    async def _query_role(self) -> tuple[bool, bool]:
+    async def _query_standby_and_read_only(self) -> tuple[bool, bool]:
         """Query whether the server is a standby, and whether it is read-only. Before version 14, the login does not
         report this."""
         await self._send(b"Q", _SERVER_ROLE_QUERY.encode() + b"\0")
         row = b""
-        while (message := await self._receive()).kind != b"Z":
-            if message.kind == b"D":
+        while (message := await self._receive()).type_byte != b"Z":
+            if message.type_byte == b"D":
                 row = message.body
         is_standby, only_reads = struct.unpack(">6xc4xc", row)
         return is_standby == b"t", only_reads == b"t"
@@ -246,16 +257,16 @@ class Handshake:
     async def _receive_auth_request(
         self, expected: int | None = None, error_class: type[ConnectionError] = ConnectionError
     ) -> AuthRequest:
-        while (message := await self._receive(error_class)).kind == b"N":
+        while (message := await self._receive(error_class)).type_byte == b"N":
             pass
         request = AuthRequest(int.from_bytes(message.body[:4], "big"), message.body[4:])
-        if message.kind != b"R" or len(message.body) < 4 or expected not in (None, request.method):
+        if message.type_byte != b"R" or len(message.body) < 4 or expected not in (None, request.method):
             raise ConnectionError("its response to the login is not understood; is this the port of PostgreSQL?")
         return request
 
 
 class _Message(NamedTuple):
-    kind: bytes
+    type_byte: bytes
     body: bytes
 
 

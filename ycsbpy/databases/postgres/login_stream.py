@@ -36,22 +36,22 @@ async def connect_asyncpg(settings: PostgresSettings, attempt: ConnectAttempt) -
     stream = LoginStream()
     try:
         handshake = Handshake(stream, settings, attempt)
-        request = await handshake.begin()
+        request = await handshake.start_login()
         if request.needs_password and (
             settings.channel_binding != "disable" or settings.allowed_auth_methods is not None
         ):
             request = await handshake.authenticate(request, stream.peer_certificate)
         library = await asyncpg.connect(  # omitted arguments would come from the environment
-            loop=_LoopWithConnection(stream, request.message),
-            host="localhost" if attempt.server.socket else attempt.server.host,
+            loop=_LoopWithConnection(stream, request.wire_bytes),
+            host="localhost" if attempt.server.unix_socket_path else attempt.server.host,
             port=attempt.server.port,
             user=settings.login.user,
             password=settings.password_for(attempt.server) if request.needs_password else "",
             database=settings.login.database,
             ssl=False,
             direct_tls=False,
-            target_session_attrs=attempt.role,
-            krbsrvname=settings.kerberos_name,
+            target_session_attrs=attempt.target_session_attrs,
+            krbsrvname=settings.kerberos_service_name,
             gsslib="gssapi",
             timeout=None,
             statement_cache_size=0,  # statements are then unnamed, and sent with each call
@@ -59,7 +59,7 @@ async def connect_asyncpg(settings: PostgresSettings, attempt: ConnectAttempt) -
     except BaseException as error:
         stream.abort()
         if isinstance(error, asyncpg.TargetServerAttributeNotMatched):
-            raise WrongRoleError(attempt.role) from None
+            raise WrongRoleError(attempt.target_session_attrs) from None
         if isinstance(error, NeedsPythonError):
             raise ConnectionError(str(error)) from None
         raise
@@ -126,7 +126,7 @@ class LoginStream(asyncio.Protocol):
         self._close_error = exc or ConnectionError("it has closed the connection")
         self._readable.set()
 
-    def hand_over(self, protocol: asyncio.Protocol, replayed_message: bytes) -> Any:
+    def hand_over_to_asyncpg(self, protocol: asyncio.Protocol, replayed_message: bytes) -> Any:
         """Transfer the connection to asyncpg's ``protocol`` in the middle of the login, and return the transport. The
         protocol receives ``replayed_message`` as the response to its startup message."""
         transport: Any = _TransportAfterStartup(self._transport)
@@ -143,7 +143,7 @@ class LoginStream(asyncio.Protocol):
         """Detach the socket from asyncpg's connection, which the caller must then terminate. The server sees no
         disconnect."""
         assert self.handed_over is not None
-        return self.handed_over.detach()
+        return self.handed_over.detach_socket()
 
 
 class _TransportAfterStartup:
@@ -152,12 +152,12 @@ class _TransportAfterStartup:
 
     def __init__(self, transport: asyncio.Transport) -> None:
         self._transport = transport
-        self.write: Callable[[bytes], None] = self._drop
+        self.write: Callable[[bytes], None] = self._discard_startup_message
 
-    def _drop(self, _startup: bytes) -> None:
+    def _discard_startup_message(self, _startup: bytes) -> None:
         self.write = self._transport.write
 
-    def detach(self) -> socket.socket | None:
+    def detach_socket(self) -> socket.socket | None:
         """Send nothing more, and return a duplicate of the socket."""
         self.write = lambda _goodbye: None
         own = self._transport.get_extra_info("socket")
@@ -184,7 +184,7 @@ class _LoopWithConnection:
         if stream is None:
             raise ConnectionError("ycsbpy cancels statements itself")
         protocol = new_protocol()
-        return stream.hand_over(protocol, self._replayed_message), protocol
+        return stream.hand_over_to_asyncpg(protocol, self._replayed_message), protocol
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._loop, name)

@@ -84,16 +84,16 @@ class PostgresObjects(SchemaObjects):
     )
 
     async def session_state(self) -> SessionState:
-        [[database, path, conforms]] = await self.rows(
+        [[database, path, conforms]] = await self.fetch_text_rows(
             "SELECT current_database()::text, to_json(current_schemas(false))::text, "
             "current_setting('standard_conforming_strings')"
         )
         return SessionState(database, tuple(json.loads(path)), "" if conforms == "on" else "'")
 
-    async def tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
+    async def fetch_tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
         quoted = {name: self.quoted_name(name) for name in names}
         sql = _RELATIONS_QUERY.format(names=NAME_LIST_SQL, condition="pg_class.oid = to_regclass(name)")
-        rows = await self.rows(sql, json.dumps(list(quoted.values()))) if names else []
+        rows = await self.fetch_text_rows(sql, json.dumps(list(quoted.values()))) if names else []
         found = {name: DatabaseObject(*fields) for name, *fields in rows}
         return {name: found[quoted[name]] for name in names if quoted[name] in found}
 
@@ -101,28 +101,31 @@ class PostgresObjects(SchemaObjects):
         self, families: Collection[str], names: Collection[str], schemas: Collection[str]
     ) -> list[DatabaseObject]:
         listed = json.dumps(sorted(names))
-        rows = await self.optional_rows("the objects of the database", _FIND_OBJECTS_QUERY, listed)
+        rows = await self.try_fetch_text_rows("the objects of the database", _FIND_OBJECTS_QUERY, listed)
         if rows is None:  # the server only speaks PostgreSQL's protocol
             self.listable_object_families = frozenset({"table"})
             sql = _RELATIONS_QUERY.format(names=NAME_LIST_SQL, condition="name IN (relname, '') AND relkind <> 'i'")
-            rows = [fields for _, *fields in await self.rows(sql, listed)]
+            rows = [fields for _, *fields in await self.fetch_text_rows(sql, listed)]
         return [DatabaseObject(kind.removesuffix(" object"), *fields) for kind, *fields in rows]
 
     async def table_ids(self) -> set[str]:
-        return {oid for (oid,) in await self.rows("SELECT oid::text FROM pg_class WHERE relkind NOT IN ('i', 't')")}
+        return {
+            oid
+            for (oid,) in await self.fetch_text_rows("SELECT oid::text FROM pg_class WHERE relkind NOT IN ('i', 't')")
+        }
 
     def table_id_of(self, identity: str) -> str:
         return identity.partition("/")[0]
 
     async def routine_body(self, routine: DatabaseObject) -> str:
-        rows = await self.rows(
+        rows = await self.fetch_text_rows(
             "SELECT prosrc FROM pg_proc WHERE oid = $1::text::oid", self.table_id_of(routine.identity)
         )
         return rows[0][0] if rows else ""
 
     async def dependents(self, objects: Sequence[DatabaseObject]) -> list[DependentObject]:
         numbers = json.dumps([self.table_id_of(each.identity) for each in objects])
-        rows = await self.optional_rows("what depends on the tables", _DEPENDENTS_QUERY, numbers)
+        rows = await self.try_fetch_text_rows("what depends on the tables", _DEPENDENTS_QUERY, numbers)
         return [DependentObject(f"the {text}", bool(is_constraint)) for text, is_constraint in rows or ()]
 
     async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool) -> None:
@@ -132,21 +135,23 @@ class PostgresObjects(SchemaObjects):
 
             async def try_to_drop(group: Sequence[DatabaseObject]) -> bool:
                 try:
-                    await connection.command(f"SAVEPOINT attempt; {build_drop_sql(group)}; RELEASE SAVEPOINT attempt")
+                    await connection.execute_unprepared(
+                        f"SAVEPOINT attempt; {build_drop_sql(group)}; RELEASE SAVEPOINT attempt"
+                    )
                 except Exception as error:
                     if (
                         rejection := self.dialect.classify_error(error)
                     ) is None or rejection.error != _HAS_DEPENDENTS_ERROR:
                         connection.abort()  # which ends its transaction
                         raise
-                    await connection.command("ROLLBACK TO SAVEPOINT attempt; RELEASE SAVEPOINT attempt")
+                    await connection.execute_unprepared("ROLLBACK TO SAVEPOINT attempt; RELEASE SAVEPOINT attempt")
                     reasons[group[0]] = rejection.detail
                     return False
                 return True
 
             await connection.begin()
             rest = [each for each in await drop_in_passes(objects, try_to_drop) if each.kind not in SHARED_OBJECT_KINDS]
-            await connection.end("ROLLBACK" if rest and all_or_nothing else "COMMIT")
+            await connection.end_transaction("ROLLBACK" if rest and all_or_nothing else "COMMIT")
             return reasons[rest[0]] if rest else ""
 
         if reason := await self._catalog.run_long_task(in_one_transaction):

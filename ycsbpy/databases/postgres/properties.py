@@ -19,16 +19,16 @@ _HOST_HELP = (
 )
 
 
-class _PostgresHost(ServerHostProperty):
+class _PostgresHostProperty(ServerHostProperty):
     def apply_client_defaults(self, config: Config, *, is_url: bool) -> Config:
         return libpq.apply_libpq_defaults(config, is_url=is_url)
 
 
-def _login_property(shared: Property) -> Property:
+def _adapt_login_property(shared: Property) -> Property:
     """Return the PostgreSQL version of a login property that MySQL has too. For example, ``pg.sslmode`` also accepts
     ``allow``."""
     if shared.name == "pg.host":
-        return _PostgresHost(**{field.name: getattr(shared, field.name) for field in fields(shared)})
+        return _PostgresHostProperty(**{field.name: getattr(shared, field.name) for field in fields(shared)})
     if shared.name == "pg.sslmode":
         more = (
             " allow uses TLS only if the server demands it. If pg.sslmode is not set, the mode is allow; with another "
@@ -54,7 +54,7 @@ def _ignored_properties(reason: str, *options: str, default: str | None = None) 
 
 
 PROPERTIES = (
-    *map(_login_property, login_properties("pg", 5432, go_has_tls=True, host=_HOST_HELP)),
+    *map(_adapt_login_property, login_properties("pg", 5432, go_ycsb_has_tls=True, host_help=_HOST_HELP)),
     _choice_property(
         "prepare",
         "Whether to use prepared statements, which each connection prepares once. Otherwise, the SQL is sent with "

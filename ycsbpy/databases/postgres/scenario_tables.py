@@ -19,7 +19,7 @@ __all__ = ["PostgresTables"]
 
 
 class PostgresTables(SqlTables):
-    _objects_class = PostgresObjects
+    _schema_objects_class = PostgresObjects
 
     def _names_as_json(self, names: Sequence[str]) -> str:
         """Encode the quoted table names as the JSON list that ``NAME_LIST_SQL`` expects."""
@@ -46,7 +46,7 @@ class PostgresTables(SqlTables):
         """
         named = f"FROM {NAME_LIST_SQL} JOIN pg_class ON oid = to_regclass(name)"
         hiding = f"SELECT 1 {named} WHERE row_security_active(oid) AND (relhassubclass OR pg_relation_size(oid) > 0)"
-        if await self._objects.optional_rows("row security", hiding, self._names_as_json(names)):
+        if await self._objects.try_fetch_text_rows("row security", hiding, self._names_as_json(names)):
             return False
         readable = await self._rows(f"SELECT name {named} WHERE relispopulated", self._names_as_json(names))
         return await self._have_no_visible_rows([name for (name,) in readable])

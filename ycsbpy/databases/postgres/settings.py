@@ -48,19 +48,19 @@ class ServerAddress(NamedTuple):
     """The IP address to connect to instead of resolving ``host``."""
 
     @property
-    def socket(self) -> str:
+    def unix_socket_path(self) -> str:
         """The path of the server's Unix socket, or an empty string for TCP."""
         if self.ip_address or not is_socket_folder(self.host):
             return ""
         return str(Path(self.host, f".s.PGSQL.{self.port}"))
 
     @property
-    def target(self) -> tuple[str, int] | str:
+    def connect_address(self) -> tuple[str, int] | str:
         """The socket address to connect to: a host and port, or a path."""
-        return re.sub("^@", "\0", self.socket) or (self.ip_address or self.host, self.port)
+        return re.sub("^@", "\0", self.unix_socket_path) or (self.ip_address or self.host, self.port)
 
     def __str__(self) -> str:
-        return self.socket or format_address(self.ip_address or self.host, self.port)
+        return self.unix_socket_path or format_address(self.ip_address or self.host, self.port)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,7 +68,7 @@ class PostgresSettings:
     login: Login
     """The credentials, with the address of the first server."""
     servers: tuple[ServerAddress, ...]
-    wanted_role: str
+    target_session_attrs: str
     """The required server role, as a value of ``target_session_attrs``."""
     balances_load: bool
     connect_timeout_s: float
@@ -85,15 +85,15 @@ class PostgresSettings:
     """The allowed authentication methods, or ``None`` to allow all."""
     channel_binding: str
     password_file: Path
-    kerberos_name: str
+    kerberos_service_name: str
 
     @classmethod
     def from_config(cls, config: Config) -> PostgresSettings:
         """Build the settings from the ``pg.*`` properties. Raises ``PropertyError``."""
         servers, seconds = _parse_servers(config), config.number("pg.timeout")
-        if config.value("pg.requirepeer") and any(server.socket for server in servers):
+        if config.value("pg.requirepeer") and any(server.unix_socket_path for server in servers):
             raise config.error("pg.requirepeer", "ycsbpy does not check who runs the server; leave it out")
-        mode = "disable" if all(server.socket for server in servers) else _sslmode(config)
+        mode = "disable" if all(server.unix_socket_path for server in servers) else _sslmode(config)
         tls, python_only = None, ""
         if mode != "disable":
             try:
@@ -108,7 +108,7 @@ class PostgresSettings:
         login = Login(
             host=first.host,
             port=first.port,
-            socket=first.socket,
+            socket=first.unix_socket_path,
             user=config.text("pg.user"),
             password=password,
             database=database_name(config, "pg"),
@@ -125,7 +125,7 @@ class PostgresSettings:
         return cls(
             login=login,
             servers=servers,
-            wanted_role=config.text("pg.target_session_attrs"),
+            target_session_attrs=config.text("pg.target_session_attrs"),
             balances_load=config.text("pg.load_balance_hosts") == "random",
             connect_timeout_s=max(0, config.integer("pg.connect_timeout"))
             or min(_CONNECT_TIMEOUT_S, seconds / len(servers)),
@@ -136,7 +136,7 @@ class PostgresSettings:
             allowed_auth_methods=_parse_require_auth(config),
             channel_binding=config.text("pg.channel_binding"),
             password_file=password_file(config),
-            kerberos_name=config.text("pg.krbsrvname"),
+            kerberos_service_name=config.text("pg.krbsrvname"),
         )
 
     def password_for(self, server: ServerAddress) -> str:
@@ -149,7 +149,7 @@ class PostgresSettings:
             raise ConnectionError("it wants a password; set pg.password")
         if file.stat().st_mode & 0o077:
             raise ConnectionError(f"it wants a password, and {file} is not used because others may read it")
-        hosts = {server.host, "localhost"} if server.socket else {server.host}
+        hosts = {server.host, "localhost"} if server.unix_socket_path else {server.host}
         wanted = (hosts, {str(server.port)}, {login.database}, {login.user})
         for match in filter(None, map(_PGPASS_LINE_PATTERN.match, file.read_text(errors="replace").splitlines())):
             *fields, password = (re.sub(r"\\(.)", r"\1", part) for part in match.groups())

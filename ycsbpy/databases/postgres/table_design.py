@@ -44,23 +44,23 @@ obj_description(t.oid, 'pg_class') IS NOT NULL AS "comments"
 FROM pg_catalog.pg_class AS t WHERE t.oid = $1::text::regclass) AS facts"""
 """The query for a table's customisations, as JSON. The alias of each boolean column is shown to the user."""
 _ADMIN_ATTRIBUTES = ("grants", "its owner", "comments")
-_PARTITIONING = {"h": "hash", "l": "list", "r": "range"}
+_PARTITION_METHOD_BY_CODE = {"h": "hash", "l": "list", "r": "range"}
 
 
 async def read_table_features(connection: SqlConnection, table: str) -> TableFeatures:
     """Fetch a table's partitions, indexes and other customisations. ``table`` must be quoted."""
-    ((text,),) = await connection.rows(_TABLE_INFO_QUERY, [table])
+    ((text,),) = await connection.fetch_rows(_TABLE_INFO_QUERY, [table])
     info = json.loads(text)
     return TableFeatures(
-        custom_features=tuple(_describe_features(info)),
+        custom_features=tuple(_describe_table_features(info)),
         admin_attributes=tuple(name for name in _ADMIN_ATTRIBUTES if info[name]),
         has_reliable_insert_count=bool(info["partitioning"]) or not info["children"],
     )
 
 
-def _describe_features(info: Mapping[str, Any]) -> Iterator[str]:
+def _describe_table_features(info: Mapping[str, Any]) -> Iterator[str]:
     if info["partitioning"]:
-        yield f"{format_count(info['children'], 'partition')} by {_PARTITIONING[info['partitioning']]}"
+        yield f"{format_count(info['children'], 'partition')} by {_PARTITION_METHOD_BY_CODE[info['partitioning']]}"
     elif info["children"]:
         yield format_count(info["children"], "child table")
     yield from (f"the index {name}" for name in info["indexes"])

@@ -83,7 +83,7 @@ def postgres_sampler(calls: CallRunner, admin_pool: Pool[SqlConnection], *, has_
     connection = SamplerConnection(calls, admin_pool, has_pooler=has_pooler)
 
     async def poll() -> ActivitySample:
-        return _parse_activity_sample(await connection.rows(ACTIVITY_QUERY))
+        return _parse_activity_sample(await connection.fetch_rows(ACTIVITY_QUERY))
 
     return ActivitySampler(poll, _SAMPLE_INTERVAL_S, has_pooler=has_pooler, close=connection.close)
 

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 __all__ = ["PROGRESS_INTERVAL_S", "RedisCatalog"]
 
 PROGRESS_INTERVAL_S = 2.0
-_SCAN_COUNT = 2000
+_KEYS_PER_SCAN = 2000
 """The number of keys that one ``SCAN`` visits. This blocks the server for about a millisecond."""
 
 
@@ -49,10 +49,10 @@ class RedisCatalog(Catalog):
     def report_waits_to(self, say: Callable[[str], None]) -> None:
         self._notify = say
 
-    async def commands(self) -> CommandTable:
+    async def fetch_command_table(self) -> CommandTable:
         """Fetch the server's information about its commands, such as which are read-only."""
         commands = CommandTable()
-        await commands.read(self._router.masters())
+        await commands.load_from_server(self._router.masters())
         return commands
 
     async def notes(self, table: str) -> dict[str, str]:
@@ -71,7 +71,7 @@ class RedisCatalog(Catalog):
         await self._send_for_each_key(LOST_WRITE_OUTCOME, "HDEL", [metadata_key(table)], name)
 
     async def is_empty(self, table: str) -> bool:
-        return await self.has_no_keys(self.key_pages(record_key(table, b"")), f"the table {printable(table)}")
+        return await self.has_no_keys(self.scan_key_pages(record_key(table, b"")), f"the table {printable(table)}")
 
     async def has_no_keys(self, pages: AsyncGenerator[list[bytes]], subject: str) -> bool:
         """Return whether a key scan finds nothing. Reports progress, because scanning a large database is slow."""
@@ -81,7 +81,7 @@ class RedisCatalog(Catalog):
             async for page in pages:
                 if page:
                     return False
-                visited += _SCAN_COUNT
+                visited += _KEYS_PER_SCAN
                 if monotonic() - notified_s >= PROGRESS_INTERVAL_S:
                     notified_s = monotonic()
                     self._notify(f"looking for keys of {subject} (none among about {visited:,} so far) …")
@@ -90,7 +90,7 @@ class RedisCatalog(Catalog):
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         await check_can_drop(self._router, table, self._keyprefix)
         prefix = record_key(table, b"")
-        async for page in self.key_pages(prefix + selection.start):
+        async for page in self.scan_key_pages(prefix + selection.start):
             chosen = await selection.choose([key[len(prefix) :] for key in page], partial(self._read_rows, prefix))
             await self._send_for_each_key(LOST_WRITE_OUTCOME, "DEL", [prefix + key for key in chosen])
         return ()
@@ -99,7 +99,7 @@ class RedisCatalog(Catalog):
         """Delete keys that may be large. The server frees their memory in the background."""
         await self._send_for_each_key(LOST_WRITE_OUTCOME, "UNLINK", keys)
 
-    async def key_pages(self, prefix: bytes) -> AsyncGenerator[list[bytes]]:
+    async def scan_key_pages(self, prefix: bytes) -> AsyncGenerator[list[bytes]]:
         """Yield the keys with a prefix, page by page.
 
         Redis has no prefix index, so this scans all keys of all masters. Many pages may be empty.
@@ -109,7 +109,7 @@ class RedisCatalog(Catalog):
             cursor = None
             while cursor != b"0":
                 cursor, keys = await self._router.execute(
-                    master, "SCAN", cursor or 0, "MATCH", pattern, "COUNT", _SCAN_COUNT
+                    master, "SCAN", cursor or 0, "MATCH", pattern, "COUNT", _KEYS_PER_SCAN
                 )
                 yield list(dict.fromkeys(keys))
 
@@ -145,7 +145,7 @@ class RedisCatalog(Catalog):
         router, commands = self._router, [(key, encode_command((command, key, *arguments))) for key in keys]
         replies = await router.send_all(if_lost, commands)
         if any(isinstance(reply, Result) and router.renewals.is_failover_error(reply) for reply in replies):
-            router.retire_connections()
+            router.close_idle_connections()
             replies = await router.send_all(if_lost, commands)
         for reply in replies:
             if isinstance(reply, Result):

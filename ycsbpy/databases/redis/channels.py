@@ -89,7 +89,7 @@ class _ChannelConnector(Connector[RedisChannel]):
     def abort(self, connection: RedisChannel) -> None:
         connection.close()
 
-    def retire(self, connection: RedisChannel) -> None:
+    def close_when_idle(self, connection: RedisChannel) -> None:
         connection.close_when_idle()
 
     def is_open(self, connection: RedisChannel) -> bool:

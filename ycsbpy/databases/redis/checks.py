@@ -12,7 +12,7 @@ from ycsbpy.databases.common.calls import LOST_READ_OUTCOME
 from ycsbpy.databases.redis.connection import encode_command
 from ycsbpy.databases.redis.counters import fetch_info
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
-from ycsbpy.databases.redis.roles import master_of
+from ycsbpy.databases.redis.roles import master_address_of_replica
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Result
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["check_can_drop", "check_can_list_keys", "check_job_allowed"]
 
-_PROBE_ARGUMENTS = {
+_ACL_PROBE_ARGS_BY_COMMAND = {
     "HGETALL": (),
     "HMGET": ("field",),
     "HSET": ("field", "value", "field without a value"),
@@ -47,7 +47,7 @@ async def check_job_allowed(router: Router, intent: JobIntent, info: Mapping[str
     config = intent.config
     if not intent.is_scenario:  # a scenario's commands and keys are unknown
         await _check_record_operations(router, intent)
-    if intent.writes and (master := master_of(info)):
+    if intent.writes and (master := master_address_of_replica(info)):
         intent.warn(
             f"{router.masters()[0].connector.server_label} is a replica of {master}: "
             "what it accepts reaches no other server, "
@@ -66,7 +66,7 @@ async def check_job_allowed(router: Router, intent: JobIntent, info: Mapping[str
 async def _check_record_operations(router: Router, intent: JobIntent) -> None:
     keyprefix = intent.config.text("keyprefix")
     await _check_value_size(router, intent)
-    for command in _needed_commands(intent):
+    for command in _commands_used_by_job(intent):
         await _check_command_allowed(router, command, intent.table, keyprefix)
     if intent.drops_table:
         await check_can_drop(router, intent.table, keyprefix)
@@ -103,7 +103,7 @@ async def check_can_list_keys(router: Router) -> None:
     )
 
 
-def _needed_commands(intent: JobIntent) -> list[str]:
+def _commands_used_by_job(intent: JobIntent) -> list[str]:
     config, operations = intent.config, intent.operations
     is_hash = config.text("redis.datatype") == "hash"
     commands = []
@@ -122,17 +122,19 @@ def _needed_commands(intent: JobIntent) -> list[str]:
 
 async def _check_command_allowed(router: Router, command: str, table: str, keyprefix: str) -> None:
     key = record_key(table, f"{keyprefix}-{uuid.uuid4().hex}".encode(errors="surrogateescape"))
-    reply = await router.send(LOST_READ_OUTCOME, key, encode_command((command, key, *_PROBE_ARGUMENTS[command])))
+    reply = await router.send(
+        LOST_READ_OUTCOME, key, encode_command((command, key, *_ACL_PROBE_ARGS_BY_COMMAND[command]))
+    )
     if not isinstance(reply, Result):
         return
-    server = router.owner(key)
+    server = router.master_for_key(key)
     address = server.connector.server_label
     if reply.error == "noperm":
         raise NotSupportedError(
             f"{address}: the user needs +{command.lower()} on the keys of the table ({reply.detail})"
         )
     if reply.error == "readonly":
-        master = master_of(await fetch_info(router, server))
+        master = master_address_of_replica(await fetch_info(router, server))
         advice = f"set redis.addr to its master, {master}" if master else "set redis.addr to its master"
         raise NotSupportedError(f"{address} is a replica, and accepts no writes; {advice}")
 

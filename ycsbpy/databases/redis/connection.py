@@ -18,15 +18,15 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.reconnects import ReconnectTracker
     from ycsbpy.databases.redis.properties import Address, RedisSettings
 
-__all__ = ["Connection", "RedisConnector", "check_login", "encode_command"]
+__all__ = ["Connection", "RedisConnector", "check_login_reply", "encode_command"]
 
 encode_command = cast("Callable[[tuple[object, ...]], bytes]", hiredis.pack_command)
-_PING = encode_command(("PING",))
+_PING_COMMAND = encode_command(("PING",))
 
 
-def check_login(command: bytes, reply: object) -> None:
+def check_login_reply(command: bytes, reply: object) -> None:
     """Raise ``reply`` if a login command failed. A missing permission for ``PING`` is tolerated."""
-    if isinstance(reply, hiredis.ReplyError) and not (command == _PING and str(reply).startswith("NOPERM")):
+    if isinstance(reply, hiredis.ReplyError) and not (command == _PING_COMMAND and str(reply).startswith("NOPERM")):
         raise reply
 
 
@@ -110,9 +110,9 @@ class RedisConnector(Connector[Connection]):
         self.host, self._port = address
         self.address = format_address(*address) if self._port else self.host
         self.server_label = f"redis at {self.address}"
-        self.connect_timeout_s = settings.dial_seconds
+        self.connect_timeout_s = settings.connect_timeout_s
 
-    async def dial(self) -> Connection:
+    async def connect_without_login(self) -> Connection:
         """Connect without a login."""
         loop, settings = asyncio.get_running_loop(), self._settings
         if self._port:
@@ -122,10 +122,10 @@ class RedisConnector(Connector[Connection]):
         return connection
 
     async def connect(self) -> Connection:
-        connection = await self.dial()
+        connection = await self.connect_without_login()
         try:
             for command in self.login_commands():
-                check_login(command, await connection.request(command))
+                check_login_reply(command, await connection.request(command))
         except BaseException:
             connection.abort()
             raise
@@ -141,12 +141,12 @@ class RedisConnector(Connector[Connection]):
             commands.append(encode_command(("AUTH", *filter(None, [settings.username]), settings.password)))
         if settings.db:
             commands.append(encode_command(("SELECT", settings.db)))
-        return [*commands, _PING]
+        return [*commands, _PING_COMMAND]
 
     def abort(self, connection: Connection) -> None:
         connection.abort()
 
-    def retire(self, connection: Connection) -> None:
+    def close_when_idle(self, connection: Connection) -> None:
         connection.close_when_idle()
 
     def is_open(self, connection: Connection) -> bool:

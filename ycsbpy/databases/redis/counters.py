@@ -15,7 +15,7 @@ from ycsbpy.databases.common.watcher import (
     select_settings,
     translate_counters,
 )
-from ycsbpy.databases.redis.roles import info_fields, master_of
+from ycsbpy.databases.redis.roles import master_address_of_replica, parse_info_reply
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_info import Setup
 
@@ -26,14 +26,25 @@ if TYPE_CHECKING:
 
 __all__ = ["fetch_info", "read_redis_stats"]
 
-_COUNTERS: CounterMapping = {
+_COUNTER_BY_INFO_FIELD: CounterMapping = {
     "uptime_in_seconds": ("uptime_s", 1),
     "evicted_keys": ("evictions", 1),
     # Since Redis 7.2. Each pass of the event loop writes the log at most once.
     "eventloop_duration_aof_sum": ("sync_s", 1e-6),
     "eventloop_cycles": ("most_syncs", 1),
 }
-_UNCOUNTED_COMMANDS = ("hlen", "hkeys", "hdel", "exists", "asking", "ping", "info", "replconf", "cluster", "config")
+_COMMANDS_NOT_COUNTED_AS_REQUESTS = (
+    "hlen",
+    "hkeys",
+    "hdel",
+    "exists",
+    "asking",
+    "ping",
+    "info",
+    "replconf",
+    "cluster",
+    "config",
+)
 """Commands that are ignored when Redis's request count is compared with the benchmark's operation count.
 
 These are administrative commands, and helper commands that the driver sends only for some operations.
@@ -54,7 +65,7 @@ class _FsyncPolicy(NamedTuple):
     unknown_reason: str = ""
 
 
-class _MasterReplies(NamedTuple):
+class _MasterInfoAndConfig(NamedTuple):
     """One master's replies to ``INFO`` and ``CONFIG GET``. Both are empty if the master did not respond."""
 
     info: Mapping[str, str]
@@ -64,7 +75,7 @@ class _MasterReplies(NamedTuple):
 async def fetch_info(router: Router, server: Server, *sections: str) -> dict[str, str]:
     """Fetch the fields of ``INFO``. The result is empty if the server fails, or a proxy or ACL rejects the command."""
     try:
-        return info_fields(await router.execute(server, "INFO", *sections))
+        return parse_info_reply(await router.execute(server, "INFO", *sections))
     except ClusterError:
         return {}
 
@@ -75,12 +86,12 @@ async def read_redis_stats(
     if not has_info:  # twemproxy would close the metadata connection
         return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (a proxy or an ACL rejects INFO)")
     masters = router.masters()
-    replies = await asyncio.gather(*(_read_with_timeout(router, master) for master in masters))
+    replies = await asyncio.gather(*(_fetch_info_with_timeout(router, master) for master in masters))
     samples, unresponsive = {}, ""
     for master, (info, _) in zip(masters, replies, strict=True):
         address = master.connector.address
         if info:
-            samples[address] = CounterSample(_parse_counters(info), identity=info.get("run_id", ""))
+            samples[address] = CounterSample(_parse_counters(info), server_identity=info.get("run_id", ""))
         else:
             unresponsive = address
     requests = {"UPDATE": 1 if has_hashes else 2}
@@ -102,19 +113,19 @@ async def read_redis_stats(
     return ServerReading(samples, setup, syncs.unknown_reason, requests_per_record=requests)
 
 
-async def _read_with_timeout(router: Router, server: Server) -> _MasterReplies:
+async def _fetch_info_with_timeout(router: Router, server: Server) -> _MasterInfoAndConfig:
     """Read one master's info and settings. With several masters, a timeout keeps a hung one from blocking the rest."""
     try:
         async with asyncio.timeout(_MASTER_TIMEOUT_S if len(router.masters()) > 1 else None):
-            return await _read_master(router, server)
+            return await _fetch_info_and_config(router, server)
     except TimeoutError:
-        return _MasterReplies({}, {})
+        return _MasterInfoAndConfig({}, {})
 
 
-async def _read_master(router: Router, server: Server) -> _MasterReplies:
+async def _fetch_info_and_config(router: Router, server: Server) -> _MasterInfoAndConfig:
     info, settings = await fetch_info(router, server, "all"), {}
     if not info:
-        return _MasterReplies({}, {})
+        return _MasterInfoAndConfig({}, {})
     info |= await fetch_info(router, server, "debug")
     for name in ("appendfsync", _NO_FSYNC_ON_REWRITE, "io-threads", "save"):  # before Redis 7, one name per call
         try:
@@ -123,17 +134,17 @@ async def _read_master(router: Router, server: Server) -> _MasterReplies:
             break
         if reply:
             settings[name] = reply[1].decode(errors="replace")
-    return _MasterReplies(info, settings)
+    return _MasterInfoAndConfig(info, settings)
 
 
 def _parse_counters(info: Mapping[str, str]) -> dict[str, float]:
-    counters = translate_counters(_COUNTERS, info)
+    counters = translate_counters(_COUNTER_BY_INFO_FIELD, info)
     for name, text in info.items():
         command = name.removeprefix("cmdstat_").partition("|")[0]
         stats = re.match(r"calls=(\d+)(?:,usec=(\d+))?", text)
         if stats is None:
             continue
-        if command not in _UNCOUNTED_COMMANDS:
+        if command not in _COMMANDS_NOT_COUNTED_AS_REQUESTS:
             counters["requests"] = counters.get("requests", 0.0) + int(stats[1])
         if stats[2] and command not in _UNTIMED_COMMANDS:
             shown = name.removeprefix("cmdstat_").replace("|", " ").upper()
@@ -192,6 +203,6 @@ def _describe_layout(router: Router, info: Mapping[str, str], *, has_hashes: boo
     if router.is_cluster:
         count = len(router.masters())
         return f"{records} in a cluster with {count:,} {'master' if count == 1 else 'masters'}"
-    if master := master_of(info):
+    if master := master_address_of_replica(info):
         return f"{records} on a replica of {master}"
     return "" if has_hashes or is_scenario else records

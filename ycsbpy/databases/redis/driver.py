@@ -18,10 +18,10 @@ from ycsbpy.databases.redis.hashes import HashLayout
 from ycsbpy.databases.redis.layouts import parse_count_reply, record_key
 from ycsbpy.databases.redis.native import RedisAdapter
 from ycsbpy.databases.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
-from ycsbpy.databases.redis.roles import info_without_login, master_of, refuse_sentinel
+from ycsbpy.databases.redis.roles import check_not_sentinel, info_without_login, master_address_of_replica
 from ycsbpy.databases.redis.router import REPLICA_ERRORS, Router
-from ycsbpy.databases.redis.scenario_commands import check_call
-from ycsbpy.databases.redis.scenario_tables import RedisPrefixes
+from ycsbpy.databases.redis.scenario_commands import check_command_or_pipeline
+from ycsbpy.databases.redis.scenario_tables import RedisPrefixTables
 from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS_MESSAGE, RedisSessions
 from ycsbpy.databases.redis.strings import JsonStringLayout
 from ycsbpy.databases.redis.watcher import RedisWatcher
@@ -79,7 +79,7 @@ class RedisDriver(Driver):
         await self._catalog_router.open()
         master = self._catalog_router.masters()[0]
         info = await fetch_info(self._catalog_router, master)
-        refuse_sentinel(master.connector.server_label, info)
+        check_not_sentinel(master.connector.server_label, info)
         self._info = info
         for product in ("redis", "valkey", "dragonfly"):  # the others also claim a version of Redis
             if version := info.get(f"{product}_version"):
@@ -89,8 +89,8 @@ class RedisDriver(Driver):
         """After a failed login, raise a more specific error if the server is a Sentinel or a replica."""
         connector = RedisConnector(self._settings, self._settings.addresses[0], self._router.renewals)
         info = await info_without_login(connector)
-        refuse_sentinel(connector.server_label, info)
-        if master := master_of(info):
+        check_not_sentinel(connector.server_label, info)
+        if master := master_address_of_replica(info):
             raise ClusterError(f"{error} (it is a replica of {master})") from error
 
     async def expect_clients(self, count: int) -> None:
@@ -132,7 +132,7 @@ class RedisDriver(Driver):
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         key = record_key(table, key)
-        reply = await self._router.send(LOST_READ_OUTCOME, key, self._layout.read_command(key, fields))
+        reply = await self._router.send(LOST_READ_OUTCOME, key, self._layout.encode_read_command(key, fields))
         if type(reply) is Result:
             return reply
         return self._layout.parse_read_reply(reply, fields) or await self._empty_row_or_missing(key)
@@ -151,11 +151,13 @@ class RedisDriver(Driver):
 
     async def delete(self, table: str, key: bytes) -> Result:
         key = record_key(table, key)
-        return _delete_result(await self._router.send(LOST_WRITE_OUTCOME, key, encode_command((b"DEL", key))))
+        return _parse_delete_reply(await self._router.send(LOST_WRITE_OUTCOME, key, encode_command((b"DEL", key))))
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         keys = [record_key(table, row.key) for row in rows]
-        commands = [(key, self._layout.read_command(key, row.fields)) for key, row in zip(keys, rows, strict=True)]
+        commands = [
+            (key, self._layout.encode_read_command(key, row.fields)) for key, row in zip(keys, rows, strict=True)
+        ]
         results = []
         for key, row, reply in zip(keys, rows, await self._router.send_all(LOST_READ_OUTCOME, commands), strict=True):
             result = reply if type(reply) is Result else self._layout.parse_read_reply(reply, row.fields)
@@ -163,16 +165,16 @@ class RedisDriver(Driver):
         return results
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await self._layout.insert(_to_writes(table, rows))
+        return await self._layout.insert(_to_record_writes(table, rows))
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         if not all(row.values for row in rows):
             return [await self.update(table, row.key, row.values or {}) for row in rows]
-        return await self._layout.update(_to_writes(table, rows))
+        return await self._layout.update(_to_record_writes(table, rows))
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        commands = [(key, encode_command((b"DEL", key))) for key, _ in _to_writes(table, rows)]
-        return [_delete_result(reply) for reply in await self._router.send_all(LOST_WRITE_OUTCOME, commands)]
+        commands = [(key, encode_command((b"DEL", key))) for key, _ in _to_record_writes(table, rows)]
+        return [_parse_delete_reply(reply) for reply in await self._router.send_all(LOST_WRITE_OUTCOME, commands)]
 
     async def _empty_row_or_missing(self, key: bytes) -> Result:
         """Return an empty row if the key exists, otherwise ``NOT_FOUND_RESULT``. Used when a read finds none of its
@@ -214,19 +216,19 @@ class RedisDriver(Driver):
         check_job=_check_job,
         check_server=_check_server,
         scenario_apis=frozenset({"command"}),
-        check_command=lambda _, arguments: check_call(arguments),
-        scenario_tables=lambda driver: RedisPrefixes(driver.catalog()),
+        check_command=lambda _, arguments: check_command_or_pipeline(arguments),
+        scenario_tables=lambda driver: RedisPrefixTables(driver.catalog()),
         watcher=_watcher,
         native=_engine_adapter,
     )
 
 
-def _delete_result(reply: object) -> Result:
+def _parse_delete_reply(reply: object) -> Result:
     count = parse_count_reply(reply)
     if isinstance(count, Result):
         return count
     return OK_RESULT if count else NOT_FOUND_RESULT
 
 
-def _to_writes(table: str, rows: Sequence[Operation]) -> list[RecordWrite]:
+def _to_record_writes(table: str, rows: Sequence[Operation]) -> list[RecordWrite]:
     return [(record_key(table, row.key), row.values or {}) for row in rows]

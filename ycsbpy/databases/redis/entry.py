@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 __all__ = ["REDIS"]
 
 
-def _read_url(url: DatabaseUrl) -> dict[str, str]:
+def _properties_from_url(url: DatabaseUrl) -> dict[str, str]:
     values = drop_empty_values(addr=url.address, username=url.user, password=url.password, db=url.db)
     if url.scheme == "rediss":
         values["tls"] = "true"
@@ -26,7 +26,7 @@ REDIS = ServerEntry(
     driver="ycsbpy.databases.redis.driver:RedisDriver",
     libraries=("hiredis",),
     pip_requirements=("hiredis>=3.0",),
-    url=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", read=_read_url),
+    url=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", read=_properties_from_url),
     names_in_other_tools=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
     unsupported_property_hints={
         "host": "write redis.addr=HOST:PORT",

@@ -31,14 +31,14 @@ _EXISTENCE_CHECKS_AFTER_MISS = 1000
 
 Without the check, ``HSET`` would create the missing record, and readers could see it before it is deleted again.
 """
-_UNDO_WINDOW_S = 0.2
+_STRAY_RECORD_CLEANUP_WAIT_S = 0.2
 """How long to wait for another client to delete a stray record.
 
 An update of a missing key creates such a record, because ``HSET`` cannot require that the key exists. The updating
 client then deletes it again.
 """
 _MAX_UNDO_ATTEMPTS = 3
-_MAX_UNDO_DEADLINES = 10_000
+_MAX_TRACKED_STRAY_RECORDS = 10_000
 _POLL_INTERVAL_S = 0.002
 _NO_FIELDS_RESULT = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
 
@@ -63,14 +63,14 @@ class HashLayout(RecordLayout):
         """For each key that an update created by accident: the time until which other clients may still be deleting the
         fields that they added."""
 
-    def read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes:
+    def encode_read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes:
         return encode_command((b"HMGET", key, *fields) if fields else (b"HGETALL", key))
 
     def parse_read_reply(self, reply: Any, fields: Sequence[str] | None) -> Result | None:
         if not fields:
-            return self._fields.read_result(parse_hash_reply(reply), fields) if reply else NOT_FOUND_RESULT
+            return self._fields.build_read_result(parse_hash_reply(reply), fields) if reply else NOT_FOUND_RESULT
         found = {name: value for name, value in zip(fields, reply, strict=True) if value is not None}
-        return self._fields.read_result(found, fields) if found else None
+        return self._fields.build_read_result(found, fields) if found else None
 
     async def insert(self, writes: Sequence[RecordWrite]) -> list[Result]:
         if not all(values for _, values in writes):
@@ -81,7 +81,7 @@ class HashLayout(RecordLayout):
             for key, values in last_values.items()
             if self._expects_existing_record or not self._has_all_fields(values)
         ]
-        commands = [*map(_hset, writes), *((key, encode_command((b"HKEYS", key))) for key in listed_keys)]
+        commands = [*map(_encode_hset, writes), *((key, encode_command((b"HKEYS", key))) for key in listed_keys)]
         replies = await self._router.send_all(LOST_WRITE_OUTCOME, commands)
         stored_names = dict(zip(listed_keys, replies[len(writes) :], strict=True))
         results = [
@@ -115,12 +115,12 @@ class HashLayout(RecordLayout):
             self._existence_checks_left -= len(writes)
             unsuccessful = await self._find_missing_records(list({key: None for key, _ in writes}))
         sent = [(key, values) for key, values in writes if key not in unsuccessful]
-        replies = await self._write(list(map(_hset, sent)))
+        replies = await self._write(list(map(_encode_hset, sent)))
         if not unsuccessful and not any(replies):
             return [OK_RESULT] * len(writes)
         left = iter(replies)
         results = [unsuccessful.get(key) or next(left) for key, _ in writes]
-        if added := _added_fields(sent, replies):
+        if added := _fields_created_by_writes(sent, replies):
             unsuccessful |= await self._undo_updates_of_missing_records(added)
         pairs = zip(writes, results, strict=True)
         return [result if type(result) is Result else unsuccessful.get(key, OK_RESULT) for (key, _), result in pairs]
@@ -139,20 +139,20 @@ class HashLayout(RecordLayout):
         unsuccessful: dict[bytes, Result] = {}
         for _ in range(_MAX_UNDO_ATTEMPTS):
             self._existence_checks_left = _EXISTENCE_CHECKS_AFTER_MISS
-            if len(self._undo_deadlines) > _MAX_UNDO_DEADLINES:
+            if len(self._undo_deadlines) > _MAX_TRACKED_STRAY_RECORDS:
                 self._undo_deadlines.clear()
-            self._undo_deadlines |= dict.fromkeys(added, monotonic() + _UNDO_WINDOW_S)
+            self._undo_deadlines |= dict.fromkeys(added, monotonic() + _STRAY_RECORD_CLEANUP_WAIT_S)
             commands = [(key, encode_command((b"HDEL", key, *values))) for key, values in added.items()]
             for key, reply in zip(added, await self._write(commands), strict=True):
                 if type(reply) is Result:
                     unsuccessful[key] = _with_unknown_outcome(reply)
             unsuccessful |= await self._find_missing_records([key for key in added if key not in unsuccessful])
             again = [(key, values) for key, values in added.items() if key not in unsuccessful]
-            replies = await self._write(list(map(_hset, again)))
+            replies = await self._write(list(map(_encode_hset, again)))
             unsuccessful |= {
                 key: reply for (key, _), reply in zip(again, replies, strict=True) if type(reply) is Result
             }
-            added = _added_fields(again, replies)
+            added = _fields_created_by_writes(again, replies)
             if not added or self._has_partial_records:
                 break
         return unsuccessful
@@ -166,7 +166,7 @@ class HashLayout(RecordLayout):
         table evidently has partial records, and later calls skip the polling.
         """
         unsuccessful: dict[bytes, Result] = {}
-        deadline = monotonic() + _UNDO_WINDOW_S
+        deadline = monotonic() + _STRAY_RECORD_CLEANUP_WAIT_S
         while True:
             lengths = await self._router.send_all(
                 LOST_READ_OUTCOME, [(key, encode_command((b"HLEN", key))) for key in keys]
@@ -188,12 +188,12 @@ class HashLayout(RecordLayout):
             await asyncio.sleep(_POLL_INTERVAL_S)
 
 
-def _hset(write: RecordWrite) -> tuple[bytes, bytes]:
+def _encode_hset(write: RecordWrite) -> tuple[bytes, bytes]:
     key, values = write
     return key, encode_command((b"HSET", key, *chain.from_iterable(values.items())))
 
 
-def _added_fields(writes: Sequence[RecordWrite], replies: Sequence[Any]) -> dict[bytes, dict[str, bytes]]:
+def _fields_created_by_writes(writes: Sequence[RecordWrite], replies: Sequence[Any]) -> dict[bytes, dict[str, bytes]]:
     """Return, for each key, the hash fields that a batch of ``HSET`` commands certainly created rather than overwrote.
 
     If the batch wrote a field several times, the last value is returned.

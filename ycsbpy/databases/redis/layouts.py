@@ -13,12 +13,12 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.records import FieldOrder
     from ycsbpy.databases.redis.router import Router
 
-__all__ = ["UNCONFIRMED_WRITE", "RecordLayout", "RecordWrite", "metadata_key", "parse_count_reply", "record_key"]
+__all__ = ["UNCONFIRMED_WRITE_RESULT", "RecordLayout", "RecordWrite", "metadata_key", "parse_count_reply", "record_key"]
 
 RecordWrite = tuple[bytes, "Mapping[str, bytes]"]
 """A Redis key and the field values to write to it."""
 
-UNCONFIRMED_WRITE = Result(Outcome.UNKNOWN, error="bad_reply", detail="the reply does not confirm the write")
+UNCONFIRMED_WRITE_RESULT = Result(Outcome.UNKNOWN, error="bad_reply", detail="the reply does not confirm the write")
 
 
 def record_key(table: str, key: bytes) -> bytes:
@@ -35,7 +35,7 @@ def parse_count_reply(reply: Any) -> int | Result:
     An integer or a failure ``Result`` is returned unchanged. Any other reply, such as ``QUEUED``, does not confirm the
     write, and becomes a ``Result`` with an unknown outcome.
     """
-    return reply if type(reply) in (int, Result) else UNCONFIRMED_WRITE
+    return reply if type(reply) in (int, Result) else UNCONFIRMED_WRITE_RESULT
 
 
 class RecordLayout(ABC):
@@ -50,7 +50,7 @@ class RecordLayout(ABC):
         self._field_names = frozenset(names)
 
     @abstractmethod
-    def read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes: ...
+    def encode_read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes: ...
 
     @abstractmethod
     def parse_read_reply(self, reply: Any, fields: Sequence[str] | None) -> Result | None:

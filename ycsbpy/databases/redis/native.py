@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 from hiredis import ReplyError
 
-from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_escapes
+from ycsbpy.databases.common.records import is_json_safe_name, json_unsupported_reason
 from ycsbpy.databases.common.server_adapter import ServerAdapter
-from ycsbpy.databases.redis.connection import RedisConnector, check_login
+from ycsbpy.databases.redis.connection import RedisConnector, check_login_reply
 from ycsbpy.databases.redis.layouts import record_key
 from ycsbpy.databases.redis.router import classify_error, parse_node_address
 from ycsbpy.drivers.engine_adapter import RecordConstraints
@@ -41,7 +41,7 @@ class RedisAdapter(ServerAdapter):
     def __init__(self, config: Config, settings: RedisSettings, router: Router) -> None:
         self.server_label = router.masters()[0].connector.server_label
         self.reconnects = router.renewals
-        self.call_timeout_s, self.connect_timeout_s = settings.call_seconds, settings.dial_seconds
+        self.call_timeout_s, self.connect_timeout_s = settings.call_timeout_s, settings.connect_timeout_s
         self._config, self._settings, self._router = config, settings, router
         self._is_hash = config.text("redis.datatype") == "hash"
         self._lock = threading.Lock()
@@ -62,7 +62,7 @@ class RedisAdapter(ServerAdapter):
     def record_constraints(self) -> RecordConstraints:
         return RecordConstraints(
             fields=field_names(self._config),
-            is_supported_field_name=lambda name: self._is_hash or needs_no_escapes(name),
+            is_supported_field_name=lambda name: self._is_hash or is_json_safe_name(name),
             unsupported_batch_reason=self._unsupported_batch_reason,
         )
 
@@ -101,17 +101,17 @@ class RedisAdapter(ServerAdapter):
     def classify_error(self, code: str, message: str) -> Result | None:
         return classify_error(ReplyError(message))
 
-    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         settings = self._settings
         if topic == "settings":
             flags = (self._is_hash, settings.pool_size == 0, settings.is_cluster)
-            return [record_key(self.table, b""), *map(int, flags), settings.redirects, *self._slot_ranges]
+            return [record_key(self.table, b""), *map(int, flags), settings.max_redirects, *self._slot_ranges]
         redirecting_pool, node = args
         address = parse_node_address(node.decode(errors="replace"), self._addresses[int(redirecting_pool)])
         if address is None:
             return []
         with self._lock:
-            pool = self._pool_of(address)
+            pool = self._pool_index_of(address)
             self._active_pools.add(pool)
         self._loop.call_soon_threadsafe(self._on_redirect, context=self._context)
         return [pool]
@@ -127,22 +127,22 @@ class RedisAdapter(ServerAdapter):
     def _on_slots_refreshed(self) -> None:
         if self._update_slot_ranges():
             self._resize_pools()
-            self.connections.broadcast(self._slot_ranges)
+            self.connections.broadcast_to_threads(self._slot_ranges)
 
     def _resize_pools(self) -> None:
-        self.connections.resize(self.pool_sizes(self.connections.clients, self.connections.threads))
+        self.connections.update_pools(self.pool_sizes(self.connections.clients, self.connections.threads))
 
     def _update_slot_ranges(self) -> bool:
         """Copy the router's slot ranges, and return whether they have changed."""
         with self._lock:
-            ranges = [(first, end, self._pool_of(address)) for first, end, address in self._router.slot_ranges()]
+            ranges = [(first, end, self._pool_index_of(address)) for first, end, address in self._router.slot_ranges()]
             words = [number for each in ranges for number in each]
             if words == self._slot_ranges:
                 return False
             self._slot_ranges, self._active_pools = words, {pool for _, _, pool in ranges}
         return True
 
-    def _pool_of(self, address: Address) -> int:
+    def _pool_index_of(self, address: Address) -> int:
         if address not in self._addresses:
             self._addresses.append(address)
         return self._addresses.index(address)
@@ -157,14 +157,14 @@ async def log_in(wire: Wire, connector: RedisConnector) -> None:
             await wire.start_tls(connector.tls, host)
         for command in connector.login_commands():
             await wire.send(command)
-            check_login(command, await _read_status(wire))
+            check_login_reply(command, await _read_status_reply(wire))
     except (OSError, ReplyError) as error:
         raise ClusterError(
             f"cannot connect to {connector.server_label}: {connector.explain_connect_error(error)}"
         ) from None
 
 
-async def _read_status(wire: Wire) -> bytes | ReplyError:
+async def _read_status_reply(wire: Wire) -> bytes | ReplyError:
     line = b""
     while not line.endswith(b"\r\n"):
         line += await wire.receive(1)

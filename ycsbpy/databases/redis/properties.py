@@ -32,7 +32,7 @@ Address = tuple[str, int]
 _TLS_FILE_PROPERTIES = {"ca": "redis.tls_ca", "cert": "redis.tls_cert", "key": "redis.tls_key"}
 _SKIP_VERIFY_PROPERTY = "redis.tls_insecure_skip_verify"
 _TIMEOUT_PROPERTIES = ("redis.read_timeout", "redis.write_timeout", "redis.pool_timeout")
-_SPARE_CONNECTIONS = 8
+_SPARE_CONNECTIONS_PER_MASTER = 8
 _NO_RETRY_REASON = "no command is sent twice, because a retry would hide a lost response"
 _MASTERS_ONLY_REASON = "all commands go to the masters"
 _STAY_OPEN_REASON = "connections stay open until the end"
@@ -129,9 +129,9 @@ class RedisSettings:
     tls: TlsContext | None
     pool_size: int | None
     """The connections per server. ``None`` means one for each client, and 0 means one shared by all clients."""
-    redirects: int
-    dial_seconds: float
-    call_seconds: float
+    max_redirects: int
+    connect_timeout_s: float
+    call_timeout_s: float
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
@@ -160,9 +160,9 @@ class RedisSettings:
             password=config.text("redis.password"),
             tls=tls,
             pool_size=None if config.value("redis.pool_size") is None else config.integer("redis.pool_size"),
-            redirects=max(0, config.integer("redis.max_redirects") or 3),
-            dial_seconds=read_go_duration_s(config, "redis.dial_timeout"),
-            call_seconds=max(read_go_duration_s(config, name) for name in _TIMEOUT_PROPERTIES),
+            max_redirects=max(0, config.integer("redis.max_redirects") or 3),
+            connect_timeout_s=read_go_duration_s(config, "redis.dial_timeout"),
+            call_timeout_s=max(read_go_duration_s(config, name) for name in _TIMEOUT_PROPERTIES),
         )
 
     def connections_per_master(self, clients: int, masters: int) -> int:
@@ -171,7 +171,7 @@ class RedisSettings:
         In a large cluster, fewer than ``clients`` suffice, because the clients are spread over the masters.
         """
         if self.pool_size is None:
-            return min(clients, _SPARE_CONNECTIONS + math.ceil(3 * clients / masters))
+            return min(clients, _SPARE_CONNECTIONS_PER_MASTER + math.ceil(3 * clients / masters))
         return max(1, min(clients, self.pool_size))
 
 

@@ -39,4 +39,4 @@ class RenameCheck:
                     "tables=, where a drop would delete it; use COPY instead"
                 )
         elif not info.only_reads:
-            self._written.add(info.key_of(args))
+            self._written.add(info.first_key(args))

@@ -16,13 +16,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.redis.connection import RedisConnector
 
-__all__ = ["info_fields", "info_without_login", "master_of", "refuse_sentinel"]
+__all__ = ["check_not_sentinel", "info_without_login", "master_address_of_replica", "parse_info_reply"]
 
 _SENTINEL_MASTER_PATTERN = re.compile(r"name=(?P<name>[^,]*),.*address=(?P<host>[^,]*):(?P<port>[0-9]+)")
 _MAX_LISTED_MASTERS = 3
 
 
-def info_fields(reply: object) -> dict[str, str]:
+def parse_info_reply(reply: object) -> dict[str, str]:
     """Parse an ``INFO`` reply into fields. An error reply gives an empty dict."""
     if not isinstance(reply, bytes):
         return {}
@@ -36,24 +36,24 @@ async def info_without_login(connector: RedisConnector) -> dict[str, str]:
     """
     try:
         async with asyncio.timeout(connector.connect_timeout_s):
-            connection = await connector.dial()
+            connection = await connector.connect_without_login()
             try:
                 replies = await connection.request_all([*connector.login_commands(), encode_command(("INFO",))])
             finally:
                 connection.abort()
     except OSError:
         return {}
-    return info_fields(replies[-1])
+    return parse_info_reply(replies[-1])
 
 
-def master_of(info: Mapping[str, str]) -> str:
+def master_address_of_replica(info: Mapping[str, str]) -> str:
     """Return the address of a replica's master, or an empty string if the server is not a replica."""
     if info.get("role") != "slave" or not info.get("master_port", "").isdecimal():
         return ""
     return printable(format_address(info.get("master_host", ""), int(info["master_port"])))
 
 
-def refuse_sentinel(address: str, info: Mapping[str, str]) -> None:
+def check_not_sentinel(address: str, info: Mapping[str, str]) -> None:
     """Raise ``NotSupportedError`` if the ``INFO`` fields show that the server is a Sentinel."""
     if "sentinel_masters" not in info:
         return

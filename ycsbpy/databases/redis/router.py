@@ -35,12 +35,12 @@ REPLICA_ERRORS = ("readonly", "masterdown")
 """The error codes which show that the server is a replica."""
 
 _SLOT_COUNT = 16384
-_REFRESH_PAUSE_S = 0.5
-_MIN_CLIENTS = 8
+_SLOT_REFRESH_PAUSE_S = 0.5
+_MIN_POOL_SIZE = 8
 """The default size of each server's connection pool. A load or run raises it to the number of clients, while commands
 such as ``verify data`` keep it."""
-_ASKING = encode_command(("ASKING",))
-_FAILURE_TYPES = (ReplyError, Result)
+_ASKING_COMMAND = encode_command(("ASKING",))
+_FAILED_REPLY_TYPES = (ReplyError, Result)
 _REDIRECT_PATTERN = re.compile(r"(?P<kind>MOVED|ASK) (?P<slot>[0-9]{1,5}) (?P<node>\S+)")
 _NODE_ADDRESS_PATTERN = re.compile(r"\[?(?P<host>\S*?)\]?:(?P<port>[1-9][0-9]{0,4})")
 _NOT_APPLIED_PATTERN = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
@@ -93,8 +93,8 @@ class Router:
     def __init__(self, settings: RedisSettings, renewals: ReconnectTracker) -> None:
         self.renewals = renewals
         self._settings = settings
-        self._calls = CallRunner(settings.call_seconds, classify_error)
-        self._clients = _MIN_CLIENTS
+        self._calls = CallRunner(settings.call_timeout_s, classify_error)
+        self._clients = _MIN_POOL_SIZE
         self._servers: dict[Address, Server] = {}
         seeds = [self._get_or_add_server(address) for address in settings.addresses]
         self._slot_owners = [seeds[0]] * _SLOT_COUNT
@@ -103,7 +103,7 @@ class Router:
     async def open(self) -> None:
         """Discover the masters and connect to them. Raises ``ClusterError``."""
         if self._settings.is_cluster:
-            await self._read_slots()
+            await self._load_slot_map()
         for master in self.masters():
             await master.open()
 
@@ -127,11 +127,11 @@ class Router:
         for server in self._servers.values():
             server.close()
 
-    def retire_connections(self) -> None:
+    def close_idle_connections(self) -> None:
         """Close the idle connections, so that the next call to each master reconnects."""
         for master in self.masters():
             while (connection := master.take_idle()) is not None:
-                master.retire(connection)
+                master.close_after_failover(connection)
 
     @property
     def is_cluster(self) -> bool:
@@ -149,12 +149,12 @@ class Router:
 
     async def execute(self, server: Server, *args: bytes | str | int) -> Any:
         """Send a keyless command to one server and return the reply. Raises ``ClusterError``."""
-        return await self._calls.run_admin(server, Connection.execute, *args)
+        return await self._calls.run_admin_call(server, Connection.execute, *args)
 
     async def send(self, if_lost: Outcome, key: bytes, command: bytes) -> Any:
-        server = self.owner(key)
+        server = self.master_for_key(key)
         reply = await self._calls.run(server, if_lost, Connection.request, command)
-        if type(reply) in _FAILURE_TYPES:
+        if type(reply) in _FAILED_REPLY_TYPES:
             return await self._follow_redirects(if_lost, (key, command), server, reply)
         return reply
 
@@ -165,14 +165,14 @@ class Router:
         replies: list[Any] = [None] * len(commands)
         indexes: dict[Server, list[int]] = {}
         for index, (key, _) in enumerate(commands):
-            indexes.setdefault(self.owner(key), []).append(index)
+            indexes.setdefault(self.master_for_key(key), []).append(index)
 
         async def send_to(server: Server) -> None:
             pipeline = [commands[index][1] for index in indexes[server]]
             response = await self._calls.run(server, if_lost, Connection.request_all, pipeline)
             for number, index in enumerate(indexes[server]):
                 replies[index] = response if isinstance(response, Result) else response[number]
-                if type(replies[index]) in _FAILURE_TYPES:
+                if type(replies[index]) in _FAILED_REPLY_TYPES:
                     replies[index] = await self._follow_redirects(if_lost, commands[index], server, replies[index])
 
         if len(indexes) == 1:
@@ -181,7 +181,7 @@ class Router:
             await asyncio.gather(*map(send_to, indexes))
         return replies
 
-    def owner(self, key: bytes) -> Server:
+    def master_for_key(self, key: bytes) -> Server:
         return self._slot_owners[slot_of(key) if self._settings.is_cluster else 0]
 
     def resolve_redirect(self, server: Server, reply: object) -> Redirect | None:
@@ -220,11 +220,11 @@ class Router:
     async def _follow_redirects(self, if_lost: Outcome, command: KeyedCommand, server: Server, reply: Any) -> Any:
         """Resend a command until it is no longer redirected. This is safe: a redirecting node has not executed it."""
         _, data = command
-        for _ in range(self._settings.redirects if self._settings.is_cluster else 0):
+        for _ in range(self._settings.max_redirects if self._settings.is_cluster else 0):
             if (redirect := self.resolve_redirect(server, reply)) is None:
                 break
             server = redirect.server
-            pipeline = [_ASKING, data] if redirect.needs_asking else [data]
+            pipeline = [_ASKING_COMMAND, data] if redirect.needs_asking else [data]
             response = await self._calls.run(server, if_lost, Connection.request_all, pipeline)
             reply = response if isinstance(response, Result) else response[-1]
         if isinstance(reply, ReplyError) and (failure := classify_error(reply)):
@@ -241,16 +241,16 @@ class Router:
         async def refresh() -> None:
             with suppress(ClusterError):  # the next failure triggers another refresh
                 owners = list(self._slot_owners)
-                await self._read_slots()
+                await self._load_slot_map()
                 if self._slot_owners != owners:
                     connection_log().notify_failover()
                 on_refreshed()
-            await asyncio.sleep(_REFRESH_PAUSE_S)
+            await asyncio.sleep(_SLOT_REFRESH_PAUSE_S)
 
         if self._slot_refresh_task is None or self._slot_refresh_task.done():
             self._slot_refresh_task = asyncio.create_task(refresh())
 
-    async def _read_slots(self) -> None:
+    async def _load_slot_map(self) -> None:
         """Load the slot map from the first node that provides it, trying connected nodes first.
 
         If all nodes fail, raise the first ``ClusterError``.

@@ -22,24 +22,24 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.router import Server
 
 __all__ = [
-    "ATOMIC_ADVICE",
+    "ATOMICITY_ADVICE",
     "CommandArgs",
     "CommandInfo",
     "CommandTable",
-    "check_call",
     "check_command_args",
+    "check_command_or_pipeline",
     "check_multi_exec_pairs",
 ]
 
 CommandArgs = tuple[object, ...] | list[object]
 
-ATOMIC_ADVICE = 'write a script with EVAL, or one pipeline: db.command([("MULTI",), …, ("EXEC",)])'
+ATOMICITY_ADVICE = 'write a script with EVAL, or one pipeline: db.command([("MULTI",), …, ("EXEC",)])'
 
 _SCRIPT_COMMANDS = ("EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO")
 _COMMANDS_WITH_SUBCOMMANDS = ("CLIENT", "CONFIG", "FUNCTION", "SCRIPT")
-_STREAM_READS = ("XREAD", "XREADGROUP")
+_STREAM_READ_COMMANDS = ("XREAD", "XREADGROUP")
 """The stream reads, which block only with the option ``BLOCK``."""
-_POSITION_COMMANDS = ("ZRANK", "ZREVRANK", "LPOS", "BITPOS")
+_COMMANDS_RETURNING_INDEX = ("ZRANK", "ZREVRANK", "LPOS", "BITPOS")
 """Read commands that return an index or rank. For these, a reply of 0 means "found", not "missing"."""
 _KEYLESS_READ_COMMANDS = frozenset(
     {"MULTI", "EXEC", "PING", "ECHO", "TIME", "INFO", "ROLE", "CONFIG GET", "SCRIPT EXISTS", "FUNCTION LIST"}
@@ -61,7 +61,7 @@ _SUBSCRIBE_ADVICE = "write PUBLISH alone, or read a stream with XREAD"
 _LOGIN_ADVICE = "set redis.username and redis.password"
 _CONNECTION_STATE_COMMANDS = {
     **{f"{kind}{verb}": _SUBSCRIBE_ADVICE for kind in ("", "P", "S") for verb in ("SUBSCRIBE", "UNSUBSCRIBE")},
-    **dict.fromkeys(("WATCH", "UNWATCH", "DISCARD"), ATOMIC_ADVICE),
+    **dict.fromkeys(("WATCH", "UNWATCH", "DISCARD"), ATOMICITY_ADVICE),
     **dict.fromkeys(("AUTH", "HELLO"), _LOGIN_ADVICE),
     **dict.fromkeys(("READONLY", "READWRITE", "ASKING"), "ycsbpy sends each command to the master of its key"),
     **dict.fromkeys(("QUIT", "RESET", "MONITOR", "SYNC", "PSYNC", "REPLCONF", "SCRIPT DEBUG"), "use redis-cli for it"),
@@ -77,7 +77,7 @@ class CommandInfo:
     name: str
     """The uppercase command name, including any subcommand, such as ``SCRIPT LOAD``."""
     only_reads: bool = False
-    blocks: bool = False
+    is_blocking: bool = False
     key_index: int = 0
     """The argument index of the first key. 0 if there is no key, or if the key follows ``keyword_before_key``."""
     key_count_index: int = 0
@@ -92,17 +92,17 @@ class CommandInfo:
     def is_identified_by_name(self) -> bool:
         """Whether the command's validation can be cached by its first word. False if later arguments matter too, as in
         ``CONFIG GET`` or ``XREAD BLOCK``."""
-        return " " not in self.name and self.name not in (*_COMMANDS_WITH_SUBCOMMANDS, *_STREAM_READS)
+        return " " not in self.name and self.name not in (*_COMMANDS_WITH_SUBCOMMANDS, *_STREAM_READ_COMMANDS)
 
-    def is_hit(self, reply: object) -> bool:
+    def is_key_found(self, reply: object) -> bool:
         """Return whether a read's reply shows that the key, field or member exists. ``TTL`` returns -2 for a miss."""
         if type(reply) is bytes:
             return True
         if type(reply) is list:
             return reply.count(None) < len(reply)
-        return reply is not None and (reply not in (0, -2) or self.name in _POSITION_COMMANDS)
+        return reply is not None and (reply not in (0, -2) or self.name in _COMMANDS_RETURNING_INDEX)
 
-    def key_of(self, args: CommandArgs) -> bytes | None:
+    def first_key(self, args: CommandArgs) -> bytes | None:
         """Return the command's first key, which selects the cluster node."""
         index = self.key_index
         if self.keyword_before_key:
@@ -129,12 +129,12 @@ class CommandTable:
         """Whether the server has listed its commands. Proxies do not."""
         return bool(self._infos)
 
-    async def read(self, masters: Sequence[Server]) -> None:
+    async def load_from_server(self, masters: Sequence[Server]) -> None:
         """Load the table from the first master that responds to ``COMMAND``."""
         for master in masters:
             if not self._infos:
                 with suppress(AttributeError, IndexError, KeyError, TypeError, ValueError):  # unexpected reply format
-                    self._add(await _fetch_commands(master))
+                    self._add_commands(await _fetch_commands(master))
         self.is_loaded = True
 
     def find(self, args: CommandArgs) -> CommandInfo:
@@ -144,13 +144,13 @@ class CommandTable:
             raise UsageError('pass each word of a command as an argument of its own, as in db.command("GET", key)')
         if name in self._with_subcommands and len(args) > 1:
             name = f"{name} {_uppercase_name(args[1])}"
-        info = self._infos.get(name) or _guess_info(name)
+        info = self._infos.get(name) or _guess_command_info(name)
         _check_safe_on_shared_connection(info, args)
         if name in self._with_subcommands:  # the server will report the missing subcommand
             return replace(info, name=f"{name} …")
         return info
 
-    def _add(self, entries: Sequence[Any]) -> None:
+    def _add_commands(self, entries: Sequence[Any]) -> None:
         for name, _arity, flags, key_index, *further in entries:
             _tips, key_specifications, subcommands, *_ = further[3:] or (None, None, None)  # since Redis 7
             info = CommandInfo(
@@ -161,14 +161,14 @@ class CommandTable:
             if info.is_script:
                 info = replace(info, key_index=3, key_count_index=2)
             elif key_specifications and not key_index:
-                info = _with_movable_key(info, _as_dict(key_specifications[0]))
+                info = _with_movable_key(info, _flat_pairs_to_dict(key_specifications[0]))
             self._infos[info.name] = info
             if subcommands:
                 self._with_subcommands.add(info.name)
-                self._add(subcommands)
+                self._add_commands(subcommands)
 
 
-def check_call(arguments: CommandArgs) -> None:
+def check_command_or_pipeline(arguments: CommandArgs) -> None:
     """Validate the arguments of ``db.command`` without a server, for dry runs."""
     pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
     for args in pipeline:
@@ -192,7 +192,9 @@ def check_multi_exec_pairs(names: Sequence[str]) -> None:
     """Raise ``UsageError`` unless each ``MULTI`` has an ``EXEC``. An open one would queue other clients' commands."""
     markers = [name for name in names if name in ("MULTI", "EXEC")]
     if markers != ["MULTI", "EXEC"] * (len(markers) // 2):
-        raise NotSupportedError(f"MULTI and EXEC must be in one call, as clients share a connection; {ATOMIC_ADVICE}")
+        raise NotSupportedError(
+            f"MULTI and EXEC must be in one call, as clients share a connection; {ATOMICITY_ADVICE}"
+        )
 
 
 async def _fetch_commands(server: Server) -> Sequence[Any]:
@@ -214,13 +216,13 @@ def _check_safe_on_shared_connection(info: CommandInfo, args: CommandArgs) -> No
         advice = _CONNECTION_STATE_COMMANDS[name]
         raise NotSupportedError(f"{name} would change a connection that clients share; {advice}")
     if name in ("MULTI", "EXEC") and len(args) > 1:  # the server would refuse it, and go on without a transaction
-        raise UsageError(f"{name} takes no arguments; {ATOMIC_ADVICE}")
-    if name in _STREAM_READS:
+        raise UsageError(f"{name} takes no arguments; {ATOMICITY_ADVICE}")
+    if name in _STREAM_READ_COMMANDS:
         names = [_uppercase_name(arg) for arg in args]
         options = names[4:] if name == "XREADGROUP" and names[1:2] == ["GROUP"] else names
         if "STREAMS" in options and "BLOCK" in options[: options.index("STREAMS")]:
             raise NotSupportedError(f"{name} would block a connection that clients share; leave out BLOCK")
-    elif name in _BLOCKING_COMMANDS or info.blocks:
+    elif name in _BLOCKING_COMMANDS or info.is_blocking:
         advice = _BLOCKING_COMMANDS.get(name, "use a non-blocking command")
         raise NotSupportedError(f"{name} would block a connection that clients share; {advice}")
 
@@ -229,7 +231,7 @@ def _uppercase_name(arg: object) -> str:
     return printable(encode_argument(arg).upper().decode(errors="replace"))
 
 
-def _guess_info(name: str) -> CommandInfo:
+def _guess_command_info(name: str) -> CommandInfo:
     """Guess the properties of a command that ``COMMAND`` did not list. Guessing the key's position wrongly only costs a
     cluster redirect."""
     if name in _SCRIPT_COMMANDS:
@@ -240,8 +242,8 @@ def _guess_info(name: str) -> CommandInfo:
 
 
 def _with_movable_key(info: CommandInfo, specification: dict[bytes, Any]) -> CommandInfo:
-    search = _as_dict(_as_dict(specification[b"begin_search"])[b"spec"])
-    keys = _as_dict(_as_dict(specification[b"find_keys"])[b"spec"])
+    search = _flat_pairs_to_dict(_flat_pairs_to_dict(specification[b"begin_search"])[b"spec"])
+    keys = _flat_pairs_to_dict(_flat_pairs_to_dict(specification[b"find_keys"])[b"spec"])
     if b"keyword" in search:
         return replace(info, keyword_before_key=search[b"keyword"].upper())
     if b"index" in search and b"keynumidx" in keys:
@@ -250,5 +252,5 @@ def _with_movable_key(info: CommandInfo, specification: dict[bytes, Any]) -> Com
     return info
 
 
-def _as_dict(pairs: Sequence[Any]) -> dict[bytes, Any]:
+def _flat_pairs_to_dict(pairs: Sequence[Any]) -> dict[bytes, Any]:
     return dict(zip(pairs[::2], pairs[1::2], strict=True))

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.catalog import RedisCatalog
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
-__all__ = ["RedisPrefixes"]
+__all__ = ["RedisPrefixTables"]
 
 _METADATA_PREFIX = metadata_key("")
 _UNLINK_ALL_SCRIPT = (
@@ -31,7 +31,7 @@ _UNLINK_ALL_SCRIPT = (
 )
 
 
-class RedisPrefixes(ScenarioTableManager):
+class RedisPrefixTables(ScenarioTableManager):
     word_for_table = "prefix"
 
     def __init__(self, catalog: RedisCatalog) -> None:
@@ -45,7 +45,7 @@ class RedisPrefixes(ScenarioTableManager):
 
     async def are_empty(self, names: Sequence[str]) -> bool:
         for name in names:
-            if not await self._catalog.has_no_keys(self._key_pages(name), f"the prefix {printable(name)}"):
+            if not await self._catalog.has_no_keys(self._scan_key_pages(name), f"the prefix {printable(name)}"):
                 return False
         return True
 
@@ -59,7 +59,7 @@ class RedisPrefixes(ScenarioTableManager):
     ) -> None:
         deleted, notified_s = 0, monotonic()
         for name in names:
-            async for keys in self._key_pages(name):
+            async for keys in self._scan_key_pages(name):
                 await self._catalog.unlink(keys)
                 deleted += len(keys)
                 if monotonic() - notified_s >= PROGRESS_INTERVAL_S:
@@ -74,13 +74,13 @@ class RedisPrefixes(ScenarioTableManager):
         return self._catalog.is_cluster
 
     async def idempotency_predicate(self) -> Callable[[Any], bool]:
-        return partial(is_idempotent, await self._catalog.commands())
+        return partial(is_idempotent, await self._catalog.fetch_command_table())
 
-    async def _key_pages(self, name: str) -> AsyncGenerator[list[bytes]]:
+    async def _scan_key_pages(self, name: str) -> AsyncGenerator[list[bytes]]:
         """Yield pages of the keys with a prefix. Skips ycsbpy's metadata, which a prefix such as ``y`` would match."""
         prefix = name.encode(errors="surrogateescape")
         if prefix.startswith(_METADATA_PREFIX):
             raise UsageError(f"tables= cannot name {printable(name)}, because ycsbpy keeps its metadata there")
-        async with aclosing(self._catalog.key_pages(prefix)) as pages:
+        async with aclosing(self._catalog.scan_key_pages(prefix)) as pages:
             async for keys in pages:
                 yield [key for key in keys if not key.startswith(_METADATA_PREFIX)]

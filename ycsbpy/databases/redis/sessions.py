@@ -21,7 +21,7 @@ from ycsbpy.databases.redis.channels import ConnectionSet, to_statement_error
 from ycsbpy.databases.redis.rename_check import RenameCheck
 from ycsbpy.databases.redis.router import classify_error, slot_of
 from ycsbpy.databases.redis.scenario_commands import (
-    ATOMIC_ADVICE,
+    ATOMICITY_ADVICE,
     CommandTable,
     check_command_args,
     check_multi_exec_pairs,
@@ -49,10 +49,10 @@ if TYPE_CHECKING:
 
 __all__ = ["NO_TRANSACTIONS_MESSAGE", "RedisSessions"]
 
-NO_TRANSACTIONS_MESSAGE = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMIC_ADVICE}"
+NO_TRANSACTIONS_MESSAGE = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMICITY_ADVICE}"
 
 _MAX_CACHED_COMMANDS = 1000
-_ASKING = encode_command(["ASKING"])
+_ASKING_COMMAND = encode_command(["ASKING"])
 _TRYAGAIN_ERROR = "TRYAGAIN Multiple keys request during rehashing of slot"
 """The exact ``TRYAGAIN`` error that a node returns before executing a command. Other ``TRYAGAIN`` errors can come from
 a script that has already written."""
@@ -69,28 +69,28 @@ class _CommandType:
     """A type of command, such as ``GET``, with its statistics."""
 
     info: CommandInfo
-    counts: StatementCounter
-    writes: int
+    stats: StatementCounter
+    writes_per_call: int
     """The amount that each call adds to the session's count of possible writes: 1 for a write command, otherwise 0."""
     reads_key: bool
     """Whether replies are counted as key hits or misses. False for scripts."""
 
     def count_success(self, reply: object, ns: int) -> None:
-        self.counts.record_call(ns, False)
-        if self.reads_key and self.info.is_hit(reply):
-            self.counts.keys_found += 1
+        self.stats.record_call(ns, False)
+        if self.reads_key and self.info.is_key_found(reply):
+            self.stats.keys_found += 1
         elif self.reads_key:
-            self.counts.keys_absent += 1
+            self.stats.keys_absent += 1
 
 
 @dataclass(slots=True)
-class _PipelinePart:
+class _SubPipeline:
     """The commands of a pipeline that are sent to one server as a unit."""
 
     server: Server
     commands: Sequence[_CommandType]
-    data: bytes
-    key: bytes = b""
+    encoded_commands: bytes
+    routing_key: bytes = b""
     """The key whose hash slot selects the cluster node for these commands."""
 
 
@@ -99,8 +99,8 @@ class RedisSessions(SessionFactory):
 
     def __init__(self, settings: RedisSettings, router: Router) -> None:
         self.router, self.command_table = router, CommandTable()
-        self.is_cluster, self.redirects = settings.is_cluster, settings.redirects
-        self.seconds = self.connect_seconds = settings.call_seconds
+        self.is_cluster, self.redirects = settings.is_cluster, settings.max_redirects
+        self.seconds = self.connect_seconds = settings.call_timeout_s
         self.statements = StatementTally()
         self.command_cache: dict[object, _CommandType] = {}
         """The cache of validated commands, keyed by the name as the user wrote it."""
@@ -139,7 +139,7 @@ class RedisSessions(SessionFactory):
         return other
 
     async def connect(self, clients: int) -> None:
-        await self.command_table.read(self.router.masters())
+        await self.command_table.load_from_server(self.router.masters())
         while len(self.connection_sets) < min(clients, self._max_connection_sets):
             self.connection_sets.append(ConnectionSet(self.router, self.seconds))
         self.idle_connection_sets[:] = self.connection_sets if len(self.connection_sets) > 1 else []
@@ -168,7 +168,7 @@ class RedisSessions(SessionFactory):
             self.rename_check.check(info, args)
         elif (
             len(self.command_cache) < _MAX_CACHED_COMMANDS
-            and command.counts.count >= MAX_CALL_SITE_SAMPLES  # other source lines may send it too
+            and command.stats.count >= MAX_CALL_SITE_SAMPLES  # other source lines may send it too
             and info.is_identified_by_name
             and not (self.is_cluster and info.name in _BROADCAST_COMMANDS)
         ):
@@ -195,13 +195,13 @@ class RedisSession(Session):
         if command is None:
             return await self._send_slow_path(args)
         data = encode_command(args)
-        server = sessions.router.owner((sessions.is_cluster and command.info.key_of(args)) or b"")
+        server = sessions.router.master_for_key((sessions.is_cluster and command.info.first_key(args)) or b"")
         channel = self._connections[server].take_idle()
         if channel is None:
             return await self._send_slow_path(args)
         began_ns = monotonic_ns()
         exchange = channel.send_commands(data, 1)
-        self._possible_write_count += command.writes
+        self._possible_write_count += command.writes_per_call
         try:
             [reply] = await exchange
         except StatementError:
@@ -209,10 +209,10 @@ class RedisSession(Session):
         else:
             if not exchange.has_errors:
                 command.count_success(reply, monotonic_ns() - began_ns)
-                command.counts.bytes_read += exchange.bytes_read
-                command.counts.bytes_written += len(data) if command.writes else 0
+                command.stats.bytes_read += exchange.bytes_read
+                command.stats.bytes_written += len(data) if command.writes_per_call else 0
                 return reply
-        [reply] = await self._collect_replies([_PipelinePart(server, [command], data)], [exchange], began_ns)
+        [reply] = await self._collect_replies([_SubPipeline(server, [command], data)], [exchange], began_ns)
         return reply
 
     async def _send_slow_path(self, args: CommandArgs) -> Any:
@@ -222,14 +222,14 @@ class RedisSession(Session):
         """
         sessions = self._sessions
         if not sessions.command_table.is_loaded:
-            await sessions.command_table.read(sessions.router.masters())
+            await sessions.command_table.load_from_server(sessions.router.masters())
         if len(args) == 1 and isinstance(args[0], list):
-            return await self._send_parts(self._split_pipeline(args[0]))
+            return await self._send_subpipelines(self._split_pipeline(args[0]))
         check_command_args(args)
         command = sessions.resolve_command(args)
         if sessions.is_cluster and command.info.name in _BROADCAST_COMMANDS:
             return await self._broadcast(command, args)
-        [reply] = await self._send_parts(self._split_pipeline([args]))
+        [reply] = await self._send_subpipelines(self._split_pipeline([args]))
         return reply
 
     @property
@@ -246,7 +246,7 @@ class RedisSession(Session):
 
     # -- routing
 
-    def _split_pipeline(self, pipeline: Sequence[Any]) -> list[_PipelinePart]:
+    def _split_pipeline(self, pipeline: Sequence[Any]) -> list[_SubPipeline]:
         sessions = self._sessions
         commands, packed = [], []
         for args in pipeline:
@@ -258,42 +258,44 @@ class RedisSession(Session):
         if "MULTI" in names or "EXEC" in names:
             check_multi_exec_pairs(names)
         if not sessions.is_cluster:
-            return [_PipelinePart(sessions.router.owner(b""), commands, b"".join(packed))] if commands else []
+            return [_SubPipeline(sessions.router.master_for_key(b""), commands, b"".join(packed))] if commands else []
         if not _BROADCAST_COMMANDS.isdisjoint(names):
             name = min(_BROADCAST_COMMANDS.intersection(names))
             raise NotSupportedError(f"{name} goes to all masters of a cluster; send it alone, not in a pipeline")
-        keys = [command.info.key_of(args) for command, args in zip(commands, pipeline, strict=True)]
+        keys = [command.info.first_key(args) for command, args in zip(commands, pipeline, strict=True)]
         parts = []
-        for unit in _atomic_slices(names):
+        for unit in _split_at_multi_exec_blocks(names):
             key = _routing_key(keys[unit])
-            parts.append(_PipelinePart(sessions.router.owner(key), commands[unit], b"".join(packed[unit]), key))
+            parts.append(_SubPipeline(sessions.router.master_for_key(key), commands[unit], b"".join(packed[unit]), key))
         return parts
 
     async def _broadcast(self, command: _CommandType, args: CommandArgs) -> Any:
         """Send a command to each master of a cluster, and merge the replies as if from a single server."""
         masters, name = self._sessions.router.masters(), command.info.name
         if name == "SCAN":
-            return await self._scan(command, args, masters)
-        replies = await self._send_parts([_PipelinePart(master, [command], encode_command(args)) for master in masters])
+            return await self._scan_cluster(command, args, masters)
+        replies = await self._send_subpipelines(
+            [_SubPipeline(master, [command], encode_command(args)) for master in masters]
+        )
         if name == "DBSIZE":
             return sum(replies)
         return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
 
-    async def _scan(self, command: _CommandType, args: CommandArgs, masters: Sequence[Server]) -> Any:
+    async def _scan_cluster(self, command: _CommandType, args: CommandArgs, masters: Sequence[Server]) -> Any:
         """Run one step of a cluster-wide ``SCAN``. The user's cursor encodes a master's index and that master's
         cursor."""
         if len(args) < 2 or not encode_argument(args[1]).isdigit():
             raise UsageError("SCAN needs a cursor: 0, or the one from its last response")
         cursor, number = divmod(int(encode_argument(args[1])), len(masters))
         data = encode_command([args[0], cursor, *args[2:]])
-        [(next_cursor, keys)] = await self._send_parts([_PipelinePart(masters[number], [command], data)])
+        [(next_cursor, keys)] = await self._send_subpipelines([_SubPipeline(masters[number], [command], data)])
         if int(next_cursor) == 0:
             number = (number + 1) % len(masters)
         return [b"%d" % (int(next_cursor) * len(masters) + number), keys]
 
     # -- sending
 
-    async def _send_parts(self, parts: Sequence[_PipelinePart]) -> list[Any]:
+    async def _send_subpipelines(self, parts: Sequence[_SubPipeline]) -> list[Any]:
         """Send each sub-pipeline to its Redis server. Return the replies of all commands in order, or raise the first
         error."""
         began_ns = monotonic_ns()
@@ -302,13 +304,13 @@ class RedisSession(Session):
             channels.append(self._connections[part.server].take_idle() or await self._connect(part))  # noqa: PERF401  awaits
         exchanges = []
         for part, channel in zip(parts, channels, strict=True):
-            exchanges.append(channel.send_commands(part.data, len(part.commands)))
+            exchanges.append(channel.send_commands(part.encoded_commands, len(part.commands)))
             for command in part.commands:
-                self._possible_write_count += command.writes
+                self._possible_write_count += command.writes_per_call
         return await self._collect_replies(parts, exchanges, began_ns)
 
     async def _collect_replies(
-        self, parts: Sequence[_PipelinePart], exchanges: Sequence[RedisRequest], began_ns: int
+        self, parts: Sequence[_SubPipeline], exchanges: Sequence[RedisRequest], began_ns: int
     ) -> list[Any]:
         """Await the replies to the sub-pipelines that were sent, follow cluster redirects, and record statistics."""
         replies: list[Any] = []
@@ -318,14 +320,14 @@ class RedisSession(Session):
                 response = await exchange
             except StatementError as lost:
                 response = self._handle_lost_connection(part, lost)
-                failures += self._failures_in(part, response)
+                failures += self._record_failed_commands(part, response)
             else:
                 if exchange.has_errors:
                     response = await self._follow_redirects(part, response)
                     if _is_tryagain(response) and _is_last_of_its_slot(part, parts):
                         response = await self._retry_after_tryagain(part, response, began_ns)
-                    failures += self._failures_in(part, response)
-                part.commands[0].counts.bytes_read += exchange.bytes_read
+                    failures += self._record_failed_commands(part, response)
+                part.commands[0].stats.bytes_read += exchange.bytes_read
             replies += response
         _record_stats(parts, replies, monotonic_ns() - began_ns, has_failed=bool(failures))
         if failures:
@@ -334,19 +336,19 @@ class RedisSession(Session):
             raise first
         return replies
 
-    async def _connect(self, part: _PipelinePart) -> RedisChannel:
+    async def _connect(self, part: _SubPipeline) -> RedisChannel:
         try:
             return await take_connection(self._connections[part.server], self._sessions.connect_seconds)
         except ClusterError as error:
             raise StatementError(Outcome.FAILED, "no_connection", str(error)) from None
 
-    def _handle_lost_connection(self, part: _PipelinePart, error: StatementError) -> list[Any]:
+    def _handle_lost_connection(self, part: _SubPipeline, error: StatementError) -> list[Any]:
         """Handle a lost connection, and return ``error`` as the reply to each command."""
         self._connections[part.server].take_idle()  # counts the lost connection, also if no further call needs one
         self._sessions.router.refresh_slots_after_failure()
         return [error] * len(part.commands)
 
-    async def _follow_redirects(self, part: _PipelinePart, replies: list[Any]) -> list[Any]:
+    async def _follow_redirects(self, part: _SubPipeline, replies: list[Any]) -> list[Any]:
         """Resend part of a pipeline until it is no longer redirected.
 
         A node that redirects a command has executed neither that command nor any other in the same ``MULTI``.
@@ -362,7 +364,7 @@ class RedisSession(Session):
             replies = await self._send_again(part, needs_asking=redirect.needs_asking)
         return replies
 
-    async def _retry_after_tryagain(self, part: _PipelinePart, replies: list[Any], began_ns: int) -> list[Any]:
+    async def _retry_after_tryagain(self, part: _SubPipeline, replies: list[Any], began_ns: int) -> list[Any]:
         """Resend multi-key commands that got ``TRYAGAIN`` during a slot migration, until they are accepted or time out.
 
         The retry may go to the migration's source or target node, because the target redirects to the source while it
@@ -375,16 +377,18 @@ class RedisSession(Session):
             replies = await self._follow_redirects(part, await self._send_again(part, needs_asking=False))
         return replies
 
-    async def _send_again(self, part: _PipelinePart, *, needs_asking: bool) -> list[Any]:
-        first = [_ASKING] if needs_asking else []
+    async def _send_again(self, part: _SubPipeline, *, needs_asking: bool) -> list[Any]:
+        first = [_ASKING_COMMAND] if needs_asking else []
         try:
             channel = await self._connect(part)
-            response = await channel.send_commands(b"".join([*first, part.data]), len(first) + len(part.commands))
+            response = await channel.send_commands(
+                b"".join([*first, part.encoded_commands]), len(first) + len(part.commands)
+            )
         except StatementError as lost:
             return self._handle_lost_connection(part, lost)
         return list(response[len(first) :])
 
-    def _failures_in(self, part: _PipelinePart, replies: Sequence[Any]) -> list[StatementError]:
+    def _record_failed_commands(self, part: _SubPipeline, replies: Sequence[Any]) -> list[StatementError]:
         """Add the failed commands of a sub-pipeline to the statistics, and return their errors.
 
         ``EXECABORT`` errors come last, because they only result from another command's error.
@@ -396,15 +400,15 @@ class RedisSession(Session):
                 continue
             failure = to_statement_error(command.info, error, is_from_redis=sessions.command_table.is_from_server)
             failures.append(failure)
-            command.counts.failed += 1
+            command.stats.failed += 1
             if failure.result.outcome is Outcome.FAILED and error is result:  # a nested error means a partial success
-                self._possible_write_count -= command.writes
+                self._possible_write_count -= command.writes_per_call
             if (refused := classify_error(error)) is not None and sessions.router.renewals.is_failover_error(refused):
                 sessions.router.renewals.record_failover_error(part.server.connector.server_label, refused.detail)
         return sorted(failures, key=lambda failure: failure.result.error == "execabort")
 
 
-def _record_stats(parts: Sequence[_PipelinePart], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
+def _record_stats(parts: Sequence[_SubPipeline], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
     """Record statistics for a pipeline's commands, dividing the elapsed time evenly among them."""
     each_reply, share_ns = iter(replies), ns // max(1, len(replies))
     for part in parts:
@@ -412,13 +416,13 @@ def _record_stats(parts: Sequence[_PipelinePart], replies: Sequence[Any], ns: in
         for command in part.commands:
             reply = next(each_reply)
             if has_failed or (len(part.commands) > 1 and reply == b"QUEUED"):
-                command.counts.record_call(share_ns, False)  # failures are counted apart
+                command.stats.record_call(share_ns, False)  # failures are counted apart
             else:
                 command.count_success(reply, share_ns)
-            if command.writes:
+            if command.writes_per_call:
                 writer = command
         if writer is not None and not has_failed:
-            writer.counts.bytes_written += len(part.data)
+            writer.stats.bytes_written += len(part.encoded_commands)
 
 
 def _was_rejected(replies: Sequence[Any]) -> bool:
@@ -430,13 +434,13 @@ def _is_tryagain(replies: Sequence[Any]) -> bool:
     return _was_rejected(replies) and str(_first_error(replies)) == _TRYAGAIN_ERROR
 
 
-def _is_last_of_its_slot(part: _PipelinePart, parts: Sequence[_PipelinePart]) -> bool:
+def _is_last_of_its_slot(part: _SubPipeline, parts: Sequence[_SubPipeline]) -> bool:
     """Return whether no later command in the pipeline uses the same hash slot as ``part``. Only then can ``part`` be
     retried without reordering the commands on a key."""
-    return part is next(other for other in reversed(parts) if slot_of(other.key) == slot_of(part.key))
+    return part is next(other for other in reversed(parts) if slot_of(other.routing_key) == slot_of(part.routing_key))
 
 
-def _atomic_slices(names: Sequence[str]) -> Iterator[slice]:
+def _split_at_multi_exec_blocks(names: Sequence[str]) -> Iterator[slice]:
     """Yield the indivisible slices of a pipeline: single commands, and blocks from ``MULTI`` to ``EXEC``."""
     first = 0
     while first < len(names):
@@ -456,7 +460,7 @@ def _routing_key(keys: Sequence[bytes | None]) -> bytes:
 def _with_results_of_exec(names: Sequence[str], replies: Sequence[Any]) -> list[Any]:
     """Return the replies with each ``QUEUED`` replaced by that command's result from ``EXEC``."""
     results = list(replies)
-    for unit in _atomic_slices(names):
+    for unit in _split_at_multi_exec_blocks(names):
         queued = [index for index in range(unit.start + 1, unit.stop - 1) if replies[index] == b"QUEUED"]
         exec_reply = replies[unit.stop - 1]
         if queued and isinstance(exec_reply, list) and len(exec_reply) == len(queued):

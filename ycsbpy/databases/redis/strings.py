@@ -14,7 +14,7 @@ from ycsbpy.databases.common.records import (
     update_json,
 )
 from ycsbpy.databases.redis.connection import encode_command
-from ycsbpy.databases.redis.layouts import UNCONFIRMED_WRITE, RecordLayout
+from ycsbpy.databases.redis.layouts import UNCONFIRMED_WRITE_RESULT, RecordLayout
 from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
@@ -26,22 +26,24 @@ __all__ = ["JsonStringLayout"]
 
 
 class JsonStringLayout(RecordLayout):
-    def read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes:
+    def encode_read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes:
         return encode_command((b"GET", key))
 
     def parse_read_reply(self, reply: Any, fields: Sequence[str] | None) -> Result:
-        return NOT_FOUND_RESULT if reply is None else self._fields.read_result(from_json(reply), fields)
+        return NOT_FOUND_RESULT if reply is None else self._fields.build_read_result(from_json(reply), fields)
 
     async def insert(self, writes: Sequence[RecordWrite]) -> list[Result]:
         commands = [(key, encode_command((b"SET", key, to_json(values)))) for key, values in writes]
         return [
-            _parse_set_reply(reply, UNCONFIRMED_WRITE)
+            _parse_set_reply(reply, UNCONFIRMED_WRITE_RESULT)
             for reply in await self._router.send_all(LOST_WRITE_OUTCOME, commands)
         ]
 
     async def update(self, writes: Sequence[RecordWrite]) -> list[Result]:
         keys = list({key: None for key, values in writes if not self._has_all_fields(values)})
-        replies = await self._router.send_all(LOST_READ_OUTCOME, [(key, self.read_command(key, None)) for key in keys])
+        replies = await self._router.send_all(
+            LOST_READ_OUTCOME, [(key, self.encode_read_command(key, None)) for key in keys]
+        )
         stored = dict(zip(keys, replies, strict=True))
         texts = []
         for key, values in writes:
@@ -63,7 +65,7 @@ def _parse_set_reply(reply: object, if_nil: Result) -> Result:
         return OK_RESULT
     if reply is None:
         return if_nil
-    return reply if isinstance(reply, Result) else UNCONFIRMED_WRITE
+    return reply if isinstance(reply, Result) else UNCONFIRMED_WRITE_RESULT
 
 
 def _apply_update(stored: bytes | Result | None, values: Mapping[str, bytes]) -> bytes | Result:

@@ -8,10 +8,10 @@ from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
-from ycsbpy.databases.sql.layout import KeyIndex, TableFeatures, TableLayout, TableName
+from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
+from ycsbpy.databases.sql.layout import KeyIndexInfo, TableFeatures, TableLayout, TableName
 from ycsbpy.databases.sql.optional_queries import OptionalQueries
-from ycsbpy.databases.sql.settings import KEY_COLUMN, KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
+from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import UsageError
@@ -61,7 +61,7 @@ class SqlCatalog(Catalog):
         self._value_length = length
         self._names: dict[str, TableName] = {}
         self._recreate_reasons: dict[str, str] = {}
-        """The reason why ``plan_reload`` decided to recreate each table; empty if the table is only truncated."""
+        """The reason why ``decide_whether_to_truncate`` decided to recreate each table; empty if the table is only truncated."""
         self.optional_queries = OptionalQueries(dialect, calls, admin_pool)
 
     async def notes(self, table: str) -> dict[str, str]:
@@ -69,9 +69,9 @@ class SqlCatalog(Catalog):
         sql = f"SELECT name, note FROM {metadata_table} WHERE about = {self._dialect.placeholder(1)} AND note <> ''"
 
         async def read(connection: SqlConnection) -> dict[str, str]:
-            return {name.decode(): note.decode() for name, note in await connection.rows(sql, [about])}
+            return {name.decode(): note.decode() for name, note in await connection.fetch_rows(sql, [about])}
 
-        found = await self.run_admin(read, NO_TABLE, NOT_ALLOWED)
+        found = await self.run_admin_call(read, NO_TABLE_ERROR, NO_PRIVILEGE_ERROR)
         return {} if isinstance(found, Result) else found
 
     async def write_note(self, table: str, name: str, text: str) -> None:
@@ -83,30 +83,30 @@ class SqlCatalog(Catalog):
         def write(connection: SqlConnection) -> Awaitable[int]:
             return connection.execute_write(sql, [about, name, text])
 
-        if isinstance(await self.run_admin(write, NO_TABLE), Result):
-            columns = f"about {dialect.key_type(64)}, name {dialect.key_type(32)}, note {dialect.metadata_column_type}"
+        if isinstance(await self.run_admin_call(write, NO_TABLE_ERROR), Result):
+            columns = f"about {dialect.key_column_type(64)}, name {dialect.key_column_type(32)}, note {dialect.metadata_column_type}"
             await self.create_table_if_missing(f"{metadata_table} ({columns}, PRIMARY KEY (about, name))")
-            await self.run_admin(write)
+            await self.run_admin_call(write)
 
     async def create_table_if_missing(self, definition: str) -> None:
         """Create a table unless it exists. The definition begins with the table's name."""
         create = f"CREATE TABLE IF NOT EXISTS {definition}"
-        await self.run_admin(lambda connection: connection.command(create), *_CONCURRENT_CREATE_ERRORS)
+        await self.run_admin_call(lambda connection: connection.execute_unprepared(create), *_CONCURRENT_CREATE_ERRORS)
 
     async def delete_note(self, table: str, name: str) -> None:
         """Delete a metadata entry. Without the DELETE privilege, set it to an empty string, which counts as deleted."""
         metadata_table, about = await self.metadata_location(table)
         where = f"WHERE about = {self._dialect.placeholder(1)} AND name = {self._dialect.placeholder(2)}"
         delete, empty = f"DELETE FROM {metadata_table} {where}", f"UPDATE {metadata_table} SET note = '' {where}"
-        deleted = await self.run_admin(
-            lambda connection: connection.execute_write(delete, [about, name]), NO_TABLE, NOT_ALLOWED
+        deleted = await self.run_admin_call(
+            lambda connection: connection.execute_write(delete, [about, name]), NO_TABLE_ERROR, NO_PRIVILEGE_ERROR
         )
-        if isinstance(deleted, Result) and deleted.error == NOT_ALLOWED:
-            await self.run_admin(lambda connection: connection.execute_write(empty, [about, name]), NO_TABLE)
+        if isinstance(deleted, Result) and deleted.error == NO_PRIVILEGE_ERROR:
+            await self.run_admin_call(lambda connection: connection.execute_write(empty, [about, name]), NO_TABLE_ERROR)
 
     async def is_empty(self, table: str) -> bool:
-        sql = f"SELECT 1 FROM {self._dialect.qualified(await self._resolve_name_cached(table))} LIMIT 1"
-        rows = await self.run_admin(lambda connection: connection.rows(sql, []), NO_TABLE)
+        sql = f"SELECT 1 FROM {self._dialect.qualified_name(await self._resolve_name_cached(table))} LIMIT 1"
+        rows = await self.run_admin_call(lambda connection: connection.fetch_rows(sql, []), NO_TABLE_ERROR)
         return isinstance(rows, Result) or not rows
 
     async def create(self, table: str) -> None:
@@ -115,7 +115,7 @@ class SqlCatalog(Catalog):
         if not layout.exists:
             fields = self._statements.fields
             create = partial(self._dialect.create_table, table=layout.name, fields=fields, length=self._value_length)
-            await self.run_admin(create, *_CONCURRENT_CREATE_ERRORS)
+            await self.run_admin_call(create, *_CONCURRENT_CREATE_ERRORS)
             await self.refresh_layout(table)
         self.check_columns(table, writes=True)
         await self.choose_insert_or_upsert(table)
@@ -160,7 +160,7 @@ class SqlCatalog(Catalog):
 
     # -- for the driver and its checks
 
-    def plan_reload(self, table: str, max_key_bytes: int) -> bool:
+    def decide_whether_to_truncate(self, table: str, max_key_bytes: int) -> bool:
         """Decide whether a load with ``dropdata`` truncates the table (true) or recreates it (false).
 
         Truncating is preferred, because it preserves table settings, even those that the user cannot see. The table is
@@ -168,7 +168,7 @@ class SqlCatalog(Catalog):
         columns and nothing worth preserving, such as indexes. The decision uses the cached layout.
         """
         layout = self._statements.layout(table)
-        reason = self._table_incompatibility(layout, writes=True) or self.insert_incompatibility(layout, max_key_bytes)
+        reason = self._why_table_is_unusable(layout, writes=True) or self.why_inserts_would_fail(layout, max_key_bytes)
         why_replaced = f"it {reason}" if reason else layout.features.recreate_reason
         if not (
             why_replaced
@@ -181,9 +181,9 @@ class SqlCatalog(Catalog):
         return not why_replaced
 
     def _has_default_columns(self, layout: TableLayout) -> bool:
-        lengths = {KEY_COLUMN: KEY_LENGTH} | dict.fromkeys(self._statements.fields, self._value_length)
-        wanted = {self._dialect.column_name(name): length for name, length in lengths.items()}
-        return wanted == {name: column.length for name, column in layout.columns.items()}
+        lengths = {KEY_COLUMN: MAX_KEY_LENGTH} | dict.fromkeys(self._statements.fields, self._value_length)
+        wanted = {self._dialect.fold_column_case(name): length for name, length in lengths.items()}
+        return wanted == {name: column.max_length for name, column in layout.columns.items()}
 
     async def refresh_layout(self, table: str) -> TableLayout:
         """Fetch the table's current layout from the server, and adapt the statements to it."""
@@ -199,33 +199,33 @@ class SqlCatalog(Catalog):
         """Raise ``UsageError`` if the table cannot hold the workload's records, for example because a column is missing
         or too short."""
         layout = self._statements.layout(table)
-        if problem := self._table_incompatibility(layout, writes=writes):
+        if problem := self._why_table_is_unusable(layout, writes=writes):
             advice = "choose another with --table"
             if KEY_COLUMN.lower() in layout.columns:
                 advice += ", or load it again with -p dropdata=true"
             raise UsageError(f"the table {printable(table)} {problem}; {advice}")
 
-    def insert_incompatibility(self, layout: TableLayout, max_key_bytes: int) -> str:
+    def why_inserts_would_fail(self, layout: TableLayout, max_key_bytes: int) -> str:
         """Return why inserts would fail although the table has all columns, or an empty string if they would work."""
-        written = {self._dialect.column_name(name) for name in (KEY_COLUMN, *self._statements.fields)}
+        written = {self._dialect.fold_column_case(name) for name in (KEY_COLUMN, *self._statements.fields)}
         for name, column in layout.columns.items():
             if column.is_required and name not in written:
                 return f"needs a value for {printable(name)}, which records lack"
         key = layout.columns.get(KEY_COLUMN.lower())
-        if key is not None and key.length is not None and key.length < max_key_bytes:
-            return f"holds {key.length:,} bytes in {KEY_COLUMN}, but keys have up to {max_key_bytes:,}"
+        if key is not None and key.max_length is not None and key.max_length < max_key_bytes:
+            return f"holds {key.max_length:,} bytes in {KEY_COLUMN}, but keys have up to {max_key_bytes:,}"
         return ""
 
     async def choose_insert_or_upsert(self, table: str) -> None:
         """Fall back from upserts to plain inserts if the user lacks the UPDATE privilege."""
         statements = self._statements
-        rejection = await self.probe_statement(
+        rejection = await self.probe_with_explain(
             statements.insert(table, statements.fields, 1), 1 + len(statements.fields)
         )
-        if rejection is not None and rejection.error == NOT_ALLOWED:
+        if rejection is not None and rejection.error == NO_PRIVILEGE_ERROR:
             statements.set_layout(table, replace(statements.layout(table), can_upsert=False))
 
-    async def may_create(self, table: str) -> bool:
+    async def may_create_table(self, table: str) -> bool:
         """Return whether the user has the privilege to create the table. Raises ``NotSupportedError`` if the rows are
         so wide that a further privilege is needed, which the user lacks."""
         width = partial(
@@ -235,31 +235,34 @@ class SqlCatalog(Catalog):
         query = partial(self._dialect.may_create_table, table=await self._resolve_name_cached(table))
         return await self.optional_queries.try_query("the privilege to create a table", query) is not False
 
-    async def probe_statement(self, sql: str, parameters: int) -> Result | None:
+    async def probe_with_explain(self, sql: str, parameters: int) -> Result | None:
         """Run EXPLAIN on a statement with the given number of parameters, and return the server's error, if any."""
         explain = partial(self._dialect.explain, sql=sql, parameters=parameters)
         return await self.optional_queries.try_query("the user's privileges", explain)
 
-    def _table_incompatibility(self, layout: TableLayout, *, writes: bool) -> str:
+    def _why_table_is_unusable(self, layout: TableLayout, *, writes: bool) -> str:
         if not layout.columns:
             return ""
         if KEY_COLUMN.lower() not in layout.columns:
             return f"has no column {KEY_COLUMN}, so it is not a benchmark table"
-        if writes and layout.features.engine == "BLACKHOLE":
+        if writes and layout.features.storage_engine == "BLACKHOLE":
             return "has the engine BLACKHOLE, which stores nothing"
-        return self._column_incompatibility(layout, writes=writes)
+        return self._why_columns_are_unusable(layout, writes=writes)
 
-    def _column_incompatibility(self, layout: TableLayout, *, writes: bool) -> str:
+    def _why_columns_are_unusable(self, layout: TableLayout, *, writes: bool) -> str:
         for name in (KEY_COLUMN, *self._statements.fields):
-            column = layout.columns.get(self._dialect.column_name(name))
+            column = layout.columns.get(self._dialect.fold_column_case(name))
             if column is None:
                 return f"has no column {printable(name)}"
             if not column.holds_text or (name == KEY_COLUMN and column.type.startswith("binary")):
                 return f"has the type {printable(column.type)} for {printable(name)}, which needs VARCHAR"
-            if writes and name != KEY_COLUMN and column.length is not None and column.length < self._value_length:
-                return (
-                    f"holds {column.length:,} bytes in {printable(name)}, but values have up to {self._value_length:,}"
-                )
+            if (
+                writes
+                and name != KEY_COLUMN
+                and column.max_length is not None
+                and column.max_length < self._value_length
+            ):
+                return f"holds {column.max_length:,} bytes in {printable(name)}, but values have up to {self._value_length:,}"
         return ""
 
     async def _resolve_name_cached(self, table: str) -> TableName:
@@ -282,46 +285,54 @@ class SqlCatalog(Catalog):
         if (await self._fetch_layout(whole)).columns:
             return whole
         sql, schema = self._dialect.schema_exists_query, self._dialect.fold_case(in_schema.schema)
-        return in_schema if await self.run_admin(lambda connection: connection.rows(sql, [schema])) else whole
+        return (
+            in_schema if await self.run_admin_call(lambda connection: connection.fetch_rows(sql, [schema])) else whole
+        )
 
     async def _fetch_layout(self, name: TableName) -> TableLayout:
         dialect, try_query = self._dialect, self.optional_queries.try_query
-        columns = await try_query("the table's columns", partial(dialect.columns, table=name))
+        columns = await try_query("the table's columns", partial(dialect.fetch_columns, table=name))
         if isinstance(columns, Result):
-            return TableLayout(name, exists=columns.error == NOT_ALLOWED or await self._table_exists(name, columns))
-        key = await try_query("the table's key", partial(dialect.key_index, table=name))
+            return TableLayout(
+                name, exists=columns.error == NO_PRIVILEGE_ERROR or await self._table_exists(name, columns)
+            )
+        key = await try_query("the table's key", partial(dialect.fetch_key_index, table=name))
         if isinstance(key, Result):
-            key = KeyIndex()
+            key = KeyIndexInfo()
         design = await try_query("the table's layout", partial(dialect.fetch_table_features, table=name))
         if isinstance(design, Result):
             design = _UNKNOWN_TABLE_FEATURES
-        return TableLayout(name, exists=True, columns=columns, key=key, can_upsert=key.is_unique, features=design)
+        return TableLayout(name, exists=True, columns=columns, key_index=key, can_upsert=key.is_unique, features=design)
 
     async def _table_exists(self, name: TableName, failure: Result) -> bool:
         """Return whether a table exists, after the query for its columns has failed with ``failure``."""
-        if failure.error == NO_TABLE:
+        if failure.error == NO_TABLE_ERROR:
             return False
-        sql = f"SELECT 1 FROM {self._dialect.qualified(name)} LIMIT 1"
-        rows = await self.run_admin(lambda connection: connection.rows(sql, []), NO_TABLE, NOT_ALLOWED)
-        return not isinstance(rows, Result) or rows.error == NOT_ALLOWED
+        sql = f"SELECT 1 FROM {self._dialect.qualified_name(name)} LIMIT 1"
+        rows = await self.run_admin_call(
+            lambda connection: connection.fetch_rows(sql, []), NO_TABLE_ERROR, NO_PRIVILEGE_ERROR
+        )
+        return not isinstance(rows, Result) or rows.error == NO_PRIVILEGE_ERROR
 
     async def metadata_location(self, table: str) -> tuple[str, str]:
         """Return the qualified name of the metadata table, and the key under which it stores ``table``."""
         name = await self._resolve_name_cached(table)
-        return self._dialect.qualified(TableName(NOTES, name.schema)), self._dialect.fold_case(name.name)
+        return self._dialect.qualified_name(TableName(NOTES, name.schema)), self._dialect.fold_case(name.name)
 
     async def _command_on_table(self, command: str, table: str) -> None:
-        await self.run_long_statement(f"{command} {self._dialect.qualified(await self._resolve_name_cached(table))}")
+        await self.run_long_statement(
+            f"{command} {self._dialect.qualified_name(await self._resolve_name_cached(table))}"
+        )
 
     async def run_long_statement(self, sql: str) -> None:
         """Run a statement that may process a whole table, with a very long timeout."""
-        await self.run_long_task(lambda connection: connection.command(sql))
+        await self.run_long_task(lambda connection: connection.execute_unprepared(sql))
 
     async def run_long_task(self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
         """Run ``work`` on a client connection, with a timeout long enough for whole-table statements."""
-        return await self._calls.run_admin(self._clients, work, seconds=UNMEASURED_S)
+        return await self._calls.run_admin_call(self._clients, work, seconds=UNMEASURED_S)
 
-    async def run_admin(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
+    async def run_admin_call(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
         """Run ``work`` on the catalog's dedicated connection. Errors named in ``expected`` are returned instead of
         raised."""
 
@@ -335,7 +346,7 @@ class SqlCatalog(Catalog):
                 return rejection
 
         with force_leader_reads():
-            return await self._calls.run_admin(self._admin_pool, attempt)
+            return await self._calls.run_admin_call(self._admin_pool, attempt)
 
 
 def _check_is_ycsb_table(layout: TableLayout, selection: Selection) -> None:

@@ -97,7 +97,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             wire.close()
             heapq.heappush(self._free_numbers, number)
             raise
-        channel.before_closing = partial(self._before_closing, wire, number)
+        channel.before_closing = partial(self._on_channel_closing, wire, number)
         try:
             if self.on_connect is not None:
                 await self.on_connect(channel)
@@ -106,7 +106,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             raise
         return channel
 
-    def _before_closing(self, wire: Wire, number: int, channel: SqlChannel) -> None:
+    def _on_channel_closing(self, wire: Wire, number: int, channel: SqlChannel) -> None:
         heapq.heappush(self._free_numbers, number)
         if channel.is_busy:
             wire.cancel_call(duplicate_socket(wire.fd))

@@ -17,21 +17,21 @@ from ycsbpy.databases.common.cancellations import CallCanceller
 from ycsbpy.databases.common.connections import Connector, one_line_message
 from ycsbpy.databases.common.settings import format_address
 from ycsbpy.databases.common.tls import describe_tls_failure
-from ycsbpy.databases.sql.settings import KEY_COLUMN, KEY_LENGTH
+from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.databases.sql.layout import Column, KeyIndex, TableFeatures, TableName
+    from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableFeatures, TableName
     from ycsbpy.databases.sql.settings import Login
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.ops import Result
 
 __all__ = [
-    "NOT_ALLOWED",
-    "NO_TABLE",
+    "NO_PRIVILEGE_ERROR",
+    "NO_TABLE_ERROR",
     "STATEMENT_CACHE_SIZE",
     "Dialect",
     "NoTlsError",
@@ -40,7 +40,7 @@ __all__ = [
     "proves_not_applied",
 ]
 
-NO_TABLE, NOT_ALLOWED = "no_such_table", "not_allowed"
+NO_TABLE_ERROR, NO_PRIVILEGE_ERROR = "no_such_table", "not_allowed"
 """The dialect-independent error names for a missing table and a missing privilege."""
 STATEMENT_CACHE_SIZE = 64
 """The size of each connection's prepared statement cache."""
@@ -70,27 +70,27 @@ class NotCommittedError(Exception):
 class SqlConnection(ABC):
     """A connection through a Python client library.
 
-    Statements autocommit, except between ``begin`` and ``end``. ``rows`` and ``execute_write`` verify this with
+    Statements autocommit, except between ``begin`` and ``end_transaction``. ``fetch_rows`` and ``execute_write`` verify this with
     ``check_committed``.
     """
 
     server_label: str
     """The server's label, for messages."""
-    _has_begun = False
+    _in_explicit_transaction = False
 
     async def begin(self) -> None:
-        await self.command("START TRANSACTION")
-        self._has_begun = True
+        await self.execute_unprepared("START TRANSACTION")
+        self._in_explicit_transaction = True
 
-    async def end(self, sql: str) -> None:
+    async def end_transaction(self, sql: str) -> None:
         """End the transaction with ``COMMIT`` or ``ROLLBACK``."""
-        self._has_begun = False
+        self._in_explicit_transaction = False
         try:
-            await self.command(sql)
+            await self.execute_unprepared(sql)
         except Exception:
             if self.is_open() and self.is_in_transaction():  # as TiDB's session is after a conflict at COMMIT
                 try:
-                    await self.command("ROLLBACK")
+                    await self.execute_unprepared("ROLLBACK")
                 except Exception:  # noqa: BLE001  the first error tells the outcome
                     self.abort()
             raise
@@ -101,7 +101,7 @@ class SqlConnection(ABC):
 
         In such a transaction, writes would never be committed, and reads may be stale.
         """
-        if self.is_in_transaction() and not self._has_begun:
+        if self.is_in_transaction() and not self._in_explicit_transaction:
             self.abort()
             raise NotCommittedError
 
@@ -110,7 +110,7 @@ class SqlConnection(ABC):
         """Return whether the last response reported an open transaction."""
 
     @abstractmethod
-    async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
+    async def fetch_rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
         """Run a prepared query."""
 
     @abstractmethod
@@ -118,7 +118,7 @@ class SqlConnection(ABC):
         """Run a prepared statement, and return how many rows it has matched."""
 
     @abstractmethod
-    async def command(self, sql: str) -> None:
+    async def execute_unprepared(self, sql: str) -> None:
         """Run a statement without preparing it."""
 
     @abstractmethod
@@ -138,7 +138,7 @@ class Dialect(Connector[SqlConnection]):
     Server-dependent attributes are valid only after ``detect_server``.
     """
 
-    library: ClassVar[str]
+    client_library_name: ClassVar[str]
     syntax: ClassVar[Syntax]
     max_parameters: ClassVar[int]
     analyze_command: ClassVar[str]
@@ -147,7 +147,7 @@ class Dialect(Connector[SqlConnection]):
     """The column type for long metadata texts."""
     schema_exists_query: ClassVar[str]
     """A query that returns a row if the schema named by its parameter exists."""
-    session_setup: Sequence[str] = ()
+    session_setup_statements: Sequence[str] = ()
     """The statements to run after each login."""
     lost_on_truncate = ""
     """A description of what TRUNCATE discards besides rows, for messages."""
@@ -190,7 +190,7 @@ class Dialect(Connector[SqlConnection]):
         """Return the number of connections to open: one per client, and in an unsharded run at least one per server."""
         return max(clients, len(self.addresses)) if self.shard.is_unsharded else clients
 
-    def address_of(self, number: int, skipped: int = 0) -> tuple[str, int]:
+    def address_for_connection(self, number: int, skipped: int = 0) -> tuple[str, int]:
         """Return the address of the server that this process's connection ``number`` should use.
 
         The connections of all processes are spread round-robin over the servers. After failed attempts, ``skipped``
@@ -201,15 +201,15 @@ class Dialect(Connector[SqlConnection]):
     def assign_servers_to_connections(self, numbers: range) -> None:
         """Choose the server for each of the next ``connect`` calls, so that connections are spread evenly. ``numbers``
         are the indexes of the connections about to be opened. Later calls go round-robin."""
-        later = (self.address_of(0, skipped) for skipped in itertools.count())
-        self._next_addresses = itertools.chain(map(self.address_of, numbers), later)
+        later = (self.address_for_connection(0, skipped) for skipped in itertools.count())
+        self._next_addresses = itertools.chain(map(self.address_for_connection, numbers), later)
 
     async def connect(self) -> SqlConnection:
         host, port = next(self._next_addresses)
         server_label = self.server_label_at(host, port)
         try:
             with self.log_connect_failure(host, port):
-                connection = await self._connect_securely(host, port)
+                connection = await self._connect_with_tls_fallback(host, port)
         except Exception as error:
             raise ClusterError(f"cannot connect to {server_label}: {self.explain_connect_error(error)}") from error
         connection.server_label = server_label
@@ -233,7 +233,7 @@ class Dialect(Connector[SqlConnection]):
                 connection_log().record_excluded_server(self.server_label_at(host, port), reason)
             raise
 
-    async def _connect_securely(self, host: str, port: int) -> SqlConnection:
+    async def _connect_with_tls_fallback(self, host: str, port: int) -> SqlConnection:
         """Connect, falling back from TLS to plaintext if ``sslmode=prefer`` allows it. All later connections use the
         same mode as the first."""
         try:
@@ -293,13 +293,13 @@ class Dialect(Connector[SqlConnection]):
         """Normalise the case of a table name, so that equivalent spellings compare equal."""
 
     @abstractmethod
-    def column_name(self, name: str) -> str:
+    def fold_column_case(self, name: str) -> str:
         """Normalise the case of a column name, so that equivalent spellings compare equal."""
 
     @abstractmethod
     def quoted(self, name: str) -> str: ...
 
-    def qualified(self, table: TableName) -> str:
+    def qualified_name(self, table: TableName) -> str:
         return ".".join(self.quoted(part) for part in (table.schema, table.name) if part)
 
     @abstractmethod
@@ -311,7 +311,7 @@ class Dialect(Connector[SqlConnection]):
         """Return the placeholder for a parameter, numbered from 1."""
 
     @abstractmethod
-    def key_type(self, length: int) -> str:
+    def key_column_type(self, length: int) -> str:
         """Return a string column type that compares bytewise."""
 
     @abstractmethod
@@ -319,11 +319,11 @@ class Dialect(Connector[SqlConnection]):
         """Return the clause that turns an INSERT into an upsert. The column names must already be quoted."""
 
     @abstractmethod
-    async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
+    async def fetch_columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
         """Fetch a table's columns, keyed by their normalised names."""
 
     @abstractmethod
-    async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex: ...
+    async def fetch_key_index(self, connection: SqlConnection, table: TableName) -> KeyIndexInfo: ...
 
     @abstractmethod
     async def fetch_table_features(self, connection: SqlConnection, table: TableName) -> TableFeatures: ...
@@ -335,7 +335,7 @@ class Dialect(Connector[SqlConnection]):
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """Run EXPLAIN on a statement with dummy parameters, which checks the user's privileges without executing it."""
-        await connection.rows(f"EXPLAIN {sql}", [""] * parameters)
+        await connection.fetch_rows(f"EXPLAIN {sql}", [""] * parameters)
 
     @abstractmethod
     def table_too_wide_reason(self, count: int, length: int) -> str:
@@ -369,9 +369,9 @@ class Dialect(Connector[SqlConnection]):
         """Create a table of records, unless it exists."""
 
     def create_table_sql(self, table: TableName, fields: Sequence[str], value_type: str, key_option: str = "") -> str:
-        columns = [f"{KEY_COLUMN} {self.key_type(KEY_LENGTH)} PRIMARY KEY{key_option}"]
+        columns = [f"{KEY_COLUMN} {self.key_column_type(MAX_KEY_LENGTH)} PRIMARY KEY{key_option}"]
         columns += [f"{self.quoted(name)} {value_type}" for name in fields]
-        return f"CREATE TABLE IF NOT EXISTS {self.qualified(table)} ({', '.join(columns)})"
+        return f"CREATE TABLE IF NOT EXISTS {self.qualified_name(table)} ({', '.join(columns)})"
 
     def placeholders(self, count: int, first: int = 1) -> str:
         return ", ".join(self.placeholder(number) for number in range(first, first + count))

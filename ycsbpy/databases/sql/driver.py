@@ -21,11 +21,11 @@ from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME,
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.common.watcher import ServerReading, ServerWatcher
 from ycsbpy.databases.sql.catalog import SqlCatalog
-from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED, NotCommittedError
+from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR, NotCommittedError
 from ycsbpy.databases.sql.job_checks import SqlJobChecks
 from ycsbpy.databases.sql.layout import TableLayout, TableName
 from ycsbpy.databases.sql.record_statements import RecordStatements
-from ycsbpy.databases.sql.settings import KEY_LENGTH, NOTES, check_names, max_value_length
+from ycsbpy.databases.sql.settings import MAX_KEY_LENGTH, NOTES, check_table_and_field_names, max_value_length
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities, engine_adapter_of
 from ycsbpy.drivers.data_limits import DataLimits
@@ -53,7 +53,7 @@ __all__ = ["SqlDriver"]
 _OK = Outcome.OK
 _OK_RESULT, _NOT_FOUND_RESULT = Result(_OK), Result(Outcome.NOT_FOUND)
 _NOT_UTF8_RESULT = Result(Outcome.FAILED, error="not_text", detail="keys and values in SQL must be UTF-8")
-_NO_TABLE_RESULT = Result(Outcome.FAILED, error=NO_TABLE, detail="the table does not exist")
+_NO_TABLE_RESULT = Result(Outcome.FAILED, error=NO_TABLE_ERROR, detail="the table does not exist")
 _NOT_SENT_RESULT = Result(Outcome.FAILED, error="not_sent", detail="an earlier part of the batch got no response")
 _NOT_STORED_RESULT = Result(
     Outcome.UNKNOWN,
@@ -69,14 +69,14 @@ class SqlDriver(Driver):
         batches=True,
         has_server=True,
         insert_overwrites=lambda driver, table: driver.statements.layout(table).can_upsert,
-        data_limits=DataLimits(any_bytes=False, key_bytes=KEY_LENGTH),
+        data_limits=DataLimits(any_bytes=False, key_bytes=MAX_KEY_LENGTH),
         address=lambda driver: driver.dialect.address,
-        check_job=lambda driver, intent: driver.checks(intent).check_records(),
-        check_server=lambda driver, intent: driver.checks(intent).check_server(),
+        check_job=lambda driver, intent: driver.create_job_checks(intent).check_records(),
+        check_server=lambda driver, intent: driver.create_job_checks(intent).check_server(),
         check_command=lambda driver, arguments: driver.check_sql(*arguments),
         scenario_apis=frozenset({"keys", "sql"}),
         scenario_tables=lambda driver: driver.scenario_tables(driver.catalog()),
-        wait_for_cancellations=lambda driver: driver.dialect.cancellations.finish(),
+        wait_for_cancellations=lambda driver: driver.dialect.cancellations.wait_for_cancellations(),
         watcher=lambda driver: ServerWatcher(driver.read_stats_with_layout, driver.ping),
     )
 
@@ -84,7 +84,7 @@ class SqlDriver(Driver):
     """The import path of the ``SqlTables`` subclass, which is imported only for scenarios."""
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
-        check_names(config)
+        check_table_and_field_names(config)
         self.dialect = dialect
         if config.value("shard"):
             dialect.shard = Shard.parse(config.text("shard"))
@@ -111,7 +111,7 @@ class SqlDriver(Driver):
 
     async def _detect_server(self) -> str:
         with force_leader_reads():
-            return await self._calls.run_admin(self._admin_pool, self.dialect.detect_server)
+            return await self._calls.run_admin_call(self._admin_pool, self.dialect.detect_server)
 
     async def expect_clients(self, count: int) -> None:
         """Open the clients' connections. The first call opens them all afresh, so that a load balancer spreads them
@@ -125,25 +125,25 @@ class SqlDriver(Driver):
 
     async def release_connections(self) -> None:
         """Close the idle client connections."""
-        await _close_idle(self._pool)
+        await _close_idle_connections(self._pool)
 
     async def close(self) -> None:
         pools = (self._pool, self._admin_pool)
         try:
-            await asyncio.gather(*map(_close_idle, pools))
+            await asyncio.gather(*map(_close_idle_connections, pools))
         finally:
             self._calls.close()
             if self._channels is not None:
                 self._channels.close()
             for pool in pools:
                 pool.close()
-            await self.dialect.cancellations.finish()
+            await self.dialect.cancellations.wait_for_cancellations()
 
     @property
     def rows_per_insert(self) -> int:
         """The maximum number of records that fit into one INSERT."""
         count = len(self.statements.fields)
-        by_size = self.dialect.max_statement_bytes // self.statements.insert_bytes(count * self._value_length)
+        by_size = self.dialect.max_statement_bytes // self.statements.estimate_insert_bytes(count * self._value_length)
         return max(1, min(by_size, self.dialect.max_parameters // (1 + count)))
 
     def describe(self) -> Mapping[str, str]:
@@ -151,7 +151,7 @@ class SqlDriver(Driver):
         info = {
             "server": self._server,
             "address": dialect.address,
-            "client": f"{dialect.library} {importlib.metadata.version(dialect.library)}",
+            "client": f"{dialect.client_library_name} {importlib.metadata.version(dialect.client_library_name)}",
             "tls": "off" if dialect.tls is None else "on",
             "statements": "prepared" if dialect.prepares_statements else "sent with each call",
         }
@@ -198,7 +198,7 @@ class SqlDriver(Driver):
         tables: SqlTables = pkgutil.resolve_name(self.scenario_tables_class)(self.dialect, catalog)
         return tables
 
-    def checks(self, intent: JobIntent) -> SqlJobChecks:
+    def create_job_checks(self, intent: JobIntent) -> SqlJobChecks:
         self.dialect.is_run_command = intent.command == "run" and not intent.verifies_data
         self._scenario_table_names = intent.scenario_tables
         self._total_clients = max(1, intent.config.integer("threadcount"))
@@ -210,7 +210,9 @@ class SqlDriver(Driver):
 
     async def ping(self) -> None:
         with force_leader_reads():
-            await self._calls.run_admin(self._admin_pool, lambda connection: connection.command("SELECT 1"))
+            await self._calls.run_admin_call(
+                self._admin_pool, lambda connection: connection.execute_unprepared("SELECT 1")
+            )
 
     async def read_stats_with_layout(self) -> ServerReading:
         reading = await self.read_server_stats()
@@ -246,7 +248,7 @@ class SqlDriver(Driver):
         respond."""
         try:
             with force_leader_reads():
-                return await self._calls.run_admin(pool, query)
+                return await self._calls.run_admin_call(pool, query)
         except ClusterError as error:
             if isinstance(error.__cause__, Exception) and self.dialect.classify_error(error.__cause__):
                 return ()
@@ -256,10 +258,10 @@ class SqlDriver(Driver):
         if isinstance(error, NotCommittedError):
             return Result(Outcome.UNKNOWN, error="not_committed", detail=str(error))
         rejection = _NOT_UTF8_RESULT if isinstance(error, UnicodeError) else self.dialect.classify_error(error)
-        if rejection is not None and rejection.error == NOT_ALLOWED and NOTES in rejection.detail:
+        if rejection is not None and rejection.error == NO_PRIVILEGE_ERROR and NOTES in rejection.detail:
             grant = f"GRANT SELECT, INSERT, UPDATE, DELETE ON {NOTES} TO {printable(self.dialect.login.user)}"
             return rejection._replace(detail=f"{rejection.detail}; that table has ycsbpy's metadata, and needs {grant}")
-        return _NOT_FOUND_RESULT if rejection is not None and rejection.error == NO_TABLE else rejection
+        return _NOT_FOUND_RESULT if rejection is not None and rejection.error == NO_TABLE_ERROR else rejection
 
     # -- single records; the hottest calls return the inner coroutine, because each wrapper costs CPU time
 
@@ -331,7 +333,7 @@ class SqlDriver(Driver):
         found = await self._calls.run(self._pool, LOST_READ_OUTCOME, _read_many, sql, names, [row.key for row in rows])
         if isinstance(found, Result):
             return [found] * len(rows)
-        return [_read_result(found.get(row.key), row.fields) for row in rows]
+        return [_build_read_result(found.get(row.key), row.fields) for row in rows]
 
     async def _insert_chunk(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         records = {row.key: row.values or {} for row in rows}
@@ -359,12 +361,12 @@ class SqlDriver(Driver):
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
     ) -> Result:
-        result = await self._calls.run(self._pool, LOST_WRITE_OUTCOME, self._transaction, table, keys, change)
+        result = await self._calls.run(self._pool, LOST_WRITE_OUTCOME, self._modify_in_transaction, table, keys, change)
         if isinstance(result, ValueError):
             raise result
         return result
 
-    async def _transaction(
+    async def _modify_in_transaction(
         self,
         connection: SqlConnection,
         table: str,
@@ -376,21 +378,21 @@ class SqlDriver(Driver):
         try:
             reads = {key: await _read(connection, f"{sql} FOR UPDATE", names, key) for key in sorted(keys)}
             if _NOT_FOUND_RESULT in reads.values():
-                await connection.end("ROLLBACK")
+                await connection.end_transaction("ROLLBACK")
                 return _NOT_FOUND_RESULT
             for key, row in zip(keys, change([reads[key].row or {} for key in keys]), strict=True):
                 await self._update(connection, table, key, row)
         except Exception as error:
             if connection.is_open():
-                await connection.end("ROLLBACK")
+                await connection.end_transaction("ROLLBACK")
             if type(error) is ValueError:  # raised by the callback, so it is for the caller
                 return error
             raise
-        await connection.end("COMMIT")
+        await connection.end_transaction("COMMIT")
         return _OK_RESULT
 
 
-async def _close_idle(pool: Pool[SqlConnection]) -> None:
+async def _close_idle_connections(pool: Pool[SqlConnection]) -> None:
     idle = list(iter(pool.take_idle, None))
     try:
         with suppress(TimeoutError):
@@ -402,17 +404,19 @@ async def _close_idle(pool: Pool[SqlConnection]) -> None:
 
 
 async def _read(connection: SqlConnection, sql: str, names: FieldNames, key: bytes) -> Result:
-    rows = await connection.rows(sql, (key.decode(),))
+    rows = await connection.fetch_rows(sql, (key.decode(),))
     return Result(_OK, _row_to_record(names, rows[0])) if rows else _NOT_FOUND_RESULT
 
 
 async def _scan(connection: SqlConnection, sql: str, names: FieldNames, start_key: bytes, count: int) -> Result:
-    rows = await connection.rows(sql, (start_key.decode(), count))
+    rows = await connection.fetch_rows(sql, (start_key.decode(), count))
     return Result(_OK, rows=[_row_to_record(names, row) for row in rows], keys=[row[-1] for row in rows])
 
 
 async def _read_many(connection: SqlConnection, sql: str, names: FieldNames, keys: Sequence[bytes]) -> dict[bytes, Row]:
-    return {row[-1]: _row_to_record(names, row) for row in await connection.rows(sql, [key.decode() for key in keys])}
+    return {
+        row[-1]: _row_to_record(names, row) for row in await connection.fetch_rows(sql, [key.decode() for key in keys])
+    }
 
 
 async def _delete(connection: SqlConnection, sql: str, keys: Sequence[bytes]) -> int:
@@ -426,7 +430,7 @@ def _row_to_record(names: FieldNames, row: Sequence[Any]) -> Row:
     return {name: value for name, value in zip(names, row, strict=False) if value is not None}
 
 
-def _read_result(row: Row | None, fields: Sequence[str] | None) -> Result:
+def _build_read_result(row: Row | None, fields: Sequence[str] | None) -> Result:
     if row is None:
         return _NOT_FOUND_RESULT
     return Result(_OK, row if fields is None else {name: value for name, value in row.items() if name in fields})

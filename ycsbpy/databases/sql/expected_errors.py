@@ -41,14 +41,14 @@ class RecoverableTransaction(SqlTransaction):
         self._ensure_begun()
         if text not in self.sessions.known:  # now, while the user's line is on the stack
             self.sessions.statement(text)
-        return self._send_serialized(text, values)
+        return self._send_one_at_a_time(text, values)
 
-    async def _send_serialized(self, text: str, values: Sequence[object]) -> Any:
+    async def _send_one_at_a_time(self, text: str, values: Sequence[object]) -> Any:
         can_be_undone = (
             not self._needs_savepoints or parse(text, POSTGRES).effect is not StatementEffect.CONTROLS_TRANSACTION
         )
         async with self._send_lock:
-            await self._recover()
+            await self._recover_from_expected_error()
             if self.has_ended:
                 raise unsupported_call_error("ended")
             if self._needs_savepoints and can_be_undone:
@@ -61,7 +61,7 @@ class RecoverableTransaction(SqlTransaction):
                     self._last_expected_error, self._must_recover = error, not error.ends_transaction
                 raise
 
-    async def _recover(self) -> None:
+    async def _recover_from_expected_error(self) -> None:
         """Make the transaction usable again after an error that the scenario expects.
 
         This is deferred until the next statement or the commit. If the scenario does not catch the error, a
@@ -73,7 +73,7 @@ class RecoverableTransaction(SqlTransaction):
             await self._send_control("ROLLBACK TO SAVEPOINT ycsbpy" if self._needs_savepoints else "SELECT 1")
 
     async def commit(self) -> None:
-        await self._recover()
+        await self._recover_from_expected_error()
         await super().commit()
 
     async def rollback(self) -> None:

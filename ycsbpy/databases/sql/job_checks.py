@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.dialect import NOT_ALLOWED
+from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR
 from ycsbpy.databases.sql.settings import KEY_COLUMN, max_value_length, schema_and_table
 from ycsbpy.errors import NotSupportedError, RunError, UsageError
 
@@ -51,7 +51,7 @@ class SqlJobChecks:
         """
         if self.intent.is_scenario:
             return
-        operations, config = self._operations(), self.intent.config
+        operations, config = self._operation_types_to_check(), self.intent.config
         if "INSERT" in operations or (operations & _UPDATE_OPERATIONS and config.boolean("writeallfields")):
             self._check_record_size()
         if (
@@ -63,7 +63,7 @@ class SqlJobChecks:
             if self.intent.is_dry_run:
                 self._warn_if_table_too_wide()
 
-    def _operations(self) -> set[str]:
+    def _operation_types_to_check(self) -> set[str]:
         operations = set() if self.intent.operations >= _ALL_OPERATIONS else set(self.intent.operations)
         return operations | {"INSERT"} if self.intent.loads_records else operations
 
@@ -75,13 +75,13 @@ class SqlJobChecks:
             self.intent.warn(f"going on without a check of {topic}: {reason}")
 
     async def _check_table_and_privileges(self) -> None:
-        operations = self._operations()
+        operations = self._operation_types_to_check()
         if self.dialect.is_read_only and operations - {"READ", "SCAN"}:
             raise UsageError(
                 f"{self.dialect.server_label} is read-only, and this workload writes; connect to the primary"
             )
         layout = await self.catalog.refresh_layout(self.intent.table)
-        is_replaced = self.intent.drops_table and not self.catalog.plan_reload(
+        is_replaced = self.intent.drops_table and not self.catalog.decide_whether_to_truncate(
             self.intent.table, self.intent.max_key_bytes
         )
         is_new = is_replaced or not layout.exists
@@ -97,7 +97,9 @@ class SqlJobChecks:
             await self._check_inserts(layout)
 
     def _check_record_size(self) -> None:
-        if reason := self.dialect.write_too_large_reason(self.statements.insert_bytes(self.intent.max_record_bytes)):
+        if reason := self.dialect.write_too_large_reason(
+            self.statements.estimate_insert_bytes(self.intent.max_record_bytes)
+        ):
             raise NotSupportedError(f"records have up to {self.intent.max_record_bytes:,} bytes, and {reason}")
 
     def _check_table_width(self) -> None:
@@ -125,7 +127,7 @@ class SqlJobChecks:
         if not self.intent.writes:
             return
         self._check_table_width()
-        if not await self.catalog.may_create(self.intent.table):
+        if not await self.catalog.may_create_table(self.intent.table):
             user = printable(self.dialect.login.user)
             raise UsageError(
                 f"the user {user} may not create the table {table}; grant CREATE, or let another user load it"
@@ -138,8 +140,8 @@ class SqlJobChecks:
     async def _check_privileges(self, operations: set[str]) -> None:
         table, lacking = printable(self.intent.table), []
         for right, sql, parameters in self._required_privileges(operations):
-            rejection = await self.catalog.probe_statement(sql, parameters)
-            if rejection is not None and rejection.error == NOT_ALLOWED:
+            rejection = await self.catalog.probe_with_explain(sql, parameters)
+            if rejection is not None and rejection.error == NO_PRIVILEGE_ERROR:
                 lacking.append(right)
             elif rejection is not None and rejection.error in _READ_ONLY_ERRORS:
                 raise UsageError(
@@ -158,7 +160,7 @@ class SqlJobChecks:
             query, _ = statements.read(table, None)
             yield "SELECT", query, 1
         if "INSERT" in operations:
-            yield "INSERT", statements.plain_insert(table, field, 1), 2
+            yield "INSERT", statements.insert_sql_without_upsert(table, field, 1), 2
         if operations & _UPDATE_OPERATIONS:
             yield "UPDATE", statements.update(table, field), 2
         if "DELETE" in operations:
@@ -166,9 +168,9 @@ class SqlJobChecks:
 
     async def _check_inserts(self, layout: TableLayout) -> None:
         table, catalog = f"the table {printable(self.intent.table)}", self.catalog
-        if reason := catalog.insert_incompatibility(layout, self.intent.max_key_bytes):
+        if reason := catalog.why_inserts_would_fail(layout, self.intent.max_key_bytes):
             raise UsageError(f"{table} {reason}; change that column, or choose another table with --table")
-        if not layout.key.is_unique:
+        if not layout.key_index.is_unique:
             problem = f"{table} has no primary key {KEY_COLUMN}, so a record that is inserted again is there twice"
             if (
                 self.intent.loads_records

@@ -46,13 +46,13 @@ class SqlKeyValueApi(AutoCommit):
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
         checked_keys([key])
-        return await self._retry_on_conflict(lambda: self._table.value(self._session, key))
+        return await self._retry_on_conflict(lambda: self._table.get_value(self._session, key))
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
         wanted = checked_keys(keys)
         if not fits_one_statement(dict.fromkeys(wanted)):
             return await super().get_many(wanted)
-        return dict(_pairs(await self._retry_on_conflict(lambda: self._table.read(self._session, wanted))))
+        return dict(_to_key_value_pairs(await self._retry_on_conflict(lambda: self._table.read(self._session, wanted))))
 
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
@@ -60,7 +60,7 @@ class SqlKeyValueApi(AutoCommit):
         def scan() -> Awaitable[list[VersionedRow]]:
             return self._table.scan(self._session, start, end, count, reverse=reverse, keys_only=keys_only)
 
-        return _pairs(await self._retry_on_conflict(scan))
+        return _to_key_value_pairs(await self._retry_on_conflict(scan))
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         _reject_ttl(ttl)
@@ -123,12 +123,12 @@ class _SnapshotTransaction(BufferedTransaction):
     async def _read(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
         rows = await self._table.read(self._snapshot, keys)
         self._versions |= dict.fromkeys(keys) | {row.key: row.version for row in rows}
-        return dict(_pairs(rows))
+        return dict(_to_key_value_pairs(rows))
 
     async def _scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
         rows = await self._table.scan(self._snapshot, start, end, count, reverse=reverse, keys_only=keys_only)
         self._versions |= {row.key: row.version for row in rows}
-        return _pairs(rows)
+        return _to_key_value_pairs(rows)
 
     async def _end_snapshot(self) -> None:
         """End the read-only snapshot transaction. Errors are ignored, because its reads remain valid."""
@@ -166,10 +166,10 @@ class _PessimisticTransaction(_SnapshotTransaction):
 
     async def _lock(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
         table, transaction = self._table, self._locking
-        found = dict(_pairs(await table.read(transaction, keys, locks=True)))
+        found = dict(_to_key_value_pairs(await table.read(transaction, keys, locks=True)))
         if absent := [key for key in keys if key not in found]:
             await table.lock_absent_keys(transaction, absent)
-            found.update(_pairs(await table.read(transaction, absent, locks=True)))
+            found.update(_to_key_value_pairs(await table.read(transaction, absent, locks=True)))
         return found
 
     async def _commit(self) -> None:
@@ -194,7 +194,7 @@ class _PessimisticTransaction(_SnapshotTransaction):
             await super().rollback()
 
 
-def _pairs(rows: Iterable[VersionedRow]) -> list[Pair]:
+def _to_key_value_pairs(rows: Iterable[VersionedRow]) -> list[Pair]:
     return [(row.key, row.value) for row in rows]
 
 

@@ -41,7 +41,7 @@ _TABLE_DEFINITIONS = {
 _MAX_ROWS_PER_STATEMENT = 256
 _MAX_BYTES_PER_STATEMENT = 1 << 20
 """The maximum data size of one statement, unless it has only one row."""
-_NO_LIMIT = 2**62
+_MAX_SCAN_LIMIT = 2**62
 _DUPLICATE_KEY_ERRORS = ("unique_violation", "dup_entry")
 
 
@@ -71,7 +71,7 @@ class KeyValueTable:
         layout = await self._catalog.refresh_layout(self._name)
         if not layout.exists:
             definition = _TABLE_DEFINITIONS[self._dialect.syntax]
-            await self._catalog.create_table_if_missing(f"{self._dialect.qualified(layout.name)} {definition}")
+            await self._catalog.create_table_if_missing(f"{self._dialect.qualified_name(layout.name)} {definition}")
             layout = await self._catalog.refresh_layout(self._name)
         self._validate_table(layout)
 
@@ -81,7 +81,7 @@ class KeyValueTable:
                 f"the table {printable(self._name)} is not a scenario's key-value table, because it has other "
                 "columns; choose another with --table"
             )
-        self._quoted_name = self._dialect.qualified(layout.name)
+        self._quoted_name = self._dialect.qualified_name(layout.name)
 
     async def _ensure_exists(self, session: SqlSession) -> bool:
         """Create the table if it is missing and the session may write, and return whether it exists. Concurrent callers
@@ -98,7 +98,9 @@ class KeyValueTable:
             raise AccessError(Outcome.FAILED, "no_such_table", f"the table cannot be created: {error}") from None
         return True
 
-    async def _send(self, session: SqlSession, text: str, values: Sequence[object], placeholders: str = "") -> Rows:
+    async def _send_statement(
+        self, session: SqlSession, text: str, values: Sequence[object], placeholders: str = ""
+    ) -> Rows:
         """Fill a statement template with the table name and the placeholders, and send it.
 
         Statements that differ only in their number of placeholders share one entry in the report.
@@ -114,10 +116,10 @@ class KeyValueTable:
 
     # -- reads
 
-    async def value(self, session: SqlSession, key: bytes) -> bytes | None:
+    async def get_value(self, session: SqlSession, key: bytes) -> bytes | None:
         """Return a key's value, or ``None`` if the key is missing. For speed, the row's version column is not
         fetched."""
-        rows = await self._send(session, "SELECT v FROM {table} WHERE k = $1", (key,))
+        rows = await self._send_statement(session, "SELECT v FROM {table} WHERE k = $1", (key,))
         return rows[0][0] if rows else None
 
     async def read(self, session: SqlSession, keys: Sequence[bytes], *, locks: bool = False) -> list[VersionedRow]:
@@ -136,7 +138,9 @@ class KeyValueTable:
         where = "k >= $1 AND k < $2" if end else "k >= $1"
         order = "k DESC" if reverse else "k"
         text = f"SELECT {columns} FROM {{table}}{self._dialect.index_hint} WHERE {where} ORDER BY {order}"
-        rows = await self._send(session, f"{text} LIMIT ${len(bounds) + 1}", [*bounds, min(count, _NO_LIMIT)])
+        rows = await self._send_statement(
+            session, f"{text} LIMIT ${len(bounds) + 1}", [*bounds, min(count, _MAX_SCAN_LIMIT)]
+        )
         return [VersionedRow(key, value or b"", version) for key, value, version in rows]
 
     # -- writes
@@ -162,7 +166,7 @@ class KeyValueTable:
     async def replace_if_equal(self, session: SqlSession, key: bytes, expected: bytes, value: bytes) -> bool:
         """Write ``value`` if the key has the ``expected`` value, and return whether it was written."""
         text = f"UPDATE {{table}} SET v = $1, {VERSION_COLUMN} = $2 WHERE k = $3 AND v = $4"
-        return bool((await self._send(session, text, [value, _new_version(), key, expected])).changed)
+        return bool((await self._send_statement(session, text, [value, _random_row_version(), key, expected])).changed)
 
     async def delete(self, session: SqlSession, keys: Sequence[bytes]) -> None:
         await self._send_for_keys(session, "DELETE FROM {table} WHERE k IN {marks}", keys)
@@ -172,10 +176,10 @@ class KeyValueTable:
             detail = f"a key has {longest:,} bytes, but the limit on an SQL server is {_MAX_KEY_BYTES:,}"
             raise AccessError(Outcome.FAILED, "key_too_large", detail)
         text = f"INSERT INTO {{table}} (k, v, {VERSION_COLUMN}) VALUES {{marks}} {on_conflict}"
-        version = _new_version()
+        version = _random_row_version()
         for keys in _chunk_keys(values):
             parameters = [version, *(each for key in keys for each in (key, values[key]))]
-            await self._send(session, text, parameters, _placeholders_for_rows(len(keys)))
+            await self._send_statement(session, text, parameters, _placeholders_for_rows(len(keys)))
 
     async def _send_for_keys(self, session: SqlSession, text: str, keys: Sequence[bytes]) -> Rows:
         """Send a statement for a list of keys, in chunks.
@@ -187,7 +191,7 @@ class KeyValueTable:
         for first in range(0, len(keys), _MAX_ROWS_PER_STATEMENT):
             part = list(keys[first : first + _MAX_ROWS_PER_STATEMENT])
             part += part[-1:] * ((1 << (len(part) - 1).bit_length()) - len(part))
-            rows += await self._send(session, text, part, _placeholders_for_keys(len(part)))
+            rows += await self._send_statement(session, text, part, _placeholders_for_keys(len(part)))
         return rows
 
 
@@ -227,7 +231,7 @@ def _placeholders_for_rows(count: int) -> str:
     return ", ".join(f"(${2 * row + 2}, ${2 * row + 3}, $1)" for row in range(count))
 
 
-def _new_version() -> int:
+def _random_row_version() -> int:
     """Generate a random row version. ``random`` is avoided, because a scenario may seed it identically in each
     process."""
     return secrets.randbits(63)

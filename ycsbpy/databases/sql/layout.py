@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["VERSION_COLUMN", "Column", "KeyIndex", "TableFeatures", "TableLayout", "TableName"]
+__all__ = ["VERSION_COLUMN", "Column", "KeyIndexInfo", "TableFeatures", "TableLayout", "TableName"]
 
 VERSION_COLUMN = "ycsbpy_version"
 """The name of the row version column in a scenario's key-value table (``key_value_table.py``)."""
@@ -27,14 +27,14 @@ class Column(NamedTuple):
     """The column's type, as reported by the server."""
     holds_text: bool
     """Whether the column has a text or binary type."""
-    length: int | None
+    max_length: int | None
     is_padded: bool
-    """Whether the server pads shorter values to ``length``."""
+    """Whether the server pads shorter values to ``max_length``."""
     is_required: bool
     """Whether an INSERT must supply a value for this column."""
 
 
-class KeyIndex(NamedTuple):
+class KeyIndexInfo(NamedTuple):
     is_unique: bool = True
     is_primary: bool = True
 
@@ -49,7 +49,7 @@ class TableFeatures:
     admin_attributes: tuple[str, ...] = ()
     """The customisations that do not affect performance, but would be lost if the table were dropped, such as
     ``grants``."""
-    engine: str = ""
+    storage_engine: str = ""
     """MySQL's storage engine; empty if it is not known."""
     recreate_reason: str = ""
     """The reason why ``dropdata`` must recreate the table rather than truncate it, regardless of its columns."""
@@ -67,8 +67,8 @@ class TableLayout:
     name: TableName
     exists: bool = False
     columns: Mapping[str, Column] = field(default_factory=dict)
-    """The columns, keyed by ``Dialect.column_name``; empty if the user may not see them."""
-    key: KeyIndex = field(default_factory=KeyIndex)
+    """The columns, keyed by ``Dialect.fold_column_case``; empty if the user may not see them."""
+    key_index: KeyIndexInfo = field(default_factory=KeyIndexInfo)
     can_upsert: bool = True
     """Whether inserts can be upserts, which requires a unique key and the UPDATE privilege."""
     features: TableFeatures = field(default_factory=TableFeatures)
@@ -85,7 +85,7 @@ class TableLayout:
         if self.is_key_value_table:
             return self.features.custom_features
         features = list(self.features.custom_features)
-        if not self.key.is_primary:
+        if not self.key_index.is_primary:
             features.append("another primary key, or none")
         if types:
             features.append(f"columns of the type {' and '.join(sorted(types))}")

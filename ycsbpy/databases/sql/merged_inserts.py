@@ -55,7 +55,7 @@ class LoadBatchTransaction(SqlTransaction):
     async def flush_inserts(self) -> None:
         """Send all buffered inserts, and wait for their responses."""
         self.end_record()
-        self._send_batches()
+        self._send_merged_inserts()
         last_sent, self._last_sent = self._last_sent, None
         if last_sent is not None:
             await last_sent
@@ -98,19 +98,21 @@ class LoadBatchTransaction(SqlTransaction):
             insert = MergeableInsert(parts, sessions.dialect, sessions.statements.counts_of(text), caller)
             sessions.mergeable_inserts[text] = insert
         if insert is None or self.has_ended or insert.placeholder_count != len(values):
-            self._send_all()
+            self._send_all_buffered_rows()
             return super().sql(text, values)
-        size = sum(map(self._size_of, values))
+        size = sum(map(self._estimate_value_bytes, values))
         self._waiting_rows.add(insert, tuple(map(_copy_if_mutable, values)), size)
-        return self._finish_buffering(self.merged_result(size), insert, values)
+        return self._inspect_table_and_flush_if_full(self.merged_result(size), insert, values)
 
-    def _size_of(self, value: object) -> int:
+    def _estimate_value_bytes(self, value: object) -> int:
         """Estimate a parameter's size in bytes. Raises ``TypeError`` for an unsupported type."""
         plain = None if value is None else self.sessions.dialect.syntax.plain_value(value)
         data = plain.text if isinstance(plain, TextEncodedValue) else plain
         return len(data) if isinstance(data, str | bytes) else _ESTIMATED_NUMBER_BYTES
 
-    async def _finish_buffering(self, result: Rows, insert: MergeableInsert, values: Sequence[object]) -> Rows:
+    async def _inspect_table_and_flush_if_full(
+        self, result: Rows, insert: MergeableInsert, values: Sequence[object]
+    ) -> Rows:
         if not insert.has_table_info:
             await self._look_up_table(insert, values)
         if self._waiting_rows.is_full:
@@ -127,29 +129,29 @@ class LoadBatchTransaction(SqlTransaction):
         table, targets, shapes = insert.parts.table, self.sessions.insert_targets, insert.single_row_statement.shapes
         if table not in targets:
             find = inspect_mysql_table if self.sessions.dialect.syntax.is_mysql else inspect_postgres_table
-            targets[table] = await find(self._query, table)
+            targets[table] = await find(self._run_internal_query, table)
         if shapes is not None and any(value is None or isinstance(value, datetime) for value in values):
             lookup = shapes.fetch_column_types()  # the literal of a time with a zone depends on its column
             with suppress(StopIteration):
-                lookup.send(await self._query(next(lookup).text.decode()))
+                lookup.send(await self._run_internal_query(next(lookup).text.decode()))
         insert.set_target_table(targets[table])
 
-    def _query(self, text: str, *values: object) -> Awaitable[Rows]:
+    def _run_internal_query(self, text: str, *values: object) -> Awaitable[Rows]:
         """Run an internal query, which the report does not count."""
         return self.submit(StatementBuilder(self.sessions.dialect.syntax, StatementCounter()).statement(text), values)
 
-    def _send_all(self) -> None:
-        self._send_batches()
+    def _send_all_buffered_rows(self) -> None:
+        self._send_merged_inserts()
         for insert, values in self._waiting_rows.current_record_rows:
-            self._send(insert, insert.single_row_statement, values)
+            self._submit_insert(insert, insert.single_row_statement, values)
         self._waiting_rows.current_record_rows.clear()
 
-    def _send_batches(self) -> None:
+    def _send_merged_inserts(self) -> None:
         for batch in self._waiting_rows.take_batches():
             for statement, values in batch.insert.statements_for(batch):
-                self._send(batch.insert, statement, values)
+                self._submit_insert(batch.insert, statement, values)
 
-    def _send(self, insert: MergeableInsert, statement: SqlStatement, values: Sequence[object]) -> None:
+    def _submit_insert(self, insert: MergeableInsert, statement: SqlStatement, values: Sequence[object]) -> None:
         """Submit an insert without awaiting it. If it fails, the following statements fail too."""
         self._sent[statement] = insert
         self._last_sent = self.submit(statement, values)

@@ -125,11 +125,11 @@ class MergeableInsert(BufferedInsert):
         if target is None:
             return
         self.table, self.follows = target.table, target.referenced_tables | {target.table}
-        columns = _named_columns(self.parts.columns, target.columns)
+        columns = _resolve_column_list(self.parts.columns, target.columns)
         fields = _fields_to_copy(self.parts.row, columns)
         if fields and (self.parts.columns is None or len(fields) == len(columns)):
             names = ", ".join('"' + column.name.replace('"', '""') + '"' for column in columns[: len(fields)])
-            statement = self._statement(f"COPY {self.parts.table} ({names}) FROM STDIN".encode(), id=0, order=[0])
+            statement = self._build_statement(f"COPY {self.parts.table} ({names}) FROM STDIN".encode(), id=0, order=[0])
             self._copy = statement, [(field.parameter_index, field.constant, field.encoders) for field in fields]
 
     def statements_for(self, batch: InsertBatch) -> Iterator[StatementWithValues]:
@@ -144,7 +144,7 @@ class MergeableInsert(BufferedInsert):
         sent = 0
         while sent < batch.rows:
             merged = merge(batch, sent) if batch.rows - sent > 1 else None
-            call, rows = merged or ((self.single_row_statement, self._values(batch, sent, 1)), 1)
+            call, rows = merged or ((self.single_row_statement, self._parameters_for_rows(batch, sent, 1)), 1)
             yield call
             sent += rows
 
@@ -153,14 +153,14 @@ class MergeableInsert(BufferedInsert):
         that row must be sent alone."""
         max_bytes = self._dialect.max_statement_bytes - _PACKET_OVERHEAD_BYTES
         text, rows = build_multirow_insert(batch, first, self.single_row_statement, self.parts.head.encode(), max_bytes)
-        return ((self._statement(text, id=0, order=()), ()), rows) if rows else None
+        return ((self._build_statement(text, id=0, order=()), ()), rows) if rows else None
 
     def _merge_with_parameters(self, batch: InsertBatch, first: int) -> tuple[StatementWithValues, int]:
         """Build a PostgreSQL multi-row INSERT from row ``first`` on, and return it with its row count. Each row has the
         parameter types of ``single_row_statement``."""
         placeholder_count = self.placeholder_count
         rows = max(1, min(batch.rows - first, self._dialect.max_parameters // max(1, placeholder_count)))
-        statement = self._statement(
+        statement = self._build_statement(
             self.parts.head.encode() + _repeat_values_row(self.parts.row, placeholder_count, rows),
             id=1,
             is_uncached=True,
@@ -168,12 +168,12 @@ class MergeableInsert(BufferedInsert):
             types=self.single_row_statement.types,
             origins=[*range(placeholder_count)] * rows,
         )
-        return (statement, self._values(batch, first, rows)), rows
+        return (statement, self._parameters_for_rows(batch, first, rows)), rows
 
-    def _values(self, batch: InsertBatch, first: int, rows: int) -> Sequence[object]:
+    def _parameters_for_rows(self, batch: InsertBatch, first: int, rows: int) -> Sequence[object]:
         return batch.values[first * self.placeholder_count : (first + rows) * self.placeholder_count]
 
-    def _statement(self, text: bytes, **options: Any) -> SqlStatement:
+    def _build_statement(self, text: bytes, **options: Any) -> SqlStatement:
         options |= {"plain_value": self._dialect.syntax.plain_value, "counts": self._counts}
         return SqlStatement(text=text, effect=StatementEffect.WRITES, returns_changed=False, **options)
 
@@ -187,7 +187,7 @@ def _repeat_values_row(row: str, placeholder_count: int, count: int) -> bytes:
     ).encode()
 
 
-def _named_columns(names: str | None, columns: Sequence[TargetColumn]) -> Sequence[TargetColumn]:
+def _resolve_column_list(names: str | None, columns: Sequence[TargetColumn]) -> Sequence[TargetColumn]:
     """Return the columns that an INSERT's column list names, or an empty list if one is unknown."""
     if names is None:
         return columns
@@ -210,7 +210,7 @@ def _fields_to_copy(row: str, columns: Sequence[TargetColumn]) -> list[_CopyFiel
         found = _COPYABLE_VALUE_PATTERN.match(row, start)
         if found is None or column.is_always_generated or (found["now"] and not column.type.startswith("timestamp")):
             return []
-        encoders = _copy_encoders(column.type)
+        encoders = _encoders_for_copy(column.type)
         fields.append(
             _CopyField(int(found["mark"]) - 1, None, encoders)
             if found["mark"]
@@ -232,7 +232,7 @@ def _parse_constant(field: re.Match[str]) -> object:
     return "now" if field["now"] else field["text"]
 
 
-def _copy_encoders(column_type: str) -> CopyEncoders:
+def _encoders_for_copy(column_type: str) -> CopyEncoders:
     """Return the functions that encode values for PostgreSQL's ``COPY`` into a column of this type, keyed by Python
     type. ``None``, ``int`` and ``str`` need no encoder."""
     match column_type:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.server_adapter import ServerAdapter
-from ycsbpy.databases.sql.dialect import NO_TABLE, STATEMENT_CACHE_SIZE
+from ycsbpy.databases.sql.dialect import NO_TABLE_ERROR, STATEMENT_CACHE_SIZE
 from ycsbpy.drivers.engine_adapter import RecordConstraints
 from ycsbpy.measure.store_info import is_on_this_machine
 from ycsbpy.ops import Outcome
@@ -58,11 +58,11 @@ class SqlAdapter(ServerAdapter):
             return self._driver.partial_insert_result(self.table)
         number, _, sqlstate = code.partition("/")
         result = self._dialect.error_result(int(number), sqlstate, message)
-        if result is not None and result.error == NO_TABLE:
+        if result is not None and result.error == NO_TABLE_ERROR:
             return result._replace(outcome=Outcome.NOT_FOUND)
         return result
 
-    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Return the settings or the SQL text that ``ext/servers/sql/statements.hpp`` requests."""
         dialect, statements, table = self._dialect, self._driver.statements, self.table
         if topic == "settings":

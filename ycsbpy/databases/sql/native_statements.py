@@ -43,17 +43,26 @@ class StatementAdapter(ServerAdapter):
     ready_timeout_s = 60.0
 
     def __init__(
-        self, work: SingleStatementOperation, records: ServerAdapter, channels: SqlChannelConnector, syntax: Syntax
+        self,
+        operation: SingleStatementOperation,
+        record_adapter: ServerAdapter,
+        channels: SqlChannelConnector,
+        syntax: Syntax,
     ) -> None:
-        self._operation, self._record_adapter, self._channels, self._syntax = work, records, channels, syntax
-        self.codec = f"{records.codec} statements"
-        self.server_label, self.call_timeout_s = records.server_label, records.call_timeout_s
-        self.connect_timeout_s, self.reconnects = records.connect_timeout_s, records.reconnects
-        self.dedicated_threads_per_core = records.dedicated_threads_per_core
-        self._names = {text: statement_name(text) for text in _find_statements(work)}
+        self._operation, self._record_adapter, self._channels, self._syntax = (
+            operation,
+            record_adapter,
+            channels,
+            syntax,
+        )
+        self.codec = f"{record_adapter.codec} statements"
+        self.server_label, self.call_timeout_s = record_adapter.server_label, record_adapter.call_timeout_s
+        self.connect_timeout_s, self.reconnects = record_adapter.connect_timeout_s, record_adapter.reconnects
+        self.dedicated_threads_per_core = record_adapter.dedicated_threads_per_core
+        self._names = {text: statement_name(text) for text in _discover_sql_texts(operation)}
         self._effect = parse(next(iter(self._names)), syntax).effect
         self._connected: set[int] = set()
-        self._failure_without_rows = work.failure_if_no_rows or Result(Outcome.OK)
+        self._failure_without_rows = operation.failure_if_no_rows or Result(Outcome.OK)
         self._script_errors = {self._failure_without_rows.error}
         self._logged_evictions = 0
 
@@ -84,7 +93,7 @@ class StatementAdapter(ServerAdapter):
         plan["recorded_as"] = [self._operation.kind for _ in plan["recorded_as"]]
         return super().create_phase_engine(source, table, threads, **plan)
 
-    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         if topic == "settings":
             failure = self._failure_without_rows
             retry_limits = self._operation.max_retries, round(self.call_timeout_s * NS_PER_SECOND)
@@ -146,12 +155,12 @@ class StatementAdapter(ServerAdapter):
         }
 
 
-def _find_statements(work: SingleStatementOperation) -> list[str]:
+def _discover_sql_texts(operation: SingleStatementOperation) -> list[str]:
     """Return the distinct SQL texts that an operation sends, so that they can be prepared before the run. Sample calls
     are generated until a new text is unlikely."""
     texts: dict[str, None] = {}
     number = 0
     while number <= _SAMPLES_PER_STATEMENT * len(texts):
-        texts[str(work.generate(Phase.RUN, number)[0])] = None
+        texts[str(operation.generate(Phase.RUN, number)[0])] = None
         number += 1
     return list(texts)

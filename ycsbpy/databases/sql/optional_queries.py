@@ -9,7 +9,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
+from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
@@ -51,7 +51,10 @@ class OptionalQueries:
             except Exception as error:
                 if (rejection := self._dialect.classify_error(error)) is None:
                     raise
-            if rejection.error not in (NO_TABLE, NOT_ALLOWED):  # after a panic, TiDB sends an error and then closes
+            if rejection.error not in (
+                NO_TABLE_ERROR,
+                NO_PRIVILEGE_ERROR,
+            ):  # after a panic, TiDB sends an error and then closes
                 with suppress(Exception):
                     await connection.close_gracefully()
                 connection.abort()
@@ -59,16 +62,16 @@ class OptionalQueries:
 
         try:
             with force_leader_reads():
-                return await self._calls.run_admin(self._pool, attempt)
+                return await self._calls.run_admin_call(self._pool, attempt)
         except ClusterError as error:
-            if not was_sent or not await self._is_alive():
+            if not was_sent or not await self._is_server_responding():
                 raise
             self.failed_topics[topic] = str(error)
             return _NO_RESPONSE_RESULT
 
-    async def _is_alive(self) -> bool:
+    async def _is_server_responding(self) -> bool:
         try:
-            await self._calls.run_admin(self._pool, lambda connection: connection.rows("SELECT 1", []))
+            await self._calls.run_admin_call(self._pool, lambda connection: connection.fetch_rows("SELECT 1", []))
         except ClusterError:
             return False
         return True

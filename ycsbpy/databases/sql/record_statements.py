@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.sql.layout import TableLayout, TableName
-from ycsbpy.databases.sql.settings import KEY_COLUMN, KEY_LENGTH
+from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -36,8 +36,16 @@ class RecordStatements:
         self._dialect = dialect
         self._layouts: dict[str, TableLayout] = {}
         cached = lru_cache(maxsize=4096)
-        self.read, self.read_many, self.scan = cached(self._read), cached(self._read_many), cached(self._scan)
-        self.insert, self.update, self.delete = cached(self._insert), cached(self._update), cached(self._delete)
+        self.read, self.read_many, self.scan = (
+            cached(self._build_read_sql),
+            cached(self._build_read_many_sql),
+            cached(self._build_scan_sql),
+        )
+        self.insert, self.update, self.delete = (
+            cached(self._build_insert_sql),
+            cached(self._build_update_sql),
+            cached(self._build_delete_sql),
+        )
 
     def layout(self, table: str) -> TableLayout:
         return self._layouts.get(table) or TableLayout(TableName(table))
@@ -48,33 +56,33 @@ class RecordStatements:
         for written in (self.read, self.read_many, self.scan, self.insert, self.update, self.delete):
             written.cache_clear()
 
-    def insert_bytes(self, value_bytes: int) -> int:
+    def estimate_insert_bytes(self, value_bytes: int) -> int:
         """Estimate the size of an INSERT's parameters for one record, given the total bytes of its values."""
-        return value_bytes + KEY_LENGTH + (1 + len(self.fields)) * _PARAMETER_OVERHEAD_BYTES
+        return value_bytes + MAX_KEY_LENGTH + (1 + len(self.fields)) * _PARAMETER_OVERHEAD_BYTES
 
     def sort_fields(self, fields: Iterable[str]) -> FieldNames:
         """Sort field names into the configured order. Unconfigured names come last, and are left for the server to
         validate."""
         return tuple(sorted(dict.fromkeys(fields), key=lambda name: self._position.get(name, len(self.fields))))
 
-    def _read(self, table: str, fields: FieldNames | None) -> tuple[str, FieldNames]:
+    def _build_read_sql(self, table: str, fields: FieldNames | None) -> tuple[str, FieldNames]:
         """Build the SELECT for one record. Its parameter is the key."""
-        select, names = self._select(table, fields, with_key=fields == ())
+        select, names = self._build_select_from(table, fields, with_key=fields == ())
         return f"{select} WHERE {KEY_COLUMN} = {self._dialect.placeholder(1)}", names
 
-    def _read_many(self, table: str, fields: FieldNames | None, count: int) -> tuple[str, FieldNames]:
+    def _build_read_many_sql(self, table: str, fields: FieldNames | None, count: int) -> tuple[str, FieldNames]:
         """Build the SELECT for ``count`` keys, which are its parameters. The last result column is the key."""
-        select, names = self._select(table, fields, with_key=True)
+        select, names = self._build_select_from(table, fields, with_key=True)
         return f"{select} WHERE {KEY_COLUMN} IN ({self._dialect.placeholders(count)})", names
 
-    def _scan(self, table: str, fields: FieldNames | None) -> tuple[str, FieldNames]:
+    def _build_scan_sql(self, table: str, fields: FieldNames | None) -> tuple[str, FieldNames]:
         """Build the SELECT for a scan. Its parameters are the start key and the row limit. The last result column is
         the key."""
-        select, names = self._select(table, fields, with_key=True)
+        select, names = self._build_select_from(table, fields, with_key=True)
         placeholder = self._dialect.placeholder
         return f"{select} WHERE {KEY_COLUMN} >= {placeholder(1)} ORDER BY {KEY_COLUMN} LIMIT {placeholder(2)}", names
 
-    def plain_insert(self, table: str, fields: FieldNames, count: int) -> str:
+    def insert_sql_without_upsert(self, table: str, fields: FieldNames, count: int) -> str:
         """Build an INSERT without an upsert clause, which fails if a record exists."""
         dialect, width = self._dialect, 1 + len(fields)
         rows = ", ".join(f"({dialect.placeholders(width, 1 + row * width)})" for row in range(count))
@@ -83,15 +91,15 @@ class RecordStatements:
             f"({', '.join([KEY_COLUMN, *map(dialect.quoted, fields)])}) VALUES {rows}"
         )
 
-    def _insert(self, table: str, fields: FieldNames, count: int) -> str:
+    def _build_insert_sql(self, table: str, fields: FieldNames, count: int) -> str:
         """Build an INSERT for ``count`` rows, as an upsert if possible. Its parameters are each row's key and
         fields."""
-        dialect, insert = self._dialect, self.plain_insert(table, fields, count)
+        dialect, insert = self._dialect, self.insert_sql_without_upsert(table, fields, count)
         if not self.layout(table).can_upsert:
             return insert
         return f"{insert} {dialect.upsert_clause([KEY_COLUMN], [dialect.quoted(name) for name in fields])}"
 
-    def _update(self, table: str, fields: FieldNames) -> str:
+    def _build_update_sql(self, table: str, fields: FieldNames) -> str:
         """Build the UPDATE for one record. Its parameters are the fields, then the key."""
         quoted, placeholder = self._dialect.quoted, self._dialect.placeholder
         changes = ", ".join(f"{quoted(name)} = {placeholder(number)}" for number, name in enumerate(fields, 1))
@@ -100,24 +108,24 @@ class RecordStatements:
             f"WHERE {KEY_COLUMN} = {placeholder(len(fields) + 1)}"
         )
 
-    def _delete(self, table: str, count: int) -> str:
+    def _build_delete_sql(self, table: str, count: int) -> str:
         """Build the DELETE for ``count`` keys, which are its parameters."""
         placeholders = self._dialect.placeholders(count)
         condition = f"= {placeholders}" if count == 1 else f"IN ({placeholders})"
         return f"DELETE FROM {self._qualified_name(table)} WHERE {KEY_COLUMN} {condition}"
 
-    def _select(self, table: str, fields: FieldNames | None, *, with_key: bool) -> tuple[str, FieldNames]:
+    def _build_select_from(self, table: str, fields: FieldNames | None, *, with_key: bool) -> tuple[str, FieldNames]:
         dialect, layout = self._dialect, self.layout(table)
         names = self.fields if fields is None else self.sort_fields(fields)
         columns = [self._column_expression(layout, name, dialect.quoted(name)) for name in names]
         if with_key:
             columns.append(self._column_expression(layout, KEY_COLUMN, KEY_COLUMN))
-        hint = dialect.index_hint if layout.key.is_primary else ""
+        hint = dialect.index_hint if layout.key_index.is_primary else ""
         return f"SELECT {', '.join(columns)} FROM {self._qualified_name(table)}{hint}", names
 
-    def _column_expression(self, layout: TableLayout, name: str, in_sql: str) -> str:
-        column = layout.columns.get(self._dialect.column_name(name))
-        return self._dialect.strip_padding_sql(in_sql) if column and column.is_padded else in_sql
+    def _column_expression(self, layout: TableLayout, name: str, quoted_name: str) -> str:
+        column = layout.columns.get(self._dialect.fold_column_case(name))
+        return self._dialect.strip_padding_sql(quoted_name) if column and column.is_padded else quoted_name
 
     def _qualified_name(self, table: str) -> str:
-        return self._dialect.qualified(self.layout(table).name)
+        return self._dialect.qualified_name(self.layout(table).name)

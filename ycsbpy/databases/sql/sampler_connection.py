@@ -31,7 +31,7 @@ class SamplerConnection:
         self._calls, self._admin_pool, self._has_pooler = calls, admin_pool, has_pooler
         self._fallback_pool = Pool(admin_pool.connector, 1)
 
-    async def rows(self, sql: str) -> Sequence[Sequence[Any]]:
+    async def fetch_rows(self, sql: str) -> Sequence[Sequence[Any]]:
         """Run a sampling query and return its rows. Raises ``ClusterError``."""
         pool = self._admin_pool
         if not self._has_pooler:
@@ -40,8 +40,8 @@ class SamplerConnection:
             else:
                 pool.give_back(idle)
         with force_leader_reads():
-            rows: Sequence[Sequence[Any]] = await self._calls.run_admin(
-                pool, lambda connection: connection.rows(sql, ()), seconds=_NO_TIMEOUT_S
+            rows: Sequence[Sequence[Any]] = await self._calls.run_admin_call(
+                pool, lambda connection: connection.fetch_rows(sql, ()), seconds=_NO_TIMEOUT_S
             )
         return rows
 

@@ -16,7 +16,11 @@ from ycsbpy._native.channels import SqlSender, SqlStatement, StatementCounter, T
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.sql.statements.builder import StatementBuilder
-from ycsbpy.databases.sql.statements.mysql_literals import CHARACTER_SETS_QUERY, check_character_sets, check_quotes
+from ycsbpy.databases.sql.statements.mysql_literals import (
+    CHARACTER_SETS_QUERY,
+    check_character_sets,
+    reject_backslash_quotes,
+)
 from ycsbpy.databases.sql.statements.parsing import StatementEffect, cache_size_for, parse
 from ycsbpy.databases.sql.statements.session_changes import changes_session, restarts_transaction
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
@@ -47,7 +51,7 @@ if TYPE_CHECKING:
 __all__ = ["OnConnectHook", "SqlSession", "SqlSessionFactory", "SqlTransaction"]
 
 _MIXED_APIS_MESSAGE = "a transaction can use either the key-value API or db.sql; write two transactions"
-_SHOW_WARNINGS = "SHOW WARNINGS /* of ROLLBACK */"
+_SHOW_WARNINGS_SQL = "SHOW WARNINGS /* of ROLLBACK */"
 _INCOMPLETE_ROLLBACK_CODE = 1196
 """MySQL's warning code for a rollback that could not undo all changes."""
 _EARLY_COMMIT_MESSAGE = "a statement has committed it early; leave that to ycsbpy, and change no schema in it"
@@ -127,30 +131,30 @@ class SqlSessionFactory(SessionFactory):
         other.parameter_types = {}
         if not only_reads:  # it may change the types of columns
             self.parameter_types.clear()
-        if self._channels.on_connect is not None:
-            plain = copy.copy(self._channels)
+        if self._channel_connector.on_connect is not None:
+            plain = copy.copy(self._channel_connector)
             plain.on_connect = None
             other.pool = _SingleUsePool(plain)
         else:
-            self._channels.may_have_dirty_sessions = True
+            self._channel_connector.may_have_dirty_sessions = True
         return other
 
     @property
-    def _channels(self) -> SqlChannelConnector:
+    def _channel_connector(self) -> SqlChannelConnector:
         return cast("SqlChannelConnector", self.pool.connector)
 
     def set_on_connect(self, function: Callable[[Session], Awaitable[None]] | None) -> None:
         set_up = None if function is None else OnConnectHook(function, self.for_operation_kind(0))
-        if set_up != self._channels.on_connect:
-            self._channels.on_connect = set_up
+        if set_up != self._channel_connector.on_connect:
+            self._channel_connector.on_connect = set_up
             self.parameter_types.clear()
             self.pool.close()
 
     async def connect(self, clients: int) -> None:
-        if self.dialect.has_pooler and self._channels.on_connect is not None:
+        if self.dialect.has_pooler and self._channel_connector.on_connect is not None:
             connection_log().pooler_with_settings = self.dialect.server_label
-        if self._channels.may_have_dirty_sessions:  # only some of the clients would get them
-            self._channels.may_have_dirty_sessions = False
+        if self._channel_connector.may_have_dirty_sessions:  # only some of the clients would get them
+            self._channel_connector.may_have_dirty_sessions = False
             self.pool.close()
         await self.pool.fill(self.dialect.connection_count_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
@@ -171,7 +175,7 @@ class SqlSessionFactory(SessionFactory):
             preparation = StatementBuilder(self.dialect.syntax, StatementCounter(), self.parameter_types)
             found = await find_examples()
             shapes = {(text, *(len(each) for each in values if isinstance(each, list))) for text, values in found}
-            self._channels.warn_if_statement_cache_too_small(len(shapes))
+            self._channel_connector.warn_if_statement_cache_too_small(len(shapes))
             examples = [(preparation.statement(text), values) for text, values in found]
 
             async def prepare_on(channel: SqlChannel) -> None:
@@ -211,7 +215,7 @@ class SqlSessionFactory(SessionFactory):
         if self.only_reads and parsed.effect in (StatementEffect.WRITES, StatementEffect.UNKNOWN):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if self._inlines_parameters and parsed.order:
-            check_quotes(text)
+            reject_backslash_quotes(text)
         if len(self.known) >= cache_size_for(text):
             self.known.clear()
             self.mergeable_inserts.clear()
@@ -277,20 +281,20 @@ class SqlSession(SqlSender, Session):
     def _stop_connecting(self) -> None:
         assert self._connecting is not None
         self._connecting.cancel()
-        self._fail_waiting("the operation has ended")
+        self._fail_waiting_requests("the operation has ended")
 
     async def _connect(self) -> None:
         try:
             self._channel = await take_connection(self.sessions.pool, self.sessions.connect_seconds)
         except ClusterError as error:
-            self._fail_waiting(str(error))
+            self._fail_waiting_requests(str(error))
         else:
             while self._waiting:
                 self._channel.submit(self._waiting.pop(0))
         finally:
             self._connecting = None
 
-    def _fail_waiting(self, reason: str) -> None:
+    def _fail_waiting_requests(self, reason: str) -> None:
         while self._waiting:
             self._waiting.pop(0).fail(StatementError(Outcome.FAILED, "no_connection", reason))
 
@@ -371,13 +375,15 @@ class SqlTransaction(TransactionSender, SqlSession):
 
     async def _read_warnings_of_rollback(self) -> None:
         sessions, syntax = self.sessions, self.sessions.dialect.syntax
-        if _SHOW_WARNINGS not in sessions.known:
-            parsed = parse(_SHOW_WARNINGS, syntax)._replace(id=0)  # MySQL cannot prepare it
-            counts = sessions.statements.counts_of(_SHOW_WARNINGS)
-            sessions.known[_SHOW_WARNINGS] = SqlStatement(
+        if _SHOW_WARNINGS_SQL not in sessions.known:
+            parsed = parse(_SHOW_WARNINGS_SQL, syntax)._replace(id=0)  # MySQL cannot prepare it
+            counts = sessions.statements.counts_of(_SHOW_WARNINGS_SQL)
+            sessions.known[_SHOW_WARNINGS_SQL] = SqlStatement(
                 **parsed._asdict(), plain_value=syntax.plain_value, counts=counts
             )
-        if any(int(number) == _INCOMPLETE_ROLLBACK_CODE for _, number, _ in await self._send_control(_SHOW_WARNINGS)):
+        if any(
+            int(number) == _INCOMPLETE_ROLLBACK_CODE for _, number, _ in await self._send_control(_SHOW_WARNINGS_SQL)
+        ):
             self._incomplete_rollback_reason = _NONTRANSACTIONAL_MESSAGE
 
     def begin(self, **_: Any) -> Transaction:

@@ -19,38 +19,38 @@ if TYPE_CHECKING:
 
 __all__ = [
     "KEY_COLUMN",
-    "KEY_LENGTH",
+    "MAX_KEY_LENGTH",
     "MAX_NAME_BYTES",
     "NOTES",
     "Login",
-    "check_names",
+    "check_table_and_field_names",
     "database_name",
     "login_properties",
     "max_value_length",
     "parse_single_address",
     "schema_and_table",
-    "split_options",
+    "split_name_and_options",
     "sslmode_verification_level",
 ]
 
 VerificationLevel = Literal["nothing", "issuer", "name"]
 
-KEY_COLUMN, KEY_LENGTH = "YCSB_KEY", 64
+KEY_COLUMN, MAX_KEY_LENGTH = "YCSB_KEY", 64
 
 MAX_NAME_BYTES = 63
 """The maximum identifier length. PostgreSQL silently truncates longer names, so two tables could collide."""
-_TLS_FILES = {
+_TLS_FILE_OPTION_HELP = {
     "sslrootcert": "File with the trusted CA certificates.",
     "sslcert": "File with the client's certificate.",
     "sslkey": "File with the key of the client's certificate.",
 }
 
 
-def login_properties(prefix: str, port: int, *, go_has_tls: bool, host: str) -> tuple[Property, ...]:
-    """Define the address, login and TLS properties under ``prefix``. ``host`` is the help text of the host property."""
+def login_properties(prefix: str, port: int, *, go_ycsb_has_tls: bool, host_help: str) -> tuple[Property, ...]:
+    """Define the address, login and TLS properties under ``prefix``. ``host_help`` is the help text of the host property."""
     go, section = (Tool.GO,), Section.DRIVER
     return (
-        Property(f"{prefix}.host", Kind.TEXT, "127.0.0.1", host, section, go, minimum=1),
+        Property(f"{prefix}.host", Kind.TEXT, "127.0.0.1", host_help, section, go, minimum=1),
         Property(f"{prefix}.port", Kind.INT, str(port), "The server's port.", section, go, minimum=1, maximum=65535),
         Property(f"{prefix}.user", Kind.TEXT, "root", "The user.", section, go, minimum=1),
         Property(f"{prefix}.password", Kind.TEXT, "", "The user's password.", section, go),
@@ -63,10 +63,10 @@ def login_properties(prefix: str, port: int, *, go_has_tls: bool, host: str) -> 
             f"require checks nothing, unless {prefix}.sslrootcert is set; then it is verify-ca. prefer is require if "
             "the server has TLS.",
             section,
-            go if go_has_tls else (),
+            go if go_ycsb_has_tls else (),
             choices=("disable", "prefer", "require", "verify-ca", "verify-full"),
         ),
-        *(Property(f"{prefix}.{name}", Kind.PATH, None, meaning) for name, meaning in _TLS_FILES.items()),
+        *(Property(f"{prefix}.{name}", Kind.PATH, None, meaning) for name, meaning in _TLS_FILE_OPTION_HELP.items()),
         timeout_property(prefix),
     )
 
@@ -97,7 +97,7 @@ class Login:
         host, port = config.text(f"{prefix}.host"), config.integer(f"{prefix}.port")
         if not socket:
             host, port = parse_single_address(config, prefix, f"{prefix}.host")
-        names = dict(zip(("ca", "cert", "key"), (f"{prefix}.{name}" for name in _TLS_FILES), strict=True))
+        names = dict(zip(("ca", "cert", "key"), (f"{prefix}.{name}" for name in _TLS_FILE_OPTION_HELP), strict=True))
         files = {role: str(Path(config.text(name)).expanduser()) for role, name in names.items() if config.value(name)}
         if mode == "disable" and files:
             raise config.error(names[next(iter(files))], f"needs TLS; add -p {prefix}.sslmode=verify-full")
@@ -116,7 +116,7 @@ class Login:
 
 
 def database_name(config: Config, prefix: str) -> str:
-    database, options = split_options(config.text(f"{prefix}.db"))
+    database, options = split_name_and_options(config.text(f"{prefix}.db"))
     if options and prefix != "mysql":
         reason = f"options after the name are those of Go's library; for TLS, set {prefix}.sslmode"
         raise config.error(f"{prefix}.db", reason)
@@ -125,7 +125,7 @@ def database_name(config: Config, prefix: str) -> str:
     return database
 
 
-def split_options(database: str) -> tuple[str, str]:
+def split_name_and_options(database: str) -> tuple[str, str]:
     """Split a database name such as ``test?name=value`` into the name and its options. Users of go-ycsb pass connection
     options in this way."""
     name, _, options = database.partition("?")
@@ -167,7 +167,7 @@ def schema_and_table(table: str) -> NameInSchema | None:
     return NameInSchema(schema, name) if schema and name and "." not in name else None
 
 
-def check_names(config: Config) -> None:
+def check_table_and_field_names(config: Config) -> None:
     """Raise ``PropertyError`` if the table or field names are not valid in SQL."""
     parts = schema_and_table(config.text("table")) or (config.text("table"),)
     last_field = f"{config.text('fieldnameprefix')}{config.integer('fieldcount') - 1}"

@@ -43,7 +43,7 @@ _MASKED_HOSTNAME_SUFFIX = " localhost"
 
 
 class TidbAbandonedCall(MysqlAbandonedCall):
-    advice = "find them in information_schema.cluster_processlist, and end them with KILL TIDB"
+    manual_kill_advice = "find them in information_schema.cluster_processlist, and end them with KILL TIDB"
 
     async def end_session(
         self, connection: SqlConnection, session: SessionIdentity, current_session: SessionIdentity
@@ -60,27 +60,27 @@ class TidbAbandonedCall(MysqlAbandonedCall):
     ) -> bool:
         is_same_address = current_session.port_and_host == session.port_and_host
         if is_same_address and current_session.server_uuid_suffix == session.server_uuid_suffix:
-            return await _kill(connection, session, _NODE_PROCESSLIST)
+            return await _kill_session(connection, session, _NODE_PROCESSLIST)
         has_restarted = is_same_address and not session.port_and_host.endswith(_MASKED_HOSTNAME_SUFFIX)
         if ":" not in session.client_address:  # the clients of a Unix socket all have the same address
             return has_restarted
         clients_here = await _local_clients_with_id(connection, session)
         if session.client_address in clients_here:
-            return await _kill(connection, session, _NODE_PROCESSLIST)
+            return await _kill_session(connection, session, _NODE_PROCESSLIST)
         if await _is_in_processlist(connection, session, _CLUSTER_PROCESSLIST):
             is_passed_on = session.connection_id >> _NODE_ID_SHIFT not in (
                 0,
                 current_session.connection_id >> _NODE_ID_SHIFT,
             )
-            return is_passed_on and not clients_here and await _kill(connection, session, _CLUSTER_PROCESSLIST)
+            return is_passed_on and not clients_here and await _kill_session(connection, session, _CLUSTER_PROCESSLIST)
         return has_restarted or (
             await _have_all_nodes_responded(connection) and await _is_same_cluster(connection, session)
         )
 
 
-async def _kill(connection: SqlConnection, session: SessionIdentity, table: str) -> bool:
+async def _kill_session(connection: SqlConnection, session: SessionIdentity, table: str) -> bool:
     """Kill the session, and return whether it has disappeared from the process list ``table``."""
-    await connection.command(f"KILL TIDB CONNECTION {session.connection_id}")
+    await connection.execute_unprepared(f"KILL TIDB CONNECTION {session.connection_id}")
     for seconds in KILL_POLL_DELAYS_S:
         await asyncio.sleep(seconds)
         if not await _is_in_processlist(connection, session, table):

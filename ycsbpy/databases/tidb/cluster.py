@@ -82,9 +82,9 @@ class ClusterWatcher(NullObserver):
         await self._sql.begin(reads=reads)
         if reads:
             with suppress(ClusterError):  # the scraper reports why PD does not respond
-                addresses = [*(await asyncio.to_thread(registered_nodes, self._pd())).values()]
-                self._metrics_before = await asyncio.to_thread(read_node_metrics, addresses, self._pd())
-            self._regions = RegionWatcher(self._pd(), table_ids)
+                addresses = [*(await asyncio.to_thread(registered_nodes, self._create_pd_client())).values()]
+                self._metrics_before = await asyncio.to_thread(read_node_metrics, addresses, self._create_pd_client())
+            self._regions = RegionWatcher(self._create_pd_client(), table_ids)
             self._stores = StoreWatcher(self._tikv.pd, self._tikv.tls_files)
 
     async def stop(self) -> None:
@@ -93,8 +93,8 @@ class ClusterWatcher(NullObserver):
             if self._stores is not None and self._regions is not None:
                 self._scraped, self._metrics_after, _ = await asyncio.gather(
                     asyncio.to_thread(self._stores.result, 0.0),
-                    asyncio.to_thread(read_node_metrics, [*self._metrics_before], self._pd()),
-                    asyncio.to_thread(self._regions.end),
+                    asyncio.to_thread(read_node_metrics, [*self._metrics_before], self._create_pd_client()),
+                    asyncio.to_thread(self._regions.finish_polling),
                 )
         finally:
             for watcher in (self._stores, self._regions):
@@ -111,11 +111,11 @@ class ClusterWatcher(NullObserver):
             node_metric_deltas(self._metrics_before, self._metrics_after),
         )
         stores = tuple(
-            with_tidb_request_times(shift_timestamps(store, -origin_s), nodes.requests)
+            with_tidb_request_times(shift_timestamps(store, -origin_s), nodes.store_request_metrics)
             for store in self._scraped.stores
         )
         counters = replace(
-            counters, growth={**counters.growth, **nodes.counters}, regions=self._regions.counts(origin_s)
+            counters, growth={**counters.growth, **nodes.counters}, regions=self._regions.region_count_history(origin_s)
         )
         setup = found.setup or Setup()
         if (of_stores := self._scraped.setup) is not None:
@@ -124,7 +124,7 @@ class ClusterWatcher(NullObserver):
         gap = ", and ".join(filter(None, (found.gap, nodes.missing_data_reason, self._scraped.problem)))
         return replace(summary, diagnosis=replace(found, stores=stores, setup=setup, gap=gap, _counters=counters))
 
-    def _pd(self) -> PdHttp:
+    def _create_pd_client(self) -> PdHttp:
         return PdHttp(self._tikv.pd, tls=self._tikv.tls_files)
 
     async def _table_ids(self) -> list[int]:

@@ -8,14 +8,14 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.mysql.table_design import NONCLUSTERED
+from ycsbpy.databases.mysql.table_design import NONCLUSTERED_KEY_LABEL
 
 if TYPE_CHECKING:
     from ycsbpy.databases.sql.layout import TableFeatures
 
 __all__ = ["KeyClustering"]
 
-_CLUSTERED = "a CLUSTERED primary key"
+_CLUSTERED_KEY_LABEL = "a CLUSTERED primary key"
 _CLUSTERED_CLAUSE = " /*T![clustered_index] CLUSTERED */"
 
 
@@ -41,8 +41,10 @@ class KeyClustering:
         recreates it.
         """
         if _CLUSTERED_CLAUSE in definition:
-            design = replace(design, default_features=(_CLUSTERED,))
-        may_differ = NONCLUSTERED in design.custom_features if self.wants_clustered else not design.custom_features
+            design = replace(design, default_features=(_CLUSTERED_KEY_LABEL,))
+        may_differ = (
+            NONCLUSTERED_KEY_LABEL in design.custom_features if self.wants_clustered else not design.custom_features
+        )
         if self.is_set_by_user and may_differ:
             return replace(design, recreate_reason="tidb.cluster_index asks for another primary key")
         return design
@@ -53,13 +55,15 @@ class KeyClustering:
         if not self.is_set_by_user:
             return ""
         if self.wants_clustered:
-            is_met = design is None or NONCLUSTERED not in design.custom_features
+            is_met = design is None or NONCLUSTERED_KEY_LABEL not in design.custom_features
             return (
-                "" if is_met else f"tidb.cluster_index=true: the table has {NONCLUSTERED}; load it with dropdata=true"
+                ""
+                if is_met
+                else f"tidb.cluster_index=true: the table has {NONCLUSTERED_KEY_LABEL}; load it with dropdata=true"
             )
-        if not (self.is_clustered_by_default if design is None else _CLUSTERED in design.default_features):
+        if not (self.is_clustered_by_default if design is None else _CLUSTERED_KEY_LABEL in design.default_features):
             return ""
         advice = "load it with dropdata=true"
         if self.is_clustered_by_default:
             advice = f"SET GLOBAL tidb_enable_clustered_index = INT_ONLY, and {advice}"
-        return f"tidb.cluster_index=false: the table has {_CLUSTERED} all the same, as with true; {advice}"
+        return f"tidb.cluster_index=false: the table has {_CLUSTERED_KEY_LABEL} all the same, as with true; {advice}"

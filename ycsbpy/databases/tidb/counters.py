@@ -66,7 +66,7 @@ async def read_tidb_stats(
         "schema changes": DdlJobCollector(strict_query, table.lower()),
     }
     return ServerReading(
-        {address: sample}, setup, sampler=_lock_sampler(connection), collectors=collectors, is_tidb=True
+        {address: sample}, setup, sampler=_create_lock_wait_sampler(connection), collectors=collectors, is_tidb=True
     )
 
 
@@ -79,14 +79,16 @@ class _StatementSummaryCollector:
         self._began_s = 0.0
         self._columns: set[str] = set()
 
-    async def begin(self) -> None:
+    async def before_phase(self) -> None:
         self._columns = {name for (name,) in await self._query(_SUMMARY_COLUMNS_QUERY)}
         self._began_s = monotonic()
-        self._first = await self._rows(10 * _SUMMARY_LOOKBACK_MARGIN_S)  # covers every window of the final reading
+        self._first = await self._fetch_summary_rows(
+            10 * _SUMMARY_LOOKBACK_MARGIN_S
+        )  # covers every window of the final reading
 
-    async def end(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
+    async def after_phase(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
         seconds = monotonic() - self._began_s + _SUMMARY_LOOKBACK_MARGIN_S
-        rows = statement_summary.row_deltas(self._first, await self._rows(seconds))
+        rows = statement_summary.row_deltas(self._first, await self._fetch_summary_rows(seconds))
         scans = sorted(filter(statement_summary.reads_many_rows, rows), key=lambda row: -row.metric_totals["ns"])[
             :_MAX_PLANS_TO_FETCH
         ]
@@ -97,11 +99,11 @@ class _StatementSummaryCollector:
         growth = statement_summary.compute_workload_counters(rows, statements, self._table, plans)
         if not growth:
             return counters, "TiDB's summary has none of them; see tidb_enable_stmt_summary"
-        reasons = statement_summary.why_uncacheable(rows, statements, self._table)
+        reasons = statement_summary.uncacheable_plan_reasons(rows, statements, self._table)
         counters = replace(counters, growth={**counters.growth, **growth}, why_uncacheable=reasons)
         return counters, _incomplete_summary_warning(phase, counters)
 
-    async def _rows(self, seconds: float) -> dict[str, statement_summary.SummaryRow]:
+    async def _fetch_summary_rows(self, seconds: float) -> dict[str, statement_summary.SummaryRow]:
         return statement_summary.parse_rows(await self._query(statement_summary.summary_query(seconds, self._columns)))
 
 
@@ -119,7 +121,7 @@ def _incomplete_summary_warning(phase: Summary, counters: ServerCounters) -> str
     return f"TiDB's summary has only {found / sent:.0%} of their executions; see {settings}"
 
 
-def _lock_sampler(connection: SamplerConnection) -> ActivitySampler:
+def _create_lock_wait_sampler(connection: SamplerConnection) -> ActivitySampler:
     """Create a sampler for lock waits and their blockers, which the statement summary does not show.
 
     The stores report them only to a user with the ``PROCESS`` privilege. Without it, the samples are empty.
@@ -132,7 +134,7 @@ def _lock_sampler(connection: SamplerConnection) -> ActivitySampler:
         if monotonic() < next_query_s:
             return ActivitySample(())
         try:
-            holders = dict(map(tuple, await connection.rows(_LOCK_WAITS_QUERY)))
+            holders = dict(map(tuple, await connection.fetch_rows(_LOCK_WAITS_QUERY)))
         except ClusterError as error:
             if "PROCESS" not in str(error):
                 raise
@@ -144,10 +146,12 @@ def _lock_sampler(connection: SamplerConnection) -> ActivitySampler:
             return ActivitySample(())
         involved = {*holders, *holders.values()}
         locks = [
-            (session, trx in holders) for trx, session in await connection.rows(_TRANSACTIONS_QUERY) if trx in involved
+            (session, trx in holders)
+            for trx, session in await connection.fetch_rows(_TRANSACTIONS_QUERY)
+            if trx in involved
         ]
         query = SESSIONS_QUERY.replace("processlist", "cluster_processlist").replace(SESSION_TAG_COLUMN, "")
-        sessions = await connection.rows(query)
+        sessions = await connection.fetch_rows(query)
         found = parse_activity_sample(
             [(number, command, b"", text) for number, command, _, text in sessions], locks, ours
         )

@@ -24,7 +24,7 @@ __all__ = ["TidbDatabase"]
 
 
 class TidbDatabase(Database):
-    _cluster: TikvSettings | None = None
+    _tikv_settings: TikvSettings | None = None
     """The TiKV cluster's settings, once it is verified to belong to this TiDB."""
     _scenario_tables: Sequence[str] = ()
 
@@ -44,7 +44,7 @@ class TidbDatabase(Database):
                 from ycsbpy.databases.tidb.cluster import check_same_cluster
 
                 await check_same_cluster(_as_mysql_driver(driver), cluster)
-                self._cluster, self._scenario_tables = cluster, intent.scenario_tables
+                self._tikv_settings, self._scenario_tables = cluster, intent.scenario_tables
             else:
                 running.warn_once(f"--pd: has no effect: it needs TiDB, and the server is {running.driver['server']}")
         yield
@@ -59,15 +59,15 @@ class TidbDatabase(Database):
             running.notify(await pre_split(running.job, _as_mysql_driver(driver), running.warn))
 
     def extend_watcher(self, watcher: Watcher, job: Job) -> Watcher:
-        if self._cluster is None:
+        if self._tikv_settings is None:
             return watcher
         from ycsbpy.databases.tidb.cluster import ClusterWatcher
 
         tables = self._scenario_tables or [job.workload.table]
-        return ClusterWatcher(watcher, _as_mysql_driver(self.driver()), self._cluster, tables)
+        return ClusterWatcher(watcher, _as_mysql_driver(self.driver()), self._tikv_settings, tables)
 
     def _tikv_cluster(self) -> TikvSettings | None:
-        return self._cluster
+        return self._tikv_settings
 
 
 def _explicit_cluster_settings(job: Job) -> TikvSettings | None:

@@ -34,14 +34,14 @@ class DdlJobCollector:
         self._query, self._table = query, table
         self._ended_before: set[int] = set()
 
-    async def begin(self) -> None:
+    async def before_phase(self) -> None:
         """Remember the ids of the DDL jobs that have already ended, to exclude them from the phase's report. Their end
         times cannot be used for this, because PD's clock may differ."""
         self._ended_before = {
             number for number, *_, ended_us in await self._query(_DDL_JOBS_QUERY) if ended_us is not None
         }
 
-    async def end(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
+    async def after_phase(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
         statements = [normalize_statement(text) for counts in phase.calls.values() for text in counts.statements]
         ours = {self._table, *" ".join(statements).split()}
         changed_by_us = {NOTES, *" ".join(filter(_DDL_PATTERN.match, statements)).split()}

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
+from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
 
-__all__ = ["ERROR_NAMES", "NOT_APPLIED_CODES", "failure_name"]
+__all__ = ["ERROR_NAMES", "NOT_APPLIED_CODES", "not_applied_error_name"]
 
-ERROR_NAMES = {8121: NOT_ALLOWED, 9007: "write_conflict"}
+ERROR_NAMES = {8121: NO_PRIVILEGE_ERROR, 9007: "write_conflict"}
 NOT_APPLIED_CODES = frozenset({8002, 8004, 8005, 8022, 8025, 8028, 8121, 9007})
 """TiDB's error codes for write conflicts, size limits, schema changes and missing privileges. They prove that a write
 was not applied, even if a proxy hides that the server is TiDB."""
@@ -28,9 +28,9 @@ _DROPPED_TABLE_MESSAGE = "Schema change caused error: [schema:1146]"
 """The message prefix of error 8113 if the table was dropped after the statement was prepared."""
 
 
-def failure_name(number: int, message: str) -> str:
+def not_applied_error_name(number: int, message: str) -> str:
     """Return the name of a TiDB-specific error that proves a write was not applied, or an empty string for other
     errors."""
     if number not in _TIDB_ONLY_FAILURES:
         return ""
-    return NO_TABLE if message.startswith(_DROPPED_TABLE_MESSAGE) else _TIDB_ONLY_FAILURES[number]
+    return NO_TABLE_ERROR if message.startswith(_DROPPED_TABLE_MESSAGE) else _TIDB_ONLY_FAILURES[number]

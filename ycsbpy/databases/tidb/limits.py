@@ -17,8 +17,8 @@ _DEFAULT_MAX_COLUMNS, _DEFAULT_MAX_ROW_BYTES = 1017, 6 * 2**20
 
 
 class TableLimits(NamedTuple):
-    columns: int
-    row_bytes: int
+    max_columns: int
+    max_row_bytes: int
 
 
 def parse_table_limits(variables: Mapping[str, str]) -> TableLimits:
@@ -29,6 +29,6 @@ def parse_table_limits(variables: Mapping[str, str]) -> TableLimits:
         settings = everything | everything["performance"]
     of_node = int_or_zero(settings.get("txn-entry-size-limit")) or _DEFAULT_MAX_ROW_BYTES
     return TableLimits(
-        columns=int_or_zero(settings.get("table-column-count-limit")) or _DEFAULT_MAX_COLUMNS,
-        row_bytes=int_or_zero(variables.get("tidb_txn_entry_size_limit")) or of_node,
+        max_columns=int_or_zero(settings.get("table-column-count-limit")) or _DEFAULT_MAX_COLUMNS,
+        max_row_bytes=int_or_zero(variables.get("tidb_txn_entry_size_limit")) or of_node,
     )

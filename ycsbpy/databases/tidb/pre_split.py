@@ -11,7 +11,7 @@ import math
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.properties import MAX_PRE_SPLIT_REGIONS
-from ycsbpy.databases.mysql.table_design import NONCLUSTERED
+from ycsbpy.databases.mysql.table_design import NONCLUSTERED_KEY_LABEL
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.jobs.offline_checks import job_intent
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
@@ -49,7 +49,7 @@ _ESTIMATED_ROW_BYTES = 300
 class _Region(NamedTuple):
     leader_store_id: int
     """The id of the store that has the Region's leader."""
-    is_moving: bool
+    is_being_scattered: bool
 
 
 def check_pre_split(job: Job) -> None:
@@ -74,32 +74,34 @@ async def pre_split(job: Job, driver: MysqlDriver, warn: Notify) -> str:
     """Split the load's table into Regions, and return a one-line summary. An incomplete split is not an error, because
     the load works regardless."""
     if tables := lifecycle_for(job.workload).key_ranges():
-        return await _split_scenario(job, driver, tables)
+        return await _split_scenario_tables(job, driver, tables)
     layout = await driver.catalog().refresh_layout(job.workload.table)
-    if not layout.key.is_primary:
+    if not layout.key_index.is_primary:
         return "the table is not split, because its primary key does not begin with YCSB_KEY"
     wanted = job.settings.pre_split or suggested_regions(job.workload, await _count_stores(driver))
     keys = region_boundaries(job.workload, wanted)
     table, splits = (
-        driver.dialect.qualified(layout.name),
-        _split_clauses(layout, keys, job.config.integer("recordcount")),
+        driver.dialect.qualified_name(layout.name),
+        _build_split_clauses(layout, keys, job.config.integer("recordcount")),
     )
     if len(splits) > 1 and not _has_sharded_row_ids(layout):
-        warn(f"with {NONCLUSTERED} and without SHARD_ROW_ID_BITS, a load still writes its rows to one Region at a time")
-    return await _split(driver, {table: splits}, planned=len(splits) * len(keys) + 1)
+        warn(
+            f"with {NONCLUSTERED_KEY_LABEL} and without SHARD_ROW_ID_BITS, a load still writes its rows to one Region at a time"
+        )
+    return await _run_split_statements(driver, {table: splits}, planned_regions=len(splits) * len(keys) + 1)
 
 
-async def _split_scenario(job: Job, driver: MysqlDriver, key_ranges: Mapping[str, Sequence[int]]) -> str:
+async def _split_scenario_tables(job: Job, driver: MysqlDriver, key_ranges: Mapping[str, Sequence[int]]) -> str:
     """Split each table evenly by its primary key."""
-    splits, planned, stores = {}, 0, await _count_stores(driver)
+    splits, planned_regions, stores = {}, 0, await _count_stores(driver)
     for table, limits in key_ranges.items():
         keys = math.prod(limits)
         suggested = min(regions_for_size(keys * _ESTIMATED_ROW_BYTES, stores), MAX_PRE_SPLIT_REGIONS // len(key_ranges))
         parts = min(job.settings.pre_split or suggested, keys)
         points = ", ".join(_nth_primary_key_sql(part * keys // parts, limits) for part in range(1, parts))
         splits[table] = [f"BY {points}"] if points else []
-        planned += parts
-    return await _split(driver, splits, planned)
+        planned_regions += parts
+    return await _run_split_statements(driver, splits, planned_regions)
 
 
 def _nth_primary_key_sql(index: int, limits: Sequence[int]) -> str:
@@ -112,7 +114,9 @@ def _nth_primary_key_sql(index: int, limits: Sequence[int]) -> str:
     return f"({', '.join(values)})"
 
 
-async def _split(driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str]], planned: int) -> str:
+async def _run_split_statements(
+    driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str]], planned_regions: int
+) -> str:
     """Run the ``SPLIT TABLE`` statements, and return a one-line summary. Only the last table's statements wait for PD
     to scatter the Regions, so all tables are scattered concurrently."""
     tables, statements = list(splits_by_table), []
@@ -135,7 +139,7 @@ async def _split(driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str
     except ClusterError as error:
         return f"{what} may not be split: {error}"
     regions = {number: _Region(store, bool(moves)) for number, _, _, _, store, _, moves, *_ in rows}
-    return _describe_split(list(regions.values()), planned, what)
+    return _describe_split(list(regions.values()), planned_regions, what)
 
 
 async def _count_stores(driver: MysqlDriver) -> int:
@@ -151,21 +155,23 @@ def _has_sharded_row_ids(layout: TableLayout) -> bool:
     return any("SHARD_ROW_ID_BITS" in trait for trait in layout.features.custom_features)
 
 
-def _split_clauses(layout: TableLayout, keys: Sequence[bytes], records: int) -> list[str]:
+def _build_split_clauses(layout: TableLayout, keys: Sequence[bytes], records: int) -> list[str]:
     """Return the clause after the table name for each required ``SPLIT TABLE`` statement."""
     if not keys:
         return []
     by_keys = "BY " + ", ".join(f"(x'{key.hex()}')" for key in keys)
-    if NONCLUSTERED not in layout.features.custom_features:
+    if NONCLUSTERED_KEY_LABEL not in layout.features.custom_features:
         return [by_keys]
     row_ids, parts = _ROW_ID_RANGE if _has_sharded_row_ids(layout) else records, len(keys) + 1
     return [f"INDEX `PRIMARY` {by_keys}", "BY " + ", ".join(f"({part * row_ids // parts})" for part in range(1, parts))]
 
 
-def _describe_split(regions: Sequence[_Region], planned: int, what: str = "the table") -> str:
+def _describe_split(regions: Sequence[_Region], planned_regions: int, what: str = "the table") -> str:
     """Describe the Regions that exist after the split, in one line."""
-    made = format_count(len(regions), "Region") + (f" instead of {planned:,}" if len(regions) < planned else "")
-    if moving := sum(region.is_moving for region in regions):
+    made = format_count(len(regions), "Region") + (
+        f" instead of {planned_regions:,}" if len(regions) < planned_regions else ""
+    )
+    if moving := sum(region.is_being_scattered for region in regions):
         return f"split {what} into {made}; PD is still distributing {moving:,} of them"
     return (
         f"split {what} into {made}, "

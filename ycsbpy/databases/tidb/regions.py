@@ -49,7 +49,7 @@ def count_regions(pd: PdHttp, table_ids: Collection[int]) -> RegionCounts:
 
 
 class RegionWatcher:
-    """Polls PD for Region counts in a background thread until ``end``, and records each change."""
+    """Polls PD for Region counts in a background thread until ``finish_polling``, and records each change."""
 
     def __init__(self, pd: PdHttp, table_ids: Collection[int]) -> None:
         self._counts: DownsampledList[RegionCounts] = DownsampledList(_MAX_REGION_SAMPLES)
@@ -60,12 +60,12 @@ class RegionWatcher:
     def close(self) -> None:
         self._ended.set()
 
-    def end(self) -> None:
+    def finish_polling(self) -> None:
         """Poll one last time, and stop the thread."""
         self.close()
         self._thread.join(_STOP_TIMEOUT_S)
 
-    def counts(self, origin_s: float) -> tuple[RegionCounts, ...]:
+    def region_count_history(self, origin_s: float) -> tuple[RegionCounts, ...]:
         """Return the recorded Region counts, with times relative to the phase start ``origin_s``."""
         return tuple(replace(each, second=round(max(0.0, each.second - origin_s), 1)) for each in [*self._counts])
 

@@ -26,13 +26,13 @@ if TYPE_CHECKING:
 __all__ = [
     "SummaryRow",
     "compute_workload_counters",
+    "fully_scanned_table",
     "parse_rows",
     "plans_query",
     "reads_many_rows",
     "row_deltas",
-    "scanned_table",
     "summary_query",
-    "why_uncacheable",
+    "uncacheable_plan_reasons",
 ]
 
 _MEAN_COLUMNS = {
@@ -57,7 +57,7 @@ _SUM_COLUMNS = {
 }
 _PLAN_CACHE_COLUMNS = {"plan_misses": "exec_count - plan_cache_hits", "uncacheable": "plan_cache_unqualified"}
 _UNCACHEABLE_REASON_COLUMN = "plan_cache_unqualified_last_reason"
-_OPTIONAL_COLUMNS = ("avg_queued_rc_time", "plan_cache_unqualified", _UNCACHEABLE_REASON_COLUMN)
+_VERSION_DEPENDENT_COLUMNS = ("avg_queued_rc_time", "plan_cache_unqualified", _UNCACHEABLE_REASON_COLUMN)
 _RECENT_WINDOWS_SQL = (
     "FROM information_schema.cluster_statements_summary_history "
     "WHERE summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND AND summary_begin_time < NOW() + INTERVAL 1 DAY"
@@ -72,8 +72,8 @@ its own plan."""
 _LARGE_READ_ROWS = 200
 _FULL_SCAN_PATTERN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
 _INTERNAL_TABLE_PATTERN = re.compile(f"^$|information_schema|{NOTES}")
-_WRITE_VERBS = ("insert", "replace", "update", "delete")
-_BEGIN_VERBS = ("begin", "start")
+_WRITE_KEYWORDS = ("insert", "replace", "update", "delete")
+_BEGIN_KEYWORDS = ("begin", "start")
 _ACTIVITY_BY_FUNCTION = {"sleep (": Activity.SLEEP, "get_lock (": Activity.ADVISORY_LOCK}
 _MIN_COMMITS_FOR_MEAN = 3
 _MIN_LOCK_WAIT_TO_COMMIT_RATIO, _MIN_LOCK_WAIT_NS = 2, 20_000_000
@@ -93,12 +93,14 @@ class SummaryRow(NamedTuple):
     metric_totals: Counter[str]
 
     @property
-    def verb(self) -> str:
+    def first_keyword(self) -> str:
         return self.text.lstrip("( ").partition(" ")[0]
 
     @property
     def accesses_user_tables(self) -> bool:
-        return self.verb in ("select", "with", *_WRITE_VERBS) and not _INTERNAL_TABLE_PATTERN.search(self.tables)
+        return self.first_keyword in ("select", "with", *_WRITE_KEYWORDS) and not _INTERNAL_TABLE_PATTERN.search(
+            self.tables
+        )
 
 
 def summary_query(seconds: float, columns: Collection[str]) -> str:
@@ -110,7 +112,7 @@ def summary_query(seconds: float, columns: Collection[str]) -> str:
         *_PLAN_CACHE_COLUMNS.values(),
         _UNCACHEABLE_REASON_COLUMN,
     )
-    cells = ("NULL" if name in _OPTIONAL_COLUMNS and name not in columns else name for name in wanted)
+    cells = ("NULL" if name in _VERSION_DEPENDENT_COLUMNS and name not in columns else name for name in wanted)
     return (
         "SELECT CONCAT_WS(' ', instance, summary_begin_time, first_seen, schema_name, digest, plan_digest), "
         "digest, plan_digest, LEFT(digest_text, 12000), table_names, schema_name <=> LOWER(DATABASE()), "
@@ -157,7 +159,7 @@ def reads_many_rows(row: SummaryRow) -> bool:
     return row.metric_totals["read_rows"] >= _LARGE_READ_ROWS * row.metric_totals["executions"]
 
 
-def scanned_table(plan: str, tables: str) -> str:
+def fully_scanned_table(plan: str, tables: str) -> str:
     """Return the table that a plan scans in full, or an empty string. A plan may name the table by an alias."""
     names = [name.partition(".")[2] for name in tables.split(",")]
     if (found := _FULL_SCAN_PATTERN.search(plan)) is None:
@@ -177,13 +179,13 @@ def compute_workload_counters(
     for row in rows:
         if row.accesses_user_tables:
             counters["requests"] += row.metric_totals["executions"]
-            counters["writes"] += row.metric_totals["executions"] * (row.verb in _WRITE_VERBS)
+            counters["writes"] += row.metric_totals["executions"] * (row.first_keyword in _WRITE_KEYWORDS)
     ours = _select_workload_rows(rows, statements, table)
     if not ours:
         return {}
     for statement_key, row in ours:
-        _add_counts(
-            counters, statement_key, row, scanned_table(plans.get((row.digest, row.plan_digest), ""), row.tables)
+        _add_row_to_counters(
+            counters, statement_key, row, fully_scanned_table(plans.get((row.digest, row.plan_digest), ""), row.tables)
         )
     for statement_key, text in {(statement_key, row.text) for statement_key, row in ours if row.accesses_user_tables}:
         counters[f"plans:{statement_key}"] += max(
@@ -198,12 +200,12 @@ def compute_workload_counters(
         ).items():
             counters[f"{activity}_s:{statement_key}"] += ns / NS_PER_SECOND
     # In transactions, a statement fails by a deadlock and a commit by a write conflict.
-    has_transactions = any(row.verb in _BEGIN_VERBS for _, row in ours)
-    lost = sum(row.metric_totals["errors"] for _, row in ours if row.verb == "commit" or not has_transactions)
+    has_transactions = any(row.first_keyword in _BEGIN_KEYWORDS for _, row in ours)
+    lost = sum(row.metric_totals["errors"] for _, row in ours if row.first_keyword == "commit" or not has_transactions)
     return {name: round(value, 6) for name, value in counters.items() if value} | {"serialization_failures": lost}
 
 
-def why_uncacheable(rows: Sequence[SummaryRow], statements: Collection[str], table: str) -> dict[str, str]:
+def uncacheable_plan_reasons(rows: Sequence[SummaryRow], statements: Collection[str], table: str) -> dict[str, str]:
     """Return TiDB's reason for each workload statement whose plan it cannot cache. Quoted values are redacted."""
     ours = [
         (statement_key, row)
@@ -223,16 +225,16 @@ def _select_workload_rows(
     rows, ours = [row for row in rows if row.is_in_our_database], []
     for row in rows:
         words = _match_workload_statement(row.text, known, truncated)
-        if row.verb in _BEGIN_VERBS:
+        if row.first_keyword in _BEGIN_KEYWORDS:
             ours += [("begin", row)] * ("commit" in known or "rollback" in known)
         elif words in known:
             ours.append((words, row))
         elif row.accesses_user_tables and (
             OTHER_STATEMENTS in statements if statements else _is_ycsb_statement(row, table)
         ):
-            ours.append((row.verb, row))
+            ours.append((row.first_keyword, row))
     if not statements and any(row.text.endswith("for update") for _, row in ours):
-        ours += [(row.verb, row) for row in rows if row.verb in ("begin", "commit")]
+        ours += [(row.first_keyword, row) for row in rows if row.first_keyword in ("begin", "commit")]
     return ours
 
 
@@ -254,18 +256,18 @@ def _is_ycsb_statement(row: SummaryRow, table: str) -> bool:
     return KEY_COLUMN.lower() in row.text and row.tables.endswith(f".{table}")
 
 
-def _add_counts(counters: defaultdict[str, float], statement_key: str, row: SummaryRow, scanned: str) -> None:
+def _add_row_to_counters(counters: defaultdict[str, float], statement_key: str, row: SummaryRow, scanned: str) -> None:
     sums = row.metric_totals
     counters[f"executions:{statement_key}"] += sums["executions"]
     counters["changed_rows"] += sums["changed_rows"]
     counters["conflicts"] += sums["conflicts"]
-    counters["inserts"] += sums["executions"] * (row.verb in ("insert", "replace"))
+    counters["inserts"] += sums["executions"] * (row.first_keyword in ("insert", "replace"))
     for name in _PLAN_CACHE_COLUMNS if row.accesses_user_tables else ():
         counters[f"{name}:{statement_key}"] += sums[name]
     if sums["writing_ns"]:
         counters["commits"] += sums["executions"]
         counters["written_keys"] += sums["written_keys"]
-    if row.verb in _BEGIN_VERBS or sums["timestamp_ns"]:
+    if row.first_keyword in _BEGIN_KEYWORDS or sums["timestamp_ns"]:
         counters["timestamps"] += sums["executions"]
     if sums["versions"] - sums["read_rows"] >= _LARGE_READ_ROWS * sums["executions"]:
         counters[f"skipped_rows:{statement_key}"] += sums["versions"] - sums["read_rows"]
@@ -288,7 +290,7 @@ def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Ac
         (Activity.QUOTA, sums["quota_ns"]),
         (Activity.ROW_LOCK, sums["retry_ns"] + repeated * sums["ns"] + sums["resolving_ns"]),
         (Activity.ROW_LOCK if met_locks else Activity.BACKOFF, sums["commit_backoff_ns"]),
-        (Activity.TIMESTAMP, sums["ns"] if row.verb in _BEGIN_VERBS else sums["timestamp_ns"]),
+        (Activity.TIMESTAMP, sums["ns"] if row.first_keyword in _BEGIN_KEYWORDS else sums["timestamp_ns"]),
         (Activity.STORE_WRITE, max(0.0, sums["writing_ns"] - sums["commit_backoff_ns"] - sums["resolving_ns"])),
         (Activity.BACKOFF, sums["backoff_ns"]),
         (Activity.STORE_READ, sums["reading_ns"]),
@@ -304,7 +306,7 @@ def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Ac
     left_ns = sums["ns"] - sum(times.values())
     # TiDB counts a lock wait only if the blocker has committed. Infer the other waits: an uncontended lock costs less
     # than a commit.
-    takes_locks = not sums["writing_ns"] and (row.verb in _WRITE_VERBS or " for update" in row.text)
+    takes_locks = not sums["writing_ns"] and (row.first_keyword in _WRITE_KEYWORDS or " for update" in row.text)
     if takes_locks and commit_ns is not None:
         usual_ns = commit_ns * sums["executions"]
         if left_ns >= max(_MIN_LOCK_WAIT_TO_COMMIT_RATIO * usual_ns, _MIN_LOCK_WAIT_NS * sums["executions"]):

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import printable
 from ycsbpy.databases.tikv.compaction import reclaim_space
-from ycsbpy.databases.tikv.data_kind import wrong_data_kind_error
+from ycsbpy.databases.tikv.data_kind import raw_txn_mismatch_error
 from ycsbpy.databases.tikv.deletion import open_key_deleter
 from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure
 from ycsbpy.databases.tikv.region_client import CallFailed
@@ -72,40 +72,43 @@ class TikvCatalog(Catalog):
     async def _read_metadata(self, table: str, name: str) -> str:
         return _metadata_text(
             self._raise_on_failure(
-                await self._call(self._driver.read, METADATA_TABLE, _metadata_key(table, name), None)
+                await self._call_driver(self._driver.read, METADATA_TABLE, _metadata_key(table, name), None)
             ).row
         )
 
     async def _scan_metadata(self, table: str, prefix: str) -> dict[str, str]:
-        start, texts = _encode(prefix), {}
+        start, texts = _encode_utf8(prefix), {}
         while True:
-            found = await self._call(self._driver.scan, METADATA_TABLE, start, _KEYS_PER_PAGE, None)
+            found = await self._call_driver(self._driver.scan, METADATA_TABLE, start, _KEYS_PER_PAGE, None)
             if self._raise_on_failure(found).keys is None:
                 return {name: await self._read_metadata(table, name) for name in self._known_metadata_names()}
             keys = found.keys or ()
             for key, row in zip(keys, found.rows or (), strict=True):
-                if name := _metadata_name(table, key):
+                if name := _metadata_name_from_key(table, key):
                     texts[name] = _metadata_text(row)
             if (
                 len(keys) < _KEYS_PER_PAGE
-                or not _metadata_name(table, keys[-1])
-                or not keys[-1].startswith(_encode(prefix))
+                or not _metadata_name_from_key(table, keys[-1])
+                or not keys[-1].startswith(_encode_utf8(prefix))
             ):
                 return texts
             start = keys[-1] + b"\0"
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         self._raise_on_failure(
-            await self._call(
-                self._driver.insert, METADATA_TABLE, _metadata_key(table, name), {self._first_field(): text.encode()}
+            await self._call_driver(
+                self._driver.insert,
+                METADATA_TABLE,
+                _metadata_key(table, name),
+                {self._first_field_name(): text.encode()},
             )
         )
 
-    def _first_field(self) -> str:
+    def _first_field_name(self) -> str:
         return f"{self._config.text('fieldnameprefix')}0"
 
     async def delete_note(self, table: str, name: str) -> None:
-        self._raise_on_failure(await self._call(self._driver.delete, METADATA_TABLE, _metadata_key(table, name)))
+        self._raise_on_failure(await self._call_driver(self._driver.delete, METADATA_TABLE, _metadata_key(table, name)))
 
     async def forget(self, table: str) -> None:
         """Delete all metadata of a table. Uses range deletes, because transactional deletes leave old versions
@@ -113,7 +116,7 @@ class TikvCatalog(Catalog):
         skip, manifest = len(METADATA_TABLE) + 1, _full_metadata_key(table)
 
         async def select_entries(found: list[bytes]) -> list[bytes]:
-            return [key for key in found if key == manifest or _metadata_name(table, key[skip:])]
+            return [key for key in found if key == manifest or _metadata_name_from_key(table, key[skip:])]
 
         with _as_cluster_error():
             async with open_key_deleter(self._settings()) as keys:
@@ -122,20 +125,20 @@ class TikvCatalog(Catalog):
                 await keys.delete(*_prefix_range(_full_metadata_key(f"{table}:")), select_entries)
 
     async def is_empty(self, table: str) -> bool:
-        found = await self._call(self._driver.scan, table, b"", 1, None)
+        found = await self._call_driver(self._driver.scan, table, b"", 1, None)
         if found.error == "bad_row":
             return False
         return not self._raise_on_failure(found).rows
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        settings, prefix, sizes = self._settings(), _encode(f"{table}:"), list[int]()
+        settings, prefix, sizes = self._settings(), _encode_utf8(f"{table}:"), list[int]()
         with _as_cluster_error():
             async with open_key_deleter(settings) as keys:
 
                 async def rows(wanted: Sequence[bytes]) -> Mapping[bytes, Row | None]:
                     values = await keys.values([prefix + key for key in wanted])
                     return {
-                        key[len(prefix) :]: _placeholder_row(value, self._first_field())
+                        key[len(prefix) :]: _row_if_ycsb_encoded(value, self._first_field_name())
                         for key, value in values.items()
                     }
 
@@ -147,11 +150,11 @@ class TikvCatalog(Catalog):
                     return chosen
 
                 deleted = await keys.delete(*_prefix_range(prefix + selection.start), choose, selection.say)
-        if not deleted.keys and not await self._read_metadata(table, ""):
-            await _check_data_mode(table, settings, prefix + selection.start)
+        if not deleted.deleted_key_count and not await self._read_metadata(table, ""):
+            await _check_raw_or_txn_matches(table, settings, prefix + selection.start)
         return await reclaim_space(deleted, max(sizes, default=0), settings, selection.say)
 
-    async def _call(self, method: Callable[..., Any], *arguments: object) -> Result:
+    async def _call_driver(self, method: Callable[..., Any], *arguments: object) -> Result:
         if isinstance(self._driver, SyncDriver):
             method = partial(asyncio.to_thread, method)
         result: Result = await method(*arguments)
@@ -163,7 +166,7 @@ class TikvCatalog(Catalog):
         if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             return result
         # An API V2 cluster accepts V1 at open if the table's name begins like TiDB's keys, so check again here.
-        check_api_version(Failure(result.error, ApplyGuarantee.NOTHING, result.detail), self._settings())
+        check_api_version(Failure(result.error, ApplyGuarantee.MAYBE_APPLIED, result.detail), self._settings())
         raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
 
     def _settings(self) -> TikvSettings:
@@ -173,7 +176,7 @@ class TikvCatalog(Catalog):
         return settings
 
 
-async def _check_data_mode(table: str, tikv: TikvSettings, prefix: bytes) -> None:
+async def _check_raw_or_txn_matches(table: str, tikv: TikvSettings, prefix: bytes) -> None:
     """Raise ``PropertyError`` if the table was written through the other TiKV API (raw or transactional) than
     ``tikv.type``.
 
@@ -183,12 +186,12 @@ async def _check_data_mode(table: str, tikv: TikvSettings, prefix: bytes) -> Non
     other, is_there = "raw" if tikv.type == "txn" else "txn", False
     with suppress(CallFailed, ClusterError, PropertyError):
         async with open_key_deleter(replace(tikv, type=other, cf="default")) as keys:
-            async for _, _, page in keys.pages(*_prefix_range(prefix)):
+            async for _, _, page in keys.scan_key_pages(*_prefix_range(prefix)):
                 if page:
                     is_there = any(b":" not in key[len(prefix) :] and not keys.is_non_table_key(key) for key in page)
                     break
     if is_there:
-        raise wrong_data_kind_error(table, other)
+        raise raw_txn_mismatch_error(table, other)
 
 
 @contextmanager
@@ -202,16 +205,16 @@ def _as_cluster_error() -> Iterator[None]:
 
 def _metadata_key(table: str, name: str) -> bytes:
     if not name:
-        return _encode(table)
-    return _encode(f"{table}/{name}" if _CHECKPOINT_NAME_PATTERN.fullmatch(name) else f"{table}:{name}")
+        return _encode_utf8(table)
+    return _encode_utf8(f"{table}/{name}" if _CHECKPOINT_NAME_PATTERN.fullmatch(name) else f"{table}:{name}")
 
 
-def _metadata_name(table: str, key: bytes) -> str:
+def _metadata_name_from_key(table: str, key: bytes) -> str:
     """Extract the name of a metadata entry from its key.
 
     Return an empty string if the key belongs to another table, or holds the manifest, which has no name.
     """
-    name = key[len(_encode(table)) + 1 :].decode(errors="replace")
+    name = key[len(_encode_utf8(table)) + 1 :].decode(errors="replace")
     return name if _metadata_key(table, name) == key else ""
 
 
@@ -219,7 +222,7 @@ def _metadata_text(row: Row | None) -> str:
     return next(iter((row or {}).values()), b"").decode(errors="replace")
 
 
-def _placeholder_row(value: bytes, first_field: str) -> Row | None:
+def _row_if_ycsb_encoded(value: bytes, first_field: str) -> Row | None:
     """Check whether a stored value looks like a benchmark record, so that a drop may delete it.
 
     Return a one-field placeholder row if ``value`` is in ycsbpy's row encoding, otherwise ``None``. Field names cannot
@@ -238,8 +241,8 @@ def _prefix_range(prefix: bytes) -> tuple[bytes, bytes]:
 
 
 def _full_metadata_key(name: str) -> bytes:
-    return _encode(f"{METADATA_TABLE}:{name}")
+    return _encode_utf8(f"{METADATA_TABLE}:{name}")
 
 
-def _encode(text: str) -> bytes:
+def _encode_utf8(text: str) -> bytes:
     return text.encode(errors="surrogateescape")

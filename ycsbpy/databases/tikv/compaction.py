@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 __all__ = ["reclaim_space"]
 
-_DATA_PREFIX = b"z"
+_ROCKSDB_DATA_KEY_PREFIX = b"z"
 """The prefix of all data in a store's RocksDB."""
 _MIN_COMPACTION_BYTES = 10_000_000
 """The minimum table size that justifies a compaction, which also flushes the stores' memtables."""
@@ -53,25 +53,27 @@ async def reclaim_space(
     approximate size of one deleted value.
     """
     lines = []
-    if (deleted.keys - deleted.keys_with_versions) * max(value_bytes, _TOMBSTONE_COST_BYTES) >= _MIN_COMPACTION_BYTES:
-        waiting = f"compacting the table's range on {format_count(len(deleted.stores), 'store')} …"
+    if (deleted.deleted_key_count - deleted.keys_with_versions) * max(
+        value_bytes, _TOMBSTONE_COST_BYTES
+    ) >= _MIN_COMPACTION_BYTES:
+        waiting = f"compacting the table's range on {format_count(len(deleted.store_addresses), 'store')} …"
         timer = asyncio.get_running_loop().call_later(_NOTIFY_AFTER_S, notify, waiting)
         try:
-            failures = await _compact(deleted, settings)
+            failures = await _compact_deleted_range(deleted, settings)
         finally:
             timer.cancel()
         lines += _compaction_notices(failures)
         if "" in failures.values():
-            await _wait_for_disk_stats(deleted.keys * value_bytes, settings, notify)
+            await _wait_for_disk_stats(deleted.deleted_key_count * value_bytes, settings, notify)
     if deleted.keys_with_versions:
         reason = "API V2 keeps them" if settings.type == "raw" else "other keys or locks were between them"
         lines.append(
             f"the old versions of {format_count(deleted.keys_with_versions, 'key')} stay on the disks ({reason}) "
             "until TiDB or another client advances the GC safe point"
         )
-    if deleted.keys and deleted.regions > 1:
+    if deleted.deleted_key_count and deleted.region_count > 1:
         line = (
-            f"{format_count(deleted.regions, 'Region')} stay until PD merges them: "
+            f"{format_count(deleted.region_count, 'Region')} stay until PD merges them: "
             "by default an hour after their split "
             "(schedule.split-merge-interval), on playgrounds never"
         )
@@ -111,13 +113,15 @@ def _compaction_notices(failures: dict[int, str]) -> list[str]:
     return lines
 
 
-async def _compact(deleted: DeletionStats, settings: TikvSettings) -> dict[int, str]:
+async def _compact_deleted_range(deleted: DeletionStats, settings: TikvSettings) -> dict[int, str]:
     """Compact the deleted range on all its stores. Return each store's error name, which is empty on success.
 
     After a ``timeout``, the store continues compacting.
     """
     families = ("default", "write") if settings.type == "txn" else (settings.cf,)
-    ranges = dict.fromkeys(families, (_DATA_PREFIX + deleted.start, _DATA_PREFIX + deleted.end))
+    ranges = dict.fromkeys(
+        families, (_ROCKSDB_DATA_KEY_PREFIX + deleted.start_key, _ROCKSDB_DATA_KEY_PREFIX + deleted.end_key)
+    )
     # These two are small, but write-ahead logs stay until they are flushed too.
     ranges |= dict.fromkeys(("lock", "raft"), (b"", b""))
 
@@ -143,4 +147,10 @@ async def _compact(deleted: DeletionStats, settings: TikvSettings) -> dict[int, 
             return classify_grpc_status(error.code().name, error.details() or "").name
         return ""
 
-    return dict(zip(deleted.stores, await asyncio.gather(*map(compact_store, deleted.stores.values())), strict=True))
+    return dict(
+        zip(
+            deleted.store_addresses,
+            await asyncio.gather(*map(compact_store, deleted.store_addresses.values())),
+            strict=True,
+        )
+    )

@@ -17,12 +17,12 @@ from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 if TYPE_CHECKING:
     from ycsbpy.databases.tikv.raw_client import RawKvClient
 
-__all__ = ["check_data_kind", "is_mvcc_key", "wrong_data_kind_error"]
+__all__ = ["check_raw_or_txn_matches", "is_mvcc_key", "raw_txn_mismatch_error"]
 
 _TIMESTAMP_BYTES = 8
 
 
-async def check_data_kind(calls: RawKvClient, table: str, deadline: float, *, is_txn: bool) -> None:
+async def check_raw_or_txn_matches(client: RawKvClient, table: str, deadline: float, *, is_txn: bool) -> None:
     """Raise ``PropertyError`` if the job uses transactions on a table with raw data, or the raw API on transactional
     data.
 
@@ -32,20 +32,20 @@ async def check_data_kind(calls: RawKvClient, table: str, deadline: float, *, is
     start, end = table_range(table, b"")
     try:
         if is_txn:
-            key = await calls.first_key(start, end, deadline)
+            key = await client.first_key(start, end, deadline)
             if key is not None and not is_mvcc_key(key):
-                raise wrong_data_kind_error(table, "raw")
-        elif await calls.first_key(memcomparable(start), memcomparable(end), deadline, family="write") is not None:
-            raise wrong_data_kind_error(table, "txn")
+                raise raw_txn_mismatch_error(table, "raw")
+        elif await client.first_key(memcomparable(start), memcomparable(end), deadline, family="write") is not None:
+            raise raw_txn_mismatch_error(table, "txn")
     except CallFailed:
         return
 
 
-def wrong_data_kind_error(table: str, kind: str) -> PropertyError:
+def raw_txn_mismatch_error(table: str, stored_mode: str) -> PropertyError:
     """Build the error for a table whose data mode, ``raw`` or ``txn``, differs from ``tikv.type``."""
-    how = "with" if kind == "txn" else "without"
-    reason = f"the table {printable(table)} was written {how} transactions; write tikv.type={kind} or use another table"
-    if kind == "raw":
+    how = "with" if stored_mode == "txn" else "without"
+    reason = f"the table {printable(table)} was written {how} transactions; write tikv.type={stored_mode} or use another table"
+    if stored_mode == "raw":
         reason += " (--table) if the workload needs transactions"
     return PropertyError("tikv.type", reason)
 

@@ -14,7 +14,7 @@ from ycsbpy.config.values import format_value, printable
 from ycsbpy.databases.tikv.disk_space import check_free_space, watch_disks
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.find_cluster import Cluster, find_or_start_cluster
-from ycsbpy.databases.tikv.guard import ClusterGuard
+from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
 from ycsbpy.databases.tikv.pre_split import check_pre_split, pre_split
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.registry import DriverChoice
@@ -117,7 +117,7 @@ class TikvDatabase(Database):
     @asynccontextmanager
     async def find_or_start(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
         async with find_or_start_cluster(self.config, self.tikv, notify, may_start=may_start) as cluster:
-            self.cluster_info, self.is_fresh = cluster.info, cluster.fresh
+            self.cluster_info, self.is_fresh = cluster.info, cluster.is_newly_started
             self._discovered_pd = cluster.info["pd"], cluster.info["kind"]
             self._apply_settings(self.config, self._explicit_settings or cluster.tikv)
             yield
@@ -125,20 +125,20 @@ class TikvDatabase(Database):
     def _cluster(self) -> Cluster:
         return Cluster(self.cluster_info, self.config, self.tikv, self.is_fresh)
 
-    def _safety_checks(self, notify: Notify) -> ClusterGuard:
-        return ClusterGuard(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
+    def _new_safety_checker(self, notify: Notify) -> ClusterSafetyChecker:
+        return ClusterSafetyChecker(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
 
     @asynccontextmanager
     async def guard_job(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
     ) -> AsyncIterator[None]:
-        job, guard = running.job, ClusterGuard(self._cluster(), running.report_problem, driver, running.notify)
+        job, guard = running.job, ClusterSafetyChecker(self._cluster(), running.report_problem, driver, running.notify)
         if job.may_write:
-            guard.check_writes(intent.table)
+            guard.check_writes_are_safe(intent.table)
         await guard.check_raw_access_is_safe(intent.table, splits=job.pre_splits)
         if intent.writes:
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
-            await guard.check_ttl(intent.table, by_workload=sets_ttl)
+            await guard.check_ttl_supported(intent.table, by_workload=sets_ttl)
         if intent.loads_records:
             async with watch_disks(running, guard, self.tikv):
                 yield
@@ -148,13 +148,13 @@ class TikvDatabase(Database):
         yield
 
     async def check_access(self, notify: Notify) -> None:
-        await self._safety_checks(notify).check_raw_access_is_safe(self.config.text("table"))
+        await self._new_safety_checker(notify).check_raw_access_is_safe(self.config.text("table"))
 
-    def check_writes(self, notify: Notify, table: str = "") -> None:
-        self._safety_checks(notify).check_writes(table or self.config.text("table"))
+    def check_writes_are_safe(self, notify: Notify, table: str = "") -> None:
+        self._new_safety_checker(notify).check_writes_are_safe(table or self.config.text("table"))
 
     def check_compatible_with(self, others: Iterable[Database]) -> None:
-        guard, tikv = self._safety_checks(lambda _: None), self.tikv
+        guard, tikv = self._new_safety_checker(lambda _: None), self.tikv
         same = (other for other in others if isinstance(other, TikvDatabase) and other.identity == self.identity)
         if (
             any(other.tikv.type != tikv.type for other in same)
@@ -171,9 +171,9 @@ class TikvDatabase(Database):
         return self.cluster_info.get("cluster_id", self.cluster_info["pd"])
 
     async def check_drop(self, notify: Notify) -> None:
-        self.check_writes(notify)
+        self.check_writes_are_safe(notify)
         await check_free_space(
-            self._safety_checks(notify), replace(self.tikv, type="raw")
+            self._new_safety_checker(notify), replace(self.tikv, type="raw")
         )  # deletions count as raw writes
 
     def drop_prompt(self, *, all_keys: bool) -> str:

@@ -40,8 +40,8 @@ if TYPE_CHECKING:
 
 __all__ = ["DeletionStats", "KeyDeleter", "open_key_deleter"]
 
-PAGE_KEYS = 10_000
-CONCURRENT_REGIONS = 16
+KEYS_PER_PAGE = 10_000
+MAX_CONCURRENT_REGIONS = 16
 _KEYS_PER_REQUEST = 256
 _LOCK_POLL_INTERVAL_S = 0.1
 _LOCK_WAIT_NOTICE_MS = 2000
@@ -57,13 +57,13 @@ class DeletionStats:
     The range's bounds are in PD's key encoding. The stores are given as a map from ID to address.
     """
 
-    start: bytes
-    end: bytes
-    keys: int = 0
+    start_key: bytes
+    end_key: bytes
+    deleted_key_count: int = 0
     keys_with_versions: int = 0
     """The number of keys that were only marked as deleted, so that their old versions remain."""
-    regions: int = 0
-    stores: dict[int, str] = field(default_factory=dict)
+    region_count: int = 0
+    store_addresses: dict[int, str] = field(default_factory=dict)
 
 
 class KeyDeleter(ABC):
@@ -77,18 +77,22 @@ class KeyDeleter(ABC):
         self._codec = regions.codec
         self._settings = settings
 
-    async def pages(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes]]]:
+    async def scan_key_pages(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes]]]:
         """Scan a range. Yield the start, the end and the keys of each page."""
         skip = len(self._codec.prefix)
-        async for first, page_end, keys, _ in self._pages(self._codec.key(start), self._codec.key(end)):
+        async for first, page_end, keys, _ in self._scan_pages_with_regions(
+            self._codec.add_prefix(start), self._codec.add_prefix(end)
+        ):
             yield first[skip:], page_end[skip:], keys
 
-    async def _pages(self, at: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes], RegionRoute]]:
+    async def _scan_pages_with_regions(
+        self, at: bytes, end: bytes
+    ) -> AsyncIterator[tuple[bytes, bytes, list[bytes], RegionRoute]]:
         """Yield the start, end, keys and Region of each page of a range. The bounds include the keyspace prefix."""
         skip = len(self._codec.prefix)
         while at < end:
             keys, region = await self._scan(at, end)
-            page_end = keys[-1] + b"\0" if len(keys) >= PAGE_KEYS else min(end, region.end or end)
+            page_end = keys[-1] + b"\0" if len(keys) >= KEYS_PER_PAGE else min(end, region.end or end)
             yield at, page_end, [key[skip:] for key in keys] if skip else keys, region
             at = page_end
 
@@ -99,13 +103,13 @@ class KeyDeleter(ABC):
 
         ``notify`` receives a message for the user if a transaction's lock causes a long wait.
         """
-        start, end = self._codec.key(start), self._codec.key(end)
-        stats = DeletionStats(self._codec.to_pd(start), self._codec.to_pd(end))
+        start, end = self._codec.add_prefix(start), self._codec.add_prefix(end)
+        stats = DeletionStats(self._codec.to_pd_key(start), self._codec.to_pd_key(end))
         key_ranges = deque([part async for part in self._regions.split_range(start, end)])
         await self._resolve_locks(key_ranges.copy(), notify)
         delete_part = partial(self._delete_selected_in_range, choose, stats)
         # Delete the first selected keys first: after a failure, the table counts as intact if they still exist.
-        while key_ranges and not stats.keys:
+        while key_ranges and not stats.deleted_key_count:
             await delete_part(*key_ranges.popleft())
         await _run_concurrently(delete_part, key_ranges)
         return stats
@@ -114,7 +118,7 @@ class KeyDeleter(ABC):
         self, choose: _SelectKeys, stats: DeletionStats, start: bytes, end: bytes
     ) -> None:
         deleted_to = start
-        async for first, page_end, keys, region in self._pages(start, end):
+        async for first, page_end, keys, region in self._scan_pages_with_regions(start, end):
             chosen = await choose(keys)
             ends_region = page_end in (end, region.end)
             if len(chosen) != len(keys) or not await self._may_delete_range(first, page_end, keys):
@@ -128,9 +132,9 @@ class KeyDeleter(ABC):
             elif ends_region:
                 await self._delete_range(deleted_to, page_end)
                 deleted_to = page_end
-            stats.keys += len(chosen)
-            stats.regions += ends_region
-            stats.stores |= region.addresses
+            stats.deleted_key_count += len(chosen)
+            stats.region_count += ends_region
+            stats.store_addresses |= region.addresses
 
     def is_non_table_key(self, key: bytes) -> bool:
         """Return whether a scanned key belongs to no table: an MVCC key in a raw scan, or one of TiDB's keys."""
@@ -183,11 +187,13 @@ class _RawKeyDeleter(KeyDeleter):
 
     async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
         def request() -> kvrpcpb.RawScanRequest:
-            return kvrpcpb.RawScanRequest(start_key=start, end_key=end, limit=PAGE_KEYS, key_only=True, cf=self._family)
+            return kvrpcpb.RawScanRequest(
+                start_key=start, end_key=end, limit=KEYS_PER_PAGE, key_only=True, cf=self._family
+            )
 
         call = StoreRpc("RawScan", kvrpcpb.RawScanResponse, request)
         response, region = await self._calls.run_with_region(call, start, self._deadline())
-        return [pair.key or _locked_key(pair) for pair in response.kvs], region
+        return [pair.key or _key_from_lock_error(pair) for pair in response.kvs], region
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
         return bool(keys) and not self._codec.api_version  # in V2, change feeds would not see the deletion
@@ -219,13 +225,13 @@ class _TxnKeyDeleter(KeyDeleter):
         now = await self._client.timestamps.next(deadline)
 
         def request() -> kvrpcpb.ScanRequest:
-            return kvrpcpb.ScanRequest(start_key=start, end_key=end, limit=PAGE_KEYS, key_only=True, version=now)
+            return kvrpcpb.ScanRequest(start_key=start, end_key=end, limit=KEYS_PER_PAGE, key_only=True, version=now)
 
         while True:
             call = StoreRpc("KvScan", kvrpcpb.ScanResponse, request)
             response, region = await self._regions.run_with_region(call, start, deadline)
             if not response.HasField("error"):
-                return [pair.key or _locked_key(pair) for pair in response.pairs], region
+                return [pair.key or _key_from_lock_error(pair) for pair in response.pairs], region
             await self._wait_for_lock(response.error, now, deadline)
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
@@ -236,7 +242,7 @@ class _TxnKeyDeleter(KeyDeleter):
         Region's resolved timestamp would stop advancing.
         """
         if not self._codec.api_version and b":" in start[:_UNENCODED_PREFIX_BYTES]:
-            async for _, _, stored in self._raw.pages(memcomparable(start), memcomparable(end)):
+            async for _, _, stored in self._raw.scan_key_pages(memcomparable(start), memcomparable(end)):
                 if not all(map(is_mvcc_key, stored)):
                     return False
         response, _ = await self._scan_locks(start, end, await self._client.timestamps.next(self._deadline()))
@@ -317,12 +323,12 @@ async def _run_concurrently(work: Callable[[bytes, bytes], Awaitable[None]], key
         finally:
             key_ranges.clear()
 
-    for error in await asyncio.gather(*(consume() for _ in range(CONCURRENT_REGIONS)), return_exceptions=True):
+    for error in await asyncio.gather(*(consume() for _ in range(MAX_CONCURRENT_REGIONS)), return_exceptions=True):
         if error is not None:
             raise error
 
 
-def _locked_key(pair: kvrpcpb.KvPair) -> bytes:
+def _key_from_lock_error(pair: kvrpcpb.KvPair) -> bytes:
     if key := pair.error.locked.key:
         return key
     raise CallFailed([classify_key_error(pair.error)])

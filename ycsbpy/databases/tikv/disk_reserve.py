@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.databases.tikv.pd_directory import Disk
 
-__all__ = ["MIN_RESERVE_FRACTION", "NO_RESERVE", "DiskReserve", "compute_reserve", "fetch_reserves"]
+__all__ = ["MIN_RESERVE_FRACTION", "NO_RESERVE", "DiskReserve", "compute_disk_reserve", "fetch_disk_reserves"]
 
 MIN_RESERVE_FRACTION = 0.05
 """The minimum disk reserve as a fraction of capacity, unless the reserve is disabled."""
@@ -30,18 +30,18 @@ class DiskReserve(NamedTuple):
     """The disk space that a TiKV store keeps free, with a text for messages that explains where the amount comes
     from."""
 
-    size: int
-    origin: str = "storage.reserve-space"
+    reserved_bytes: int
+    source_description: str = "storage.reserve-space"
 
-    def write_threshold(self, *, is_txn: bool) -> int:
+    def min_free_bytes_for_writes(self, *, is_txn: bool) -> int:
         """Return the free space at or below which the store rejects transactional or raw writes."""
-        return self.size if is_txn else self.size // 2
+        return self.reserved_bytes if is_txn else self.reserved_bytes // 2
 
 
 NO_RESERVE = DiskReserve(0)
 
 
-def compute_reserve(disk: Disk, setting: str = "") -> DiskReserve:
+def compute_disk_reserve(disk: Disk, setting: str = "") -> DiskReserve:
     """Compute a store's disk reserve from ``storage.reserve-space``, or from TiKV's default if that is unknown."""
     size, minimum = size_in_bytes(setting), int(disk.capacity * MIN_RESERVE_FRACTION)
     if size is None:
@@ -51,12 +51,12 @@ def compute_reserve(disk: Disk, setting: str = "") -> DiskReserve:
     return DiskReserve(size)
 
 
-def fetch_reserves(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, DiskReserve]:
+def fetch_disk_reserves(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, DiskReserve]:
     """Fetch each store's disk reserve from its status port."""
 
     def fetch(disk: Disk) -> DiskReserve:
         settings = fetch_store_settings(disk.address, disk.status_address, tls, _HTTP_TIMEOUT_S)
-        return compute_reserve(disk, settings.get("storage.reserve-space", ""))
+        return compute_disk_reserve(disk, settings.get("storage.reserve-space", ""))
 
     with ThreadPoolExecutor(_MAX_CONCURRENT_REQUESTS) as pool:
         return dict(zip((disk.store for disk in disks), pool.map(fetch, disks), strict=True))

@@ -10,8 +10,8 @@ from ycsbpy.databases.tikv.disk_reserve import (
     MIN_RESERVE_FRACTION,
     NO_RESERVE,
     DiskReserve,
-    compute_reserve,
-    fetch_reserves,
+    compute_disk_reserve,
+    fetch_disk_reserves,
 )
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import ProblemKind, make_problem
@@ -25,18 +25,18 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Mapping, Sequence
 
     from ycsbpy.config import TikvSettings
-    from ycsbpy.databases.tikv.guard import ClusterGuard
+    from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
     from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Progress
 
-__all__ = ["DiskWatch", "check_free_space", "watch_disks"]
+__all__ = ["DiskSpaceMonitor", "check_free_space", "watch_disks"]
 
-POLL_S = 1.0
+DISK_POLL_INTERVAL_S = 1.0
 _SMALL_LOAD_FRACTION = 0.1
 """A load counts as small if it needs less than this fraction of the usable disk space. A small load is allowed even on
 an almost full disk, where it may use half of the usable space."""
-_LOOKAHEAD_S = 12
+_DISK_USAGE_FORECAST_S = 12
 """How many seconds ahead a load's disk usage is predicted. This must cover the ten seconds until a store next reports
 its free space to PD."""
 _DISK_MEASURE_INTERVAL_S = 60
@@ -48,7 +48,7 @@ _DEFAULT_REPLICAS = 3
 _DISK_FULL_ADVICE = "add space, or restart the stores with a smaller storage.reserve-space"
 
 
-class DiskWatch(NullObserver):
+class DiskSpaceMonitor(NullObserver):
     """Predicts from a load's progress when the load must stop to avoid filling a disk.
 
     ``size`` is the load's size in bytes, or 0 if unknown. ``reserves`` maps store IDs to disk reserves. A store that
@@ -90,7 +90,7 @@ class DiskWatch(NullObserver):
                 self._free_space_changed_at_s[disk.store] = self._now_s
             age_s = min(self._now_s - self._free_space_changed_at_s.get(disk.store, 0.0), _DISK_MEASURE_INTERVAL_S)
             copies = _WRITE_AMPLIFICATION * disk.sharers
-            ahead = max(self._bytes_per_second * (age_s + _LOOKAHEAD_S) * copies, 2 * fall)
+            ahead = max(self._bytes_per_second * (age_s + _DISK_USAGE_FORECAST_S) * copies, 2 * fall)
             ahead = min(ahead, self.size * copies or ahead)
             if disk.available - ahead <= self.min_free_bytes(disk):
                 line = f"{_format_free_space(disk)}, and {self.describe_min_free(disk)}"
@@ -109,23 +109,25 @@ class DiskWatch(NullObserver):
 
     def describe_min_free(self, disk: Disk) -> str:
         """Describe how much space must stay free on a disk, and why."""
-        floor, reserve = self.min_free_bytes(disk), self._reserve(disk)
-        if floor == reserve.size:
-            reason = f"TiKV's reserve: {reserve.origin}"
+        floor, reserve = self.min_free_bytes(disk), self._reserved_space_of(disk)
+        if floor == reserve.reserved_bytes:
+            reason = f"TiKV's reserve: {reserve.source_description}"
         elif floor == disk.capacity * MIN_RESERVE_FRACTION:
             reason = "5 % of the capacity"
         else:
             reason = "this load may use half of the space that was left for it"
         return f"{_format_size(floor)} must stay free ({reason})"
 
-    def _reserve(self, disk: Disk) -> DiskReserve:
+    def _reserved_space_of(self, disk: Disk) -> DiskReserve:
         return self._reserves.get(disk.store) or max(self._reserves.values(), default=NO_RESERVE)
 
     def _compute_min_free(self, disk: Disk) -> float:
-        reserve = self._reserve(disk)
-        usual, limit = max(reserve.size, disk.capacity * MIN_RESERVE_FRACTION), reserve.size
-        if self._is_forced or disk.available <= reserve.size:  # otherwise the transactions of others must go on
-            limit = reserve.write_threshold(is_txn=self._is_txn)
+        reserve = self._reserved_space_of(disk)
+        usual, limit = max(reserve.reserved_bytes, disk.capacity * MIN_RESERVE_FRACTION), reserve.reserved_bytes
+        if (
+            self._is_forced or disk.available <= reserve.reserved_bytes
+        ):  # otherwise the transactions of others must go on
+            limit = reserve.min_free_bytes_for_writes(is_txn=self._is_txn)
         if self._is_forced and disk.available <= limit:
             limit = 0
         usable = disk.available - limit
@@ -134,36 +136,38 @@ class DiskWatch(NullObserver):
         return usual
 
 
-async def check_free_space(guard: ClusterGuard, tikv: TikvSettings) -> None:
+async def check_free_space(guard: ClusterSafetyChecker, tikv: TikvSettings) -> None:
     """Reject the command if most stores are too full to accept writes. A minority of full stores is tolerated, because
     leadership moves to the other stores."""
     if guard.cluster.is_embedded:
         return
-    with closing(guard.directory()) as directory:
+    with closing(guard.new_pd_directory()) as directory:
         disks: list[Disk] = await asyncio.to_thread(answer_or, directory.disks, [])
-    low = [disk for disk in disks if disk.available <= compute_reserve(disk).size]
+    low = [disk for disk in disks if disk.available <= compute_disk_reserve(disk).reserved_bytes]
     if len(low) > len(disks) / 2:
-        full = _describe_full_stores(low, await asyncio.to_thread(fetch_reserves, low, tikv.tls_files), tikv)
+        full = _describe_full_stores(low, await asyncio.to_thread(fetch_disk_reserves, low, tikv.tls_files), tikv)
         if len(full) > len(disks) / 2:
             guard.reject_unless_forced(full[0], _DISK_FULL_ADVICE)
 
 
 @asynccontextmanager
-async def watch_disks(running: RunningJob, guard: ClusterGuard, tikv: TikvSettings) -> AsyncIterator[None]:
+async def watch_disks(running: RunningJob, guard: ClusterSafetyChecker, tikv: TikvSettings) -> AsyncIterator[None]:
     """Reject a load that cannot fit on the disks. Inside the ``with`` block, stop the load before a store is full."""
     job = running.job
     size = round(job.workload.load_bytes() * (1 - job.config.number("value.compressibility")))
-    with closing(guard.directory()) as directory:
+    with closing(guard.new_pd_directory()) as directory:
         try:
             disks = await asyncio.to_thread(directory.disks)
         except ClusterError as error:
             disks = []
             running.warn(f"the free space of the stores is unknown: {error}")
-        reserves = {} if guard.cluster.is_embedded else await asyncio.to_thread(fetch_reserves, disks, tikv.tls_files)
-        watch = DiskWatch(size, reserves, is_txn=tikv.type == "txn", is_forced=guard.is_forced)
+        reserves = (
+            {} if guard.cluster.is_embedded else await asyncio.to_thread(fetch_disk_reserves, disks, tikv.tls_files)
+        )
+        watch = DiskSpaceMonitor(size, reserves, is_txn=tikv.type == "txn", is_forced=guard.is_forced)
         if full := _describe_full_stores(disks, reserves, tikv):
             guard.reject_unless_forced(full[0], _DISK_FULL_ADVICE)
-        elif danger := await asyncio.to_thread(_too_large_message, watch, disks, tikv) or watch.low_space_message(
+        elif danger := await asyncio.to_thread(_load_too_large_message, watch, disks, tikv) or watch.low_space_message(
             disks
         ):
             guard.reject_unless_forced(danger, "load fewer records, or add space")
@@ -180,16 +184,16 @@ def _describe_full_stores(disks: Sequence[Disk], reserves: Mapping[int, DiskRese
     lines, is_txn = [], tikv.type == "txn"
     for disk in disks:
         reserve = reserves.get(disk.store, NO_RESERVE)
-        if reserve.size and disk.available <= reserve.write_threshold(is_txn=is_txn):
+        if reserve.reserved_bytes and disk.available <= reserve.min_free_bytes_for_writes(is_txn=is_txn):
             refused = "transactions below its" if is_txn else "all writes below half of its"
             lines.append(
                 f"{_format_free_space(disk)}, and TiKV rejects {refused} reserve "
-                f"of {_format_size(reserve.size)} ({reserve.origin})"
+                f"of {_format_size(reserve.reserved_bytes)} ({reserve.source_description})"
             )
     return lines
 
 
-def _too_large_message(watch: DiskWatch, disks: Sequence[Disk], tikv: TikvSettings) -> str:
+def _load_too_large_message(watch: DiskSpaceMonitor, disks: Sequence[Disk], tikv: TikvSettings) -> str:
     size = watch.size
     free = [max(0, disk.available - watch.min_free_bytes(disk)) // disk.sharers for disk in disks]
     if all(size <= each for each in free):
@@ -205,16 +209,16 @@ def _too_large_message(watch: DiskWatch, disks: Sequence[Disk], tikv: TikvSettin
     return f"this load needs {needed}, but the stores have only {_format_size(usable)} for it: {example}"
 
 
-async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskWatch) -> None:
+async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskSpaceMonitor) -> None:
     with suppress(TimeoutError):  # a small disk is full within seconds, so poll as soon as the rate is known
-        await asyncio.wait_for(watch.write_rate_known.wait(), 5 * POLL_S)
+        await asyncio.wait_for(watch.write_rate_known.wait(), 5 * DISK_POLL_INTERVAL_S)
     disks: list[Disk] = []
     while True:
         with suppress(ClusterError):  # the load itself reports what is wrong with PD
             disks = await asyncio.to_thread(directory.disks)
         if danger := watch.low_space_message(disks):
             break
-        await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_PER_POLL_INTERVAL))
+        await asyncio.sleep(DISK_POLL_INTERVAL_S * max(1, len(disks) / _STORES_PER_POLL_INTERVAL))
     if not running.stop.reason and not running.has_run_measured_phase:
         running.report_problem(make_problem(ProblemKind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
         running.stop.request(LOW_DISK)

@@ -68,7 +68,7 @@ _OPERATION_ERRORS = (AccessError, DriverError, TypeError)
 
 ``DriverError`` (closed driver) and ``TypeError`` (key or value is not ``bytes``) are raised before anything is sent.
 """
-_PERMANENT_FAILURES = frozenset(
+_NON_RETRYABLE_CONNECT_ERRORS = frozenset(
     {
         "pd_unreachable",
         "not_bootstrapped",
@@ -81,7 +81,7 @@ _PERMANENT_FAILURES = frozenset(
 )
 """Failures at ``open`` that are not retried, because waiting does not help."""
 
-_LEADER_FAILURES = frozenset({"store_unreachable", "connection_lost", "timeout", "store_silent", "not_leader"})
+_ERRORS_FIXED_BY_ELECTION = frozenset({"store_unreachable", "connection_lost", "timeout", "store_silent", "not_leader"})
 """Failures at ``open`` that a leader election can fix."""
 
 _OPEN_ERROR_MESSAGES = {
@@ -198,12 +198,12 @@ class TikvDriver(Driver):
                         awaits_election = True
                         limit.reschedule(began + max(OPEN_SECONDS, self.settings.timeout_seconds))
                     late = not awaits_election and self._clock.now_ns() - started > RETRY_SECONDS * NS_PER_SECOND
-                    if late or failure.name in _PERMANENT_FAILURES:
-                        raise self._cluster_error(failure)
+                    if late or failure.name in _NON_RETRYABLE_CONNECT_ERRORS:
+                        raise self._to_cluster_error(failure)
                     await asyncio.sleep(_CONNECT_RETRY_PAUSE_S)
         except TimeoutError:
             await self._disconnect()
-            raise self._cluster_error(failure or Failure("timeout", ApplyGuarantee.NOTHING)) from None
+            raise self._to_cluster_error(failure or Failure("timeout", ApplyGuarantee.MAYBE_APPLIED)) from None
 
     async def _try_to_connect(self) -> Failure | None:
         try:
@@ -219,9 +219,9 @@ class TikvDriver(Driver):
     async def _should_await_election(self, failure: Failure) -> bool:
         """Return whether a failed connection attempt should wait for the table's Region to elect a new leader. If so,
         notify the user."""
-        if failure.name not in _LEADER_FAILURES:
+        if failure.name not in _ERRORS_FIXED_BY_ELECTION:
             return False
-        key, store = self.codec.key(record_key(self._table, b"")), 0
+        key, store = self.codec.add_prefix(record_key(self._table, b"")), 0
         with closing(self.directory()) as directory, suppress(ClusterError):
             # if the port is open, TLS has failed, and would with any leader
             must_be_gone = failure.name == "store_unreachable"
@@ -233,7 +233,7 @@ class TikvDriver(Driver):
             )
         return bool(store)
 
-    def _cluster_error(self, failure: Failure) -> ClusterError:
+    def _to_cluster_error(self, failure: Failure) -> ClusterError:
         sentence = _OPEN_ERROR_MESSAGES.get(failure.name, f"the cluster of PD {{pd}} cannot be used: {failure.name}")
         line = sentence.format(pd=",".join(self.settings.pd))
         if failure.name == "not_bootstrapped":  # the text of PD's error adds nothing
@@ -293,7 +293,7 @@ class TikvDriver(Driver):
         try:
             value = self._codec.encode(values)
             if self._is_txn:
-                return await self._run_single(table, _INSERT, partial(_put, key, value, ttl))
+                return await self._run_with_single_result(table, _INSERT, partial(_put, key, value, ttl))
             await self._access(table, _INSERT).put(key, value, ttl=ttl)
         except _OPERATION_ERRORS as error:
             return _result_of_error(error)
@@ -304,10 +304,12 @@ class TikvDriver(Driver):
             old = await calls.get(key, to_write=True)
             return _NOT_FOUND_RESULT if old is None else await self._merge_and_put(calls, key, old, values)
 
-        return await self._run_single(table, _UPDATE, update)
+        return await self._run_with_single_result(table, _UPDATE, update)
 
     async def delete(self, table: str, key: bytes) -> Result:
-        return await self._run_single(table, OpKind.DELETE, lambda calls: _result_of_write(calls.delete(key)))
+        return await self._run_with_single_result(
+            table, OpKind.DELETE, lambda calls: _result_of_write(calls.delete(key))
+        )
 
     async def read_modify_write(
         self, table: str, key: bytes, fields: Sequence[str] | None, values: Mapping[str, bytes]
@@ -322,7 +324,7 @@ class TikvDriver(Driver):
                 return read
             return (await self._merge_and_put(calls, key, old, values))._replace(row=read.row)
 
-        return await self._run_single(table, OpKind.READ_MODIFY_WRITE, modify)
+        return await self._run_with_single_result(table, OpKind.READ_MODIFY_WRITE, modify)
 
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
@@ -339,7 +341,7 @@ class TikvDriver(Driver):
             await calls.put_many(new)
             return _OK_RESULT
 
-        return await self._run_single(table, OpKind.READ_MODIFY_WRITE, work)
+        return await self._run_with_single_result(table, OpKind.READ_MODIFY_WRITE, work)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         try:
@@ -353,20 +355,24 @@ class TikvDriver(Driver):
             await calls.put_many({row.key: self._codec.encode(row.values or {}) for row in rows})
             return _OK_RESULT
 
-        return [await self._run_single(table, OpKind.BATCH_INSERT, insert)] * len(rows)
+        return [await self._run_with_single_result(table, OpKind.BATCH_INSERT, insert)] * len(rows)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         """Update several records. Changes to the same key are applied in order."""
 
         async def update(calls: KeyValueCalls) -> list[Result]:
-            return await self._update_all(calls, rows, await calls.get_many([row.key for row in rows], to_write=True))
+            return await self._merge_and_put_batch(
+                calls, rows, await calls.get_many([row.key for row in rows], to_write=True)
+            )
 
         return await self._run_operation(table, OpKind.BATCH_UPDATE, update, len(rows))
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         keys = [row.key for row in rows]
         return [
-            await self._run_single(table, OpKind.BATCH_DELETE, lambda calls: _result_of_write(calls.delete_many(keys)))
+            await self._run_with_single_result(
+                table, OpKind.BATCH_DELETE, lambda calls: _result_of_write(calls.delete_many(keys))
+            )
         ] * len(rows)
 
     async def batch_read_modify_write(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
@@ -377,7 +383,7 @@ class TikvDriver(Driver):
             stored = await calls.get_many([row.key for row in rows], to_write=True)
             reads = [self._decode_read(stored.get(row.key), row.fields) for row in rows]
             existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
-            return modified(reads, await self._update_all(calls, existing, stored))
+            return modified(reads, await self._merge_and_put_batch(calls, existing, stored))
 
         return await self._run_operation(table, OpKind.BATCH_READ_MODIFY_WRITE, modify, len(rows))
 
@@ -389,7 +395,7 @@ class TikvDriver(Driver):
         await calls.put(key, new)
         return _OK_RESULT
 
-    async def _update_all(
+    async def _merge_and_put_batch(
         self, calls: KeyValueCalls, rows: Sequence[Operation], stored: dict[bytes, bytes]
     ) -> list[Result]:
         changed: dict[bytes, bytes] = {}
@@ -414,7 +420,9 @@ class TikvDriver(Driver):
 
     # -- operations
 
-    async def _run_single(self, table: str, kind: OpKind, work: Callable[[KeyValueCalls], Awaitable[Result]]) -> Result:
+    async def _run_with_single_result(
+        self, table: str, kind: OpKind, work: Callable[[KeyValueCalls], Awaitable[Result]]
+    ) -> Result:
         if not self._is_txn:
             try:
                 return await work(self._access(table, kind))

@@ -25,7 +25,7 @@ class TikvEngine(NativeEngine):
     def __init__(self, engine: Engine, driver: TikvPythonDriver, table: str) -> None:
         is_txn = driver.codec.is_txn
         self.engine = engine
-        self._start, self._end = map(driver.codec.key, table_range(table, b""))
+        self._start, self._end = map(driver.codec.add_prefix, table_range(table, b""))
         self._locks = (
             LockRequestDispatcher(engine, driver.lock_resolver(), driver.settings.timeout_seconds) if is_txn else None
         )

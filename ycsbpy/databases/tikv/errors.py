@@ -30,11 +30,11 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CONNECT_FAILED_PATTERN",
-    "GRPC_STATUSES",
-    "LOCK_LOST",
-    "LOST_ATTEMPT",
-    "REGION_ERRORS",
-    "UNREACHABLE_PD",
+    "GUARANTEE_BY_GRPC_STATUS",
+    "GUARANTEE_BY_REGION_ERROR",
+    "LOCK_LOST_FAILURE",
+    "LOST_RESPONSE_FAILURE",
+    "PD_UNREACHABLE_FAILURE",
     "WRITE_CONFLICT",
     "ApplyGuarantee",
     "Failure",
@@ -50,7 +50,7 @@ __all__ = [
 class ApplyGuarantee(enum.IntEnum):
     """How certainly an error shows that a write was not applied."""
 
-    NOTHING = 0
+    MAYBE_APPLIED = 0
     """No guarantee: the write may have been applied, or may still be applied."""
     NOT_APPLIED = 1
     """The attempt was never sent, or was refused and will not be applied."""
@@ -67,22 +67,22 @@ class Failure(NamedTuple):
     detail: str = ""
 
 
-LOST_ATTEMPT = Failure("lost", ApplyGuarantee.NOTHING, "the result of an earlier attempt is unknown")
+LOST_RESPONSE_FAILURE = Failure("lost", ApplyGuarantee.MAYBE_APPLIED, "the result of an earlier attempt is unknown")
 """A placeholder failure for earlier attempts of a retried request. Their results are unknown, so a write may have been
 applied."""
 
-UNREACHABLE_PD = Failure("pd_unreachable", ApplyGuarantee.NOT_APPLIED)
+PD_UNREACHABLE_FAILURE = Failure("pd_unreachable", ApplyGuarantee.NOT_APPLIED)
 """The failure of a request that was not sent, because PD did not respond to the Region or store lookup."""
 
 
-LOCK_LOST = Failure(
+LOCK_LOST_FAILURE = Failure(
     "lock_lost",
     ApplyGuarantee.NOT_APPLIED,
     "a store has lost a lock of the transaction, and another one has used the key",
 )
 """The failure for a lost pessimistic lock. TiKV keeps these locks only in the leader's memory."""
 
-REGION_ERRORS: Mapping[str, ApplyGuarantee] = {
+GUARANTEE_BY_REGION_ERROR: Mapping[str, ApplyGuarantee] = {
     # Checked before the request is proposed. The last three of the first group are checked again when the entry is
     # applied, with the same result on every replica.
     "not_leader": ApplyGuarantee.NOT_APPLIED,
@@ -101,13 +101,13 @@ REGION_ERRORS: Mapping[str, ApplyGuarantee] = {
     "key_not_in_region": ApplyGuarantee.NOT_APPLIED,
     "raft_entry_too_large": ApplyGuarantee.REQUEST_REFUSED,
     # Also returned for requests that were already proposed, whose entries may still be committed.
-    "stale_command": ApplyGuarantee.NOTHING,
-    "region_not_found": ApplyGuarantee.NOTHING,
-    "undetermined_result": ApplyGuarantee.NOTHING,
+    "stale_command": ApplyGuarantee.MAYBE_APPLIED,
+    "region_not_found": ApplyGuarantee.MAYBE_APPLIED,
+    "undetermined_result": ApplyGuarantee.MAYBE_APPLIED,
     # Returned for reads; writes should never receive them.
-    "read_index_not_ready": ApplyGuarantee.NOTHING,
-    "data_is_not_ready": ApplyGuarantee.NOTHING,
-    "bucket_version_not_match": ApplyGuarantee.NOTHING,
+    "read_index_not_ready": ApplyGuarantee.MAYBE_APPLIED,
+    "data_is_not_ready": ApplyGuarantee.MAYBE_APPLIED,
+    "bucket_version_not_match": ApplyGuarantee.MAYBE_APPLIED,
 }
 """Maps each field of ``errorpb.Error`` to whether the write may have been applied. Unlisted fields prove nothing."""
 
@@ -145,7 +145,7 @@ _INVALID_REQUEST_PATTERNS = _compile_patterns(
 """Patterns in a response's ``error`` which mean that the request is invalid. Other errors may occur after the write was
 applied."""
 
-GRPC_STATUSES: Mapping[str, ApplyGuarantee] = {
+GUARANTEE_BY_GRPC_STATUS: Mapping[str, ApplyGuarantee] = {
     # The gRPC layer returns this before any handler runs. A broken connection can cause any of the other codes.
     "unimplemented": ApplyGuarantee.NOT_APPLIED,
     "unauthenticated": ApplyGuarantee.NOT_APPLIED,
@@ -170,7 +170,7 @@ def classify_region_error(kind: str, detail: str = "") -> Failure:
                 return Failure(name, ApplyGuarantee.NOT_APPLIED, detail)
     if kind == "region_not_found" and detail == _NEVER_PROPOSED_MESSAGE:
         return Failure(kind, ApplyGuarantee.NOT_APPLIED, detail)
-    return Failure(kind or "region_error", REGION_ERRORS.get(kind, ApplyGuarantee.NOTHING), detail)
+    return Failure(kind or "region_error", GUARANTEE_BY_REGION_ERROR.get(kind, ApplyGuarantee.MAYBE_APPLIED), detail)
 
 
 def classify_store_error(text: str) -> Failure:
@@ -178,7 +178,7 @@ def classify_store_error(text: str) -> Failure:
     for pattern, name in _INVALID_REQUEST_PATTERNS:
         if pattern.search(text):
             return Failure(name, ApplyGuarantee.REQUEST_REFUSED, text)
-    return Failure("store_error", ApplyGuarantee.NOTHING, text)
+    return Failure("store_error", ApplyGuarantee.MAYBE_APPLIED, text)
 
 
 def classify_key_error(error: kvrpcpb.KeyError) -> Failure:
@@ -191,7 +191,7 @@ def classify_key_error(error: kvrpcpb.KeyError) -> Failure:
         detail = text or "another transaction has changed the same record"
         return Failure(WRITE_CONFLICT, ApplyGuarantee.NOT_APPLIED, detail)
     if "PessimisticLockNotFound" in error.abort:
-        return LOCK_LOST
+        return LOCK_LOST_FAILURE
     if text or error.HasField("txn_lock_not_found"):
         detail = text or "another client has rolled back the transaction"
         return Failure("txn_aborted", ApplyGuarantee.NOT_APPLIED, detail)
@@ -205,12 +205,12 @@ def classify_grpc_status(status: str, message: str) -> Failure:
     if code == "unavailable" and CONNECT_FAILED_PATTERN.search(message):
         return Failure("store_unreachable", ApplyGuarantee.NOT_APPLIED, message)
     if code == "deadline_exceeded" or (code == "cancelled" and _TIMEOUT_PATTERN.search(message)):
-        return Failure("timeout", ApplyGuarantee.NOTHING, message)
+        return Failure("timeout", ApplyGuarantee.MAYBE_APPLIED, message)
     if code == "unavailable":
-        return Failure("connection_lost", ApplyGuarantee.NOTHING, message)
+        return Failure("connection_lost", ApplyGuarantee.MAYBE_APPLIED, message)
     if _MESSAGE_TOO_LARGE_PATTERN.search(message):
-        return Failure("message_too_large", ApplyGuarantee.NOTHING, message)
-    return Failure(f"grpc_{code}", GRPC_STATUSES.get(code, ApplyGuarantee.NOTHING), message)
+        return Failure("message_too_large", ApplyGuarantee.MAYBE_APPLIED, message)
+    return Failure(f"grpc_{code}", GUARANTEE_BY_GRPC_STATUS.get(code, ApplyGuarantee.MAYBE_APPLIED), message)
 
 
 def result_from_failures(attempts: Sequence[Failure], *, write: bool) -> Result:

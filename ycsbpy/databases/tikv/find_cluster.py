@@ -30,12 +30,12 @@ class Cluster:
     info: dict[str, str]
     config: Config
     tikv: TikvSettings
-    fresh: bool = False
+    is_newly_started: bool = False
 
     @property
     def is_embedded(self) -> bool:
         """Whether the cluster is ycsbpy's embedded implementation, as PD's version string shows."""
-        return self.fresh or "+ycsbpy" in self.info.get("version", "")
+        return self.is_newly_started or "+ycsbpy" in self.info.get("version", "")
 
 
 @asynccontextmanager
@@ -66,4 +66,4 @@ async def find_or_start_cluster(
         notify(f"{located.reason}: started {cluster.describe()} (not a benchmark)")
         config = config.with_value("tikv.pd", ",".join(cluster.endpoints), located.kind.value)
         info |= {"pd": ",".join(cluster.endpoints), "stores": str(len(cluster.stores)), "note": "not a benchmark"}
-        yield Cluster(info, config, replace(tikv, pd=tuple(cluster.endpoints)), fresh=True)
+        yield Cluster(info, config, replace(tikv, pd=tuple(cluster.endpoints)), is_newly_started=True)

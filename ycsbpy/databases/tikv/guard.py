@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.find_cluster import Cluster
     from ycsbpy.drivers.base import DriverBase
 
-__all__ = ["OWN_CLUSTERS_ENV_VAR", "ClusterGuard"]
+__all__ = ["OWN_CLUSTERS_ENV_VAR", "ClusterSafetyChecker"]
 
 OWN_CLUSTERS_ENV_VAR = "YCSBPY_OWN_CLUSTERS"
 """The environment variable that lists the PD addresses of disposable clusters. These get the same relaxed safety checks
@@ -37,7 +37,7 @@ _NOTIFY_AFTER_S = 3.0
 
 
 @dataclass(frozen=True, slots=True)
-class ClusterGuard:
+class ClusterSafetyChecker:
     """Checks that a job will not harm a TiKV cluster or its existing data.
 
     A failed check raises ``UsageError``. If the check is overridden, for example by ``--force``, it calls ``warn``
@@ -50,7 +50,7 @@ class ClusterGuard:
     """An open driver, whose connection to PD the checks can share."""
     notify: Callable[[str], None] = field(default=lambda _: None)
 
-    def directory(self) -> PdDirectory:
+    def new_pd_directory(self) -> PdDirectory:
         """Create a ``PdDirectory`` for the cluster. The caller must close it."""
         if isinstance(self.driver, TikvDriver) and self.driver.settings == self.cluster.tikv:
             return self.driver.directory()
@@ -71,7 +71,7 @@ class ClusterGuard:
             raise kind(f"{danger}; {advice} (--force overrides this check)")
         self.warn(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
 
-    def check_writes(self, table: str = "") -> None:
+    def check_writes_are_safe(self, table: str = "") -> None:
         """Reject writes in TiDB's key range, and raw writes to the transactional column families.
 
         TiKV's resolved-ts worker mistakes such raw writes for parts of transactions, and panics.
@@ -92,7 +92,7 @@ class ClusterGuard:
         transactional clients cannot use the Region.
         """
         tikv = self.cluster.tikv
-        if tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.fresh:
+        if tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.is_newly_started:
             return
         may_mix = self.is_users_playground() and not splits
         seconds = (
@@ -105,29 +105,29 @@ class ClusterGuard:
         timer = asyncio.get_running_loop().call_later(_NOTIFY_AFTER_S, self.notify, waiting)
         try:
             signs = await detect_txn_data(
-                tikv, near, seconds, check_gc_safe_point=trusts_safe_point, directory=self.directory()
+                tikv, near, seconds, check_gc_safe_point=trusts_safe_point, directory=self.new_pd_directory()
             )
         finally:
             timer.cancel()
-        if signs.found:
+        if signs.description:
             cause = "splitting it at raw keys makes" if splits else "raw calls can make"
-            danger = f"this cluster has transactional data ({signs.found}), and {cause} them unreadable"
+            danger = f"this cluster has transactional data ({signs.description}), and {cause} them unreadable"
             if may_mix:
                 self.warn(
                     make_problem(ProblemKind.MIXED_DATA, f"{danger}; this is allowed only on your own playground")
                 )
             else:
                 self.reject_unless_forced(danger, "write -p tikv.type=txn, or use a cluster with API V2")
-        elif signs.unknown and not may_mix:
-            danger = f"cannot tell whether this cluster has transactional data, which raw calls harm: {signs.unknown}"
+        elif signs.inconclusive_reason and not may_mix:
+            danger = f"cannot tell whether this cluster has transactional data, which raw calls harm: {signs.inconclusive_reason}"
             self.reject_unless_forced(danger, "try again when it is healthy", ClusterError)
 
-    async def check_ttl(self, table: str, *, by_workload: bool) -> None:
+    async def check_ttl_supported(self, table: str, *, by_workload: bool) -> None:
         """Raise ``UsageError`` if ``tikv.ttl`` or the workload sets a TTL, but the cluster does not support TTLs."""
         tikv = self.cluster.tikv
         if tikv.type == "txn" or tikv.apiversion == "V2" or not (tikv.ttl or by_workload):
             return
-        calls = new_calls(tikv, KeyCodec(), directory=self.directory())
+        calls = new_calls(tikv, KeyCodec(), directory=self.new_pd_directory())
         try:
             if await is_ttl_disabled(calls, f"{table}:".encode(errors="replace"), _CHECK_TIMEOUT_S):
                 writer = "this workload writes" if by_workload else f"tikv.ttl={tikv.ttl} writes"
@@ -141,6 +141,6 @@ class ClusterGuard:
     def is_users_playground(self) -> bool:
         """Return whether the cluster is this user's playground, or was started for this command."""
         pd = self.cluster.tikv.pd
-        if self.cluster.fresh or set(pd) <= set(os.environ.get(OWN_CLUSTERS_ENV_VAR, "").split(",")):
+        if self.cluster.is_newly_started or set(pd) <= set(os.environ.get(OWN_CLUSTERS_ENV_VAR, "").split(",")):
             return True
         return all(find_playground_by_pd([address, address.replace("localhost:", "127.0.0.1:")]) for address in pd)

@@ -18,7 +18,7 @@ from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 
 __all__ = [
     "DEFAULT_KEYSPACE",
-    "MAX_KEYSPACE",
+    "MAX_KEYSPACE_ID",
     "TIDB_RESERVED_TABLES",
     "KeyCodec",
     "is_tidb_key",
@@ -27,14 +27,14 @@ __all__ = [
 DEFAULT_KEYSPACE = "DEFAULT"
 """The keyspace that exists in every cluster. Its number is 0."""
 
-MAX_KEYSPACE = 2**24 - 1
+MAX_KEYSPACE_ID = 2**24 - 1
 
 TIDB_RESERVED_TABLES = ("mDB", "mDiff")
 """Table names whose key prefixes collide with TiDB's schema keys, such as ``mDB:1``."""
 _TIDB_KEY_PATTERN = re.compile(rb"m(?:.{8}\xff)*.{8}[\xf7-\xfe]\0{7}[SsHhLl]|t[\x7f\x80].{7}_[ri]", re.DOTALL)
 """Matches TiDB's keys: metadata (``m``, an encoded name, a type), and rows and indexes (``t``, a table ID, a type)."""
 
-_V2 = 2
+_API_V2 = 2
 
 
 def is_tidb_key(key: bytes) -> bool:
@@ -55,29 +55,29 @@ class KeyCodec:
     is_txn: bool = False
 
     def __post_init__(self) -> None:
-        if not 0 <= self.keyspace_id <= MAX_KEYSPACE:
+        if not 0 <= self.keyspace_id <= MAX_KEYSPACE_ID:
             raise ValueError(f"a keyspace's number has three bytes: {self.keyspace_id}")
 
     @property
     def prefix(self) -> bytes:
         mode = b"x" if self.is_txn else b"r"
-        return mode + self.keyspace_id.to_bytes(3, "big") if self.api_version == _V2 else b""
+        return mode + self.keyspace_id.to_bytes(3, "big") if self.api_version == _API_V2 else b""
 
     @property
-    def _is_encoded(self) -> bool:
-        return self.is_txn or self.api_version == _V2
+    def _uses_memcomparable_bounds(self) -> bool:
+        return self.is_txn or self.api_version == _API_V2
 
-    def key(self, key: bytes) -> bytes:
+    def add_prefix(self, key: bytes) -> bytes:
         """Add the keyspace prefix to a key, for a request to a store."""
         return self.prefix + key
 
-    def to_pd(self, key: bytes) -> bytes:
+    def to_pd_key(self, key: bytes) -> bytes:
         """Convert a key from the form that stores accept to the form that PD uses for Region boundaries."""
-        return memcomparable(key) if self._is_encoded else key
+        return memcomparable(key) if self._uses_memcomparable_bounds else key
 
-    def from_pd(self, bound: bytes) -> bytes:
+    def from_pd_key(self, bound: bytes) -> bytes:
         """Decode a Region boundary from PD to a store request's key. An open boundary stays empty.
 
         Raises ``ValueError`` if the boundary should be memcomparable but is not.
         """
-        return from_memcomparable(bound) if self._is_encoded and bound else bound
+        return from_memcomparable(bound) if self._uses_memcomparable_bounds and bound else bound

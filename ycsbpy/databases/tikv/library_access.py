@@ -27,14 +27,14 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Container, Iterable, Mapping, Sequence
 
-__all__ = ["LibraryTransaction", "RawAccess", "RawLibrary", "TxnAccess", "TxnLibrary"]
+__all__ = ["LibraryTransaction", "RawAccess", "RawClientLibrary", "TxnAccess", "TxnClientLibrary"]
 
 ResultT = TypeVar("ResultT")
 
 _REGION_INDEPENDENT_ERRORS = frozenset({"ttl_not_enabled", "invalid_cf", "api_version_not_matched", "invalid_key_mode"})
 
 
-class RawLibrary(Protocol):
+class RawClientLibrary(Protocol):
     async def get(self, key: bytes, deadline: float) -> bytes | None: ...
     async def get_many(self, keys: Iterable[bytes], deadline: float) -> dict[bytes, bytes]: ...
     async def scan(
@@ -65,21 +65,21 @@ class LibraryTransaction(Protocol):
     def rollback(self) -> Awaitable[None] | None: ...
 
 
-class TxnLibrary(Protocol):
+class TxnClientLibrary(Protocol):
     async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> LibraryTransaction:
         """Begin a transaction. With ``is_latest``, it only reads the latest values, and needs no timestamp."""
 
 
-class _TableKeys:
+class _TableKeyPrefixer:
     """Adds and removes a table's key prefix."""
 
     def __init__(self, name: str) -> None:
         self.prefix, self._end = table_range(name, b"")
 
-    def full_keys(self, keys: Iterable[bytes]) -> list[bytes]:
+    def prefixed_keys(self, keys: Iterable[bytes]) -> list[bytes]:
         return [self.prefix + key for key in keys]
 
-    def full_range(self, start: bytes, end: bytes) -> tuple[bytes, bytes]:
+    def prefixed_range(self, start: bytes, end: bytes) -> tuple[bytes, bytes]:
         return self.prefix + start, self.prefix + end if end else self._end
 
     def strip_prefix(self, pairs: Iterable[Pair]) -> list[Pair]:
@@ -89,9 +89,9 @@ class _TableKeys:
 class RawAccess(Access):
     """Key-value access to one table through TiKV's raw API."""
 
-    def __init__(self, library: RawLibrary, table: str, seconds: float, *, atomic: bool) -> None:
+    def __init__(self, library: RawClientLibrary, table: str, seconds: float, *, atomic: bool) -> None:
         self._library = library
-        self._table = _TableKeys(table)
+        self._table = _TableKeyPrefixer(table)
         self._seconds = seconds
         self._atomic = atomic
 
@@ -99,39 +99,41 @@ class RawAccess(Access):
         return asyncio.get_running_loop().time() + self._seconds
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        return await _await_result(self._library.get(self._table.prefix + key, self._deadline()))
+        return await _await_and_convert_error(self._library.get(self._table.prefix + key, self._deadline()))
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
-        found = await _await_result(self._library.get_many(self._table.full_keys(keys), self._deadline()))
+        found = await _await_and_convert_error(
+            self._library.get_many(self._table.prefixed_keys(keys), self._deadline())
+        )
         return dict(self._table.strip_prefix(found.items()))
 
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
-        start, end = self._table.full_range(start, end)
+        start, end = self._table.prefixed_range(start, end)
         if count < 1 or start >= end:
             return []
         scan = self._library.scan(start, end, count, self._deadline(), reverse=reverse, keys_only=keys_only)
-        return self._table.strip_prefix(await _await_result(scan))
+        return self._table.strip_prefix(await _await_and_convert_error(scan))
 
     async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
         put = self._library.put(
             self._table.prefix + key, _require_bytes(value), self._deadline(), ttl=ttl, atomic=self._atomic
         )
-        await _await_result(put, write=True)
+        await _await_and_convert_error(put, write=True)
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         whole = {self._table.prefix + key: _require_bytes(value) for key, value in pairs.items()}
         await _await_batch_write(self._library.put_many(whole, self._deadline(), ttl=ttl, atomic=self._atomic))
 
     async def delete(self, key: bytes) -> None:
-        await _await_result(
+        await _await_and_convert_error(
             self._library.delete(self._table.prefix + key, self._deadline(), atomic=self._atomic), write=True
         )
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
         await _await_batch_write(
-            self._library.delete_many(self._table.full_keys(keys), self._deadline(), atomic=self._atomic)
+            self._library.delete_many(self._table.prefixed_keys(keys), self._deadline(), atomic=self._atomic)
         )
 
     async def compare_and_swap(
@@ -141,7 +143,7 @@ class RawAccess(Access):
             raise unsupported_call_error("atomic")
         whole = self._table.prefix + key
         swap = self._library.compare_and_swap(whole, expected, _require_bytes(value), self._deadline(), ttl=ttl)
-        return await _await_result(swap, write=True)
+        return await _await_and_convert_error(swap, write=True)
 
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         raise unsupported_call_error("begin")
@@ -152,7 +154,7 @@ class TxnAccess(AutoCommit):
 
     def __init__(
         self,
-        library: TxnLibrary,
+        library: TxnClientLibrary,
         table: str,
         seconds: float,
         *,
@@ -161,7 +163,7 @@ class TxnAccess(AutoCommit):
     ) -> None:
         """Set up access to ``table``. ``conflicts`` names the errors after which a transaction can be retried."""
         super().__init__(seconds)
-        self.table = _TableKeys(table)
+        self.table = _TableKeyPrefixer(table)
         self.conflicts = conflicts
         self._library = library
         self._read_timestamps = read_timestamps
@@ -191,7 +193,7 @@ class _Transaction(Transaction):
         self._has_ended = False
 
     @asynccontextmanager
-    async def _exclusive_use(self) -> AsyncIterator[LibraryTransaction]:
+    async def _acquire_inner_transaction(self) -> AsyncIterator[LibraryTransaction]:
         async with self._lock:
             if self._has_ended:
                 raise unsupported_call_error("ended")
@@ -207,21 +209,21 @@ class _Transaction(Transaction):
                 raise error from None
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        async with self._exclusive_use() as inner:
+        async with self._acquire_inner_transaction() as inner:
             return await (inner.get_for_update if to_write else inner.get)(self._table.prefix + key)
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
-        async with self._exclusive_use() as inner:
-            found = await (inner.get_many_for_update if to_write else inner.get_many)(self._table.full_keys(keys))
+        async with self._acquire_inner_transaction() as inner:
+            found = await (inner.get_many_for_update if to_write else inner.get_many)(self._table.prefixed_keys(keys))
         return dict(self._table.strip_prefix(found.items()))
 
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
-        start, end = self._table.full_range(start, end)
+        start, end = self._table.prefixed_range(start, end)
         if count < 1 or start >= end:
             return []
-        async with self._exclusive_use() as inner:
+        async with self._acquire_inner_transaction() as inner:
             return self._table.strip_prefix(await inner.scan(start, end, count, reverse=reverse, keys_only=keys_only))
 
     async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
@@ -230,7 +232,7 @@ class _Transaction(Transaction):
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         if ttl:
             raise unsupported_call_error("ttl")
-        async with self._exclusive_use() as inner:
+        async with self._acquire_inner_transaction() as inner:
             for key, value in pairs.items():
                 await _await_if_needed(inner.put(self._table.prefix + key, _require_bytes(value)))
 
@@ -238,12 +240,12 @@ class _Transaction(Transaction):
         await self.delete_many([key])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        async with self._exclusive_use() as inner:
-            for key in self._table.full_keys(keys):
+        async with self._acquire_inner_transaction() as inner:
+            for key in self._table.prefixed_keys(keys):
                 await _await_if_needed(inner.delete(key))
 
     async def commit(self) -> None:
-        async with self._exclusive_use() as inner:
+        async with self._acquire_inner_transaction() as inner:
             self._has_ended = True
             await inner.commit()
 
@@ -270,7 +272,7 @@ def _to_access_error(failures: Sequence[Failure], *, write: bool) -> AccessError
     return AccessError(result.outcome, result.error, result.detail)
 
 
-async def _await_result(call: Awaitable[ResultT], *, write: bool = False) -> ResultT:
+async def _await_and_convert_error(call: Awaitable[ResultT], *, write: bool = False) -> ResultT:
     try:
         return await call
     except CallFailed as error:
@@ -288,6 +290,8 @@ async def _await_batch_write(call: Awaitable[None]) -> None:
     except CallFailed as error:
         last = error.failures[-1]
         raise _to_access_error(
-            [last] if last.name in _REGION_INDEPENDENT_ERRORS else [last._replace(guarantee=ApplyGuarantee.NOTHING)],
+            [last]
+            if last.name in _REGION_INDEPENDENT_ERRORS
+            else [last._replace(guarantee=ApplyGuarantee.MAYBE_APPLIED)],
             write=True,
         ) from None

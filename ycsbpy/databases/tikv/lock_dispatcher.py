@@ -62,7 +62,7 @@ class LockRequestDispatcher:
         deadline_ns: int,
     ) -> None:
         seconds = (deadline_ns - time.monotonic_ns()) / NS_PER_SECOND
-        with self._reporting_failures(request_id):
+        with self._forward_errors_to_engine(request_id):
             if not lock:
                 settled = self._resolver.resolve_commit(start_ts, primary, keys, seconds=self._seconds)
                 settled.add_done_callback(partial(self._report_commit_ts, request_id))
@@ -71,16 +71,16 @@ class LockRequestDispatcher:
                 resolved.add_done_callback(partial(self._report_lock_state, request_id))
 
     def _report_lock_state(self, request_id: LockRequestId, future: Future[LockResolution]) -> None:
-        with self._reporting_failures(request_id):
+        with self._forward_errors_to_engine(request_id):
             resolution = future.result()
             self._engine.complete_lock_query(request_id, resolution.state, pause_ns=resolution.pause_ms * 1_000_000)
 
     def _report_commit_ts(self, request_id: LockRequestId, future: Future[int]) -> None:
-        with self._reporting_failures(request_id):
+        with self._forward_errors_to_engine(request_id):
             self._engine.complete_lock_query(request_id, 0, commit_ts=future.result())
 
     @contextmanager
-    def _reporting_failures(self, request_id: LockRequestId) -> Iterator[None]:
+    def _forward_errors_to_engine(self, request_id: LockRequestId) -> Iterator[None]:
         """Report any exception in the block to the engine, so that the operation does not wait for its timeout."""
         try:
             yield

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["TikvNativeDriver"]
 
-_CLIENTS_PER_STORE = 8
+_TARGET_CLIENTS_PER_THREAD_AND_STORE = 8
 """The target number of clients per engine thread and store, used to choose the thread count. With fewer clients,
 request batches are small, and an operation needs several times as much CPU."""
 
@@ -53,11 +53,11 @@ class _TikvEngineAdapter(EngineAdapter):
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
         driver = self._driver
-        start, end = map(driver.codec.key, table_range(table, b""))
+        start, end = map(driver.codec.add_prefix, table_range(table, b""))
         engine = driver.new_engine(
             source,
             threads=threads or driver.threads,
-            clients_per_store=1 if driver.settings.native_threads else _CLIENTS_PER_STORE,
+            clients_per_store=1 if driver.settings.native_threads else _TARGET_CLIENTS_PER_THREAD_AND_STORE,
             key_prefix=start,
             key_end=end,
             **plan,
@@ -165,7 +165,7 @@ class TikvNativeDriver(TikvPythonDriver):
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> contract.Access:
         from ycsbpy._native.calls import Access
 
-        start, end = map(self.codec.key, table_range(table, b""))
+        start, end = map(self.codec.add_prefix, table_range(table, b""))
         if self._call_engine is None:
             self._call_engine = CallEngine(TikvEngine(self.new_engine(self.caller), self, table), self.caller)
         return Access(

@@ -120,7 +120,7 @@ class PdClient:
         self._channels: dict[str, grpc.Channel] = {}
         self._is_closed = False
         self._leader = ""
-        self._endpoints = [_address(endpoint) for endpoint in settings.pd]
+        self._endpoints = [_address_from_url(endpoint) for endpoint in settings.pd]
         self.cluster_id = 0
 
     def close(self) -> None:
@@ -145,7 +145,9 @@ class PdClient:
             leader = self.find_leader(calls)
             try:
                 request.header.cluster_id = self.cluster_id
-                response: Any = self._unary(calls, leader, f"/{service}/{method}", request, response_class, seconds)
+                response: Any = self._call_unary_rpc(
+                    calls, leader, f"/{service}/{method}", request, response_class, seconds
+                )
             except grpc.RpcError as error:
                 text = f"PD's leader at {leader} does not respond to {method}: {self._error_text(error)}"
                 if getattr(error, "code", lambda: None)() is grpc.StatusCode.UNIMPLEMENTED:
@@ -170,7 +172,7 @@ class PdClient:
         problems = []
         for endpoint in endpoints:
             try:
-                response = self._unary(
+                response = self._call_unary_rpc(
                     calls, endpoint, "/pdpb.PD/GetMembers", pdpb.GetMembersRequest(), pdpb.GetMembersResponse
                 )
             except grpc.RpcError as error:
@@ -183,8 +185,8 @@ class PdClient:
                 continue
             with self._lock:
                 self.cluster_id = response.header.cluster_id
-                self._leader = _address(response.leader.client_urls[0])
-                known = [_address(url) for member in response.members for url in member.client_urls]
+                self._leader = _address_from_url(response.leader.client_urls[0])
+                known = [_address_from_url(url) for member in response.members for url in member.client_urls]
                 # Try the responsive member first next time, because each unresponsive one costs time.
                 self._endpoints = list(dict.fromkeys([endpoint, *endpoints, *known]))
                 return self._leader
@@ -195,7 +197,7 @@ class PdClient:
         with self._lock:
             self._leader = ""
 
-    def _unary(
+    def _call_unary_rpc(
         self,
         calls: PdCallGroup,
         address: str,
@@ -251,5 +253,5 @@ def read_pem(path: Path | None) -> bytes | None:
         raise DriverError(f"{path}: cannot be read: {error.strerror}") from error
 
 
-def _address(url: str) -> str:
+def _address_from_url(url: str) -> str:
     return url.rpartition("//")[2].rstrip("/")

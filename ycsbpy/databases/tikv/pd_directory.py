@@ -30,11 +30,11 @@ if TYPE_CHECKING:
 
 __all__ = ["Disk", "PdDirectory", "Peer", "RegionRoute"]
 
-_STORE_TTL_S = 1.0
+_STORE_ADDRESS_CACHE_TTL_S = 1.0
 """How long the address of a store is cached. PD is queried for each store at most once in this time, and only during
 lookups of Regions."""
 _PROBE_TIMEOUT_S = 1.0
-_CONCURRENT_CALLS = 32
+_MAX_CONCURRENT_CALLS = 32
 _REGIONS_PER_PAGE = 1024
 """The maximum number of Regions in one response from PD."""
 _MAX_SEPARATE_SCANS = 16
@@ -45,7 +45,7 @@ _SPLIT_RETRIES = 8
 _SCATTER_GROUP = "ycsbpy"
 """The name of the scatter group. PD distributes a group's Regions evenly, independently of other Regions."""
 _LOOPBACK_PREFIXES = ("127.", "localhost:", "[::1]:")
-_TOMBSTONE = 2
+_STORE_STATE_TOMBSTONE = 2
 _NODE_STATE_REMOVED = 3
 
 
@@ -129,19 +129,19 @@ class PdDirectory:
 
     def region(self, key: bytes) -> RegionRoute | None:
         """Return the Region that holds a key, or ``None`` while the Region has no leader with a known address."""
-        request = pdpb.GetRegionRequest(region_key=self._codec.to_pd(key))
+        request = pdpb.GetRegionRequest(region_key=self._codec.to_pd_key(key))
         response = self._call("GetRegion", request, pdpb.GetRegionResponse)
         if not response.HasField("region") or not response.leader.id:
             return None
-        return self._route_to(response.region, response.leader, self.address)
+        return self._build_region_route(response.region, response.leader, self.address)
 
     def regions(self, start: bytes, end: bytes) -> list[RegionRoute]:
         """Return the first page of Regions in a key range, skipping those whose leader is unknown."""
-        to_pd = self._codec.to_pd
+        to_pd = self._codec.to_pd_key
         request = pdpb.ScanRegionsRequest(start_key=to_pd(start), end_key=to_pd(end), limit=_REGIONS_PER_PAGE)
         page = self._call("ScanRegions", request, pdpb.ScanRegionsResponse).regions
         addresses = {store.id: store.address for store in self.stores()}
-        routes = (self._route_to(each.region, each.leader, addresses.get) for each in page if each.leader.id)
+        routes = (self._build_region_route(each.region, each.leader, addresses.get) for each in page if each.leader.id)
         return [route for route in routes if route is not None]
 
     def scan(self, ranges: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
@@ -149,19 +149,19 @@ class PdDirectory:
 
         The native engine parses the responses, because Python would take seconds for 100,000 Regions.
         """
-        bounds = [(start and self._codec.to_pd(start), end and self._codec.to_pd(end)) for start, end in ranges]
+        bounds = [(start and self._codec.to_pd_key(start), end and self._codec.to_pd_key(end)) for start, end in ranges]
         if len(bounds) > 1:
             try:
-                return self._scan_batches(bounds, learn)
+                return self._batch_scan_regions(bounds, learn)
             except UnimplementedError:  # PD is older than 8.2
                 if len(bounds) > _MAX_SEPARATE_SCANS:
                     (first_start, _), (_, last_end) = bounds[0], bounds[-1]
                     bounds = [(first_start, last_end)]
         for start, end in bounds:
-            self._scan_pages(start, end, learn)
+            self._scan_region_pages(start, end, learn)
         return None
 
-    def _scan_batches(
+    def _batch_scan_regions(
         self, bounds: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]
     ) -> None:
         for at in range(0, len(bounds), _REGIONS_PER_PAGE):
@@ -171,7 +171,7 @@ class PdDirectory:
             )
             learn(self._call("BatchScanRegions", request, UnparsedResponse).data, 2)
 
-    def _scan_pages(self, start: bytes, end: bytes, learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
+    def _scan_region_pages(self, start: bytes, end: bytes, learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
         count = _REGIONS_PER_PAGE
         while count >= _REGIONS_PER_PAGE:
             request = pdpb.ScanRegionsRequest(start_key=start, end_key=end, limit=_REGIONS_PER_PAGE)
@@ -197,8 +197,8 @@ class PdDirectory:
         ``capacity``, recognisable because its used and available space add up to that capacity.
         """
         disks, local, stores = [], {}, self.stores()
-        with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
-            all_stats = list(pool.map(lambda store: self._store(store.id).stats, stores))
+        with ThreadPoolExecutor(_MAX_CONCURRENT_CALLS) as pool:
+            all_stats = list(pool.map(lambda store: self._fetch_store(store.id).stats, stores))
         for store, stats in zip(stores, all_stats, strict=True):
             if stats.capacity and not store.state:
                 disks.append(Disk(store.id, stats.capacity, stats.available, 1, store.address, store.status_address))
@@ -232,7 +232,7 @@ class PdDirectory:
     def unreachable_stores(self) -> list[tuple[int, str]]:
         """Return the ID and address of each store that does not accept connections."""
         stores = self.stores()
-        with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
+        with ThreadPoolExecutor(_MAX_CONCURRENT_CALLS) as pool:
             reachable = list(pool.map(_accepts_connections, (store.address for store in stores)))
         return [(store.id, store.address) for store, reached in zip(stores, reachable, strict=True) if not reached]
 
@@ -258,20 +258,20 @@ class PdDirectory:
         now = time.monotonic()
         with self._lock:
             known = self._stores.get(store_id)
-        if known is not None and now - known.fetched_at_s < _STORE_TTL_S:
+        if known is not None and now - known.fetched_at_s < _STORE_ADDRESS_CACHE_TTL_S:
             return known.address
         try:
-            response = self._store(store_id)
+            response = self._fetch_store(store_id)
         except PdResponseError:
             address = ""
         else:
-            gone = response.store.state == _TOMBSTONE or response.store.node_state == _NODE_STATE_REMOVED
+            gone = response.store.state == _STORE_STATE_TOMBSTONE or response.store.node_state == _NODE_STATE_REMOVED
             address = "" if gone else response.store.address
         with self._lock:
             self._stores[store_id] = _CachedAddress(address, fetched_at_s=now)
         return address
 
-    def _store(self, store_id: int) -> pdpb.GetStoreResponse:
+    def _fetch_store(self, store_id: int) -> pdpb.GetStoreResponse:
         return self._call("GetStore", pdpb.GetStoreRequest(store_id=store_id), pdpb.GetStoreResponse)
 
     def forget_stores(self) -> None:
@@ -284,7 +284,7 @@ class PdDirectory:
     def split_regions(self, keys: Sequence[bytes], seconds: float) -> None:
         """Split Regions at the keys that are not boundaries yet. If the timeout (``seconds``) expires, some splits may
         be missing."""
-        request = pdpb.SplitRegionsRequest(split_keys=map(self._codec.to_pd, keys), retry_limit=_SPLIT_RETRIES)
+        request = pdpb.SplitRegionsRequest(split_keys=map(self._codec.to_pd_key, keys), retry_limit=_SPLIT_RETRIES)
         self._call("SplitRegions", request, pdpb.SplitRegionsResponse, seconds=seconds)
 
     def scatter_regions(self, regions: Sequence[int], seconds: float) -> Sequence[int]:
@@ -301,7 +301,7 @@ class PdDirectory:
 
     def changing(self, regions: Sequence[int]) -> list[int]:
         """Return the IDs of the given Regions that PD is still changing, for example by moving a replica."""
-        with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
+        with ThreadPoolExecutor(_MAX_CONCURRENT_CALLS) as pool:
             return list(compress(regions, pool.map(self._has_running_operator, regions)))
 
     def _has_running_operator(self, region: int) -> bool:
@@ -311,7 +311,7 @@ class PdDirectory:
             return False
         return response.status == pdpb.RUNNING
 
-    def _route_to(
+    def _build_region_route(
         self, region: metapb.Region, leader: metapb.Peer, address_of: Callable[[int], str | None]
     ) -> RegionRoute | None:
         addresses = {}
@@ -322,7 +322,7 @@ class PdDirectory:
                 return None
         epoch = region.region_epoch
         try:
-            start, end = self._codec.from_pd(region.start_key), self._codec.from_pd(region.end_key)
+            start, end = self._codec.from_pd_key(region.start_key), self._codec.from_pd_key(region.end_key)
         except ValueError as error:
             if self._codec.is_txn and not self._codec.api_version:
                 reason = "this cluster has Regions that were split at raw keys, so transactions are impossible"

@@ -58,7 +58,7 @@ async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) 
     def split() -> str:
         stores = len(directory.stores())
         keys = region_boundaries(workload, regions or suggested_regions(workload, stores))
-        first, *boundaries = (driver.codec.key(record_key(workload.table, key)) for key in (b"", *keys))
+        first, *boundaries = (driver.codec.add_prefix(record_key(workload.table, key)) for key in (b"", *keys))
         if stores < (replicas := answer_or(lambda: wanted_voters(pd), 0)):
             made = format_count(_split_by_operators(directory, pd, driver.codec, boundaries) + 1, "Region")
             return (
@@ -73,7 +73,7 @@ async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) 
         directory.close()
 
 
-def _locate(directory: PdDirectory, keys: Sequence[bytes]) -> Iterator[tuple[bytes, RegionRoute | None]]:
+def _regions_of_keys(directory: PdDirectory, keys: Sequence[bytes]) -> Iterator[tuple[bytes, RegionRoute | None]]:
     """Yield each key with its Region, or with ``None`` if the Region has no leader. Regions are fetched in pages."""
     page: deque[RegionRoute] = deque()
     for key in sorted(keys):
@@ -91,9 +91,9 @@ def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, bou
     deadline, requested = time.monotonic() + _OPERATOR_TIMEOUT_S, set[int]()
     while True:
         missing = defaultdict(list)
-        for key, region in _locate(directory, boundaries):
+        for key, region in _regions_of_keys(directory, boundaries):
             if region is None or region.start != key:
-                missing[0 if region is None else region.id].append(codec.to_pd(key).hex())
+                missing[0 if region is None else region.id].append(codec.to_pd_key(key).hex())
         if not missing or time.monotonic() > deadline:
             return len(boundaries) - sum(map(len, missing.values()))
         for region_id in missing.keys() - requested - {0}:
@@ -117,9 +117,13 @@ def split_and_scatter(
     with any distribution. Raises ``ClusterError`` if PD is unreachable or rejects the request.
     """
     deadline = time.monotonic() + seconds
-    if missing := [key for key, region in _locate(directory, boundaries) if region is None or region.start != key]:
+    if missing := [
+        key for key, region in _regions_of_keys(directory, boundaries) if region is None or region.start != key
+    ]:
         directory.split_regions(missing, seconds)
-    regions = sorted({region.id for _, region in _locate(directory, [first_key, *boundaries]) if region is not None})
+    regions = sorted(
+        {region.id for _, region in _regions_of_keys(directory, [first_key, *boundaries]) if region is not None}
+    )
     refused = directory.scatter_regions(regions, seconds)
     for attempt in range(_SCATTER_RETRIES):  # PD refuses a new Region until its replicas have caught up
         if not refused or time.monotonic() > deadline:

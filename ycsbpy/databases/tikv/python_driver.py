@@ -11,7 +11,7 @@ import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING, ClassVar
 
-from ycsbpy.databases.tikv.data_kind import check_data_kind
+from ycsbpy.databases.tikv.data_kind import check_raw_or_txn_matches
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, snake_case
 from ycsbpy.databases.tikv.keyspace import KeyCodec
@@ -38,7 +38,7 @@ __all__ = ["TikvPythonDriver", "check_table", "new_calls"]
 _API_VERSIONS = {"V1": 0, "V1TTL": 0, "V2": 2}
 """The API version to set in requests. Clusters with V1TTL accept only requests with V1."""
 
-_PROBE_SECONDS = 3.0
+_PROBE_READ_TIMEOUT_S = 3.0
 
 
 def new_calls(
@@ -67,9 +67,9 @@ async def check_table(settings: TikvSettings, table: str, client: PdClient | Non
     if settings.apiversion != "V1" or settings.cf != "default":
         return
     calls = new_calls(settings, KeyCodec(), directory=PdDirectory(settings, KeyCodec(), client))
-    deadline = asyncio.get_running_loop().time() + min(_PROBE_SECONDS, settings.timeout_seconds)
+    deadline = asyncio.get_running_loop().time() + min(_PROBE_READ_TIMEOUT_S, settings.timeout_seconds)
     try:
-        await check_data_kind(calls, table, deadline, is_txn=settings.type == "txn")
+        await check_raw_or_txn_matches(calls, table, deadline, is_txn=settings.type == "txn")
     finally:
         await calls.close()
 
@@ -100,7 +100,7 @@ class TikvPythonDriver(TikvDriver):
         if self.codec.api_version:
             number = await asyncio.to_thread(directory.keyspace, self.settings.keyspace)
             self.codec = replace(self.codec, keyspace_id=number)
-        seconds = min(_PROBE_SECONDS, self.settings.timeout_seconds)
+        seconds = min(_PROBE_READ_TIMEOUT_S, self.settings.timeout_seconds)
         deadline = asyncio.get_running_loop().time() + seconds
         try:
             if self.codec.is_txn:
@@ -168,4 +168,4 @@ class TikvPythonDriver(TikvDriver):
     def failure(self, error: Exception) -> Failure:
         if isinstance(error, CallFailed):
             return error.failures[-1]
-        return Failure(snake_case(type(error).__name__), ApplyGuarantee.NOTHING, str(error))
+        return Failure(snake_case(type(error).__name__), ApplyGuarantee.MAYBE_APPLIED, str(error))

@@ -49,7 +49,7 @@ class RawKvClient(RegionClient):
     async def get(self, key: bytes, deadline: float) -> bytes | None:
         """Return the value; ``None`` if the key does not exist."""
         call = StoreRpc("RawGet", kvrpcpb.RawGetResponse, lambda: kvrpcpb.RawGetRequest(key=full_key, cf=self._family))
-        full_key = self.codec.key(key)
+        full_key = self.codec.add_prefix(key)
         response = await self.run(call, full_key, deadline)
         return None if response.not_found else response.value
 
@@ -57,7 +57,7 @@ class RawKvClient(RegionClient):
         self, key: bytes, value: bytes, deadline: float, *, ttl: int | None = None, atomic: bool = False
     ) -> None:
         """Write a value."""
-        full_key = self.codec.key(key)
+        full_key = self.codec.add_prefix(key)
 
         def request() -> kvrpcpb.RawPutRequest:
             return kvrpcpb.RawPutRequest(
@@ -68,7 +68,7 @@ class RawKvClient(RegionClient):
 
     async def delete(self, key: bytes, deadline: float, *, atomic: bool = False) -> None:
         """Delete a key. This also succeeds if the key does not exist."""
-        full_key = self.codec.key(key)
+        full_key = self.codec.add_prefix(key)
 
         def request() -> kvrpcpb.RawDeleteRequest:
             return kvrpcpb.RawDeleteRequest(key=full_key, cf=self._family, for_cas=atomic)
@@ -89,14 +89,14 @@ class RawKvClient(RegionClient):
             response = await self.run(call, group[0], deadline)
             values.update(self._unpack_pairs(response.pairs))
 
-        await self.run_per_region(map(self.codec.key, keys), get)
+        await self.run_per_region(map(self.codec.add_prefix, keys), get)
         return values
 
     async def put_many(
         self, pairs: Mapping[bytes, bytes], deadline: float, *, ttl: int | None = None, atomic: bool = False
     ) -> None:
         """Write all pairs. If this fails, some may have been written."""
-        values = {self.codec.key(key): value for key, value in pairs.items()}
+        values = {self.codec.add_prefix(key): value for key, value in pairs.items()}
         ttl_s = self._effective_ttl(ttl)
 
         async def put(group: Sequence[bytes]) -> None:
@@ -125,14 +125,14 @@ class RawKvClient(RegionClient):
             )
             await self.run(call, group[0], deadline)
 
-        await self.run_per_region(map(self.codec.key, keys), delete)
+        await self.run_per_region(map(self.codec.add_prefix, keys), delete)
 
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, deadline: float, *, ttl: int | None = None
     ) -> tuple[bool, bytes | None]:
         """Write ``value`` if the current value is ``expected``. Return whether it was written, and the previous
         value."""
-        full_key = self.codec.key(key)
+        full_key = self.codec.add_prefix(key)
         request = partial(
             kvrpcpb.RawCASRequest,
             key=full_key,
@@ -151,7 +151,7 @@ class RawKvClient(RegionClient):
         self, start: bytes, end: bytes, count: int, deadline: float, *, reverse: bool = False, keys_only: bool = False
     ) -> list[tuple[bytes, bytes]]:
         """Return up to ``count`` pairs from ``start`` (inclusive) to ``end`` (exclusive), in order, across Regions."""
-        start, end = self.codec.key(start), self.codec.key(end)
+        start, end = self.codec.add_prefix(start), self.codec.add_prefix(end)
         pairs: list[tuple[bytes, bytes]] = []
         while len(pairs) < count and start < end:
             request = partial(

@@ -22,7 +22,7 @@ import grpc
 from google.protobuf.message import Message
 
 from ycsbpy.databases.tikv.errors import (
-    UNREACHABLE_PD,
+    PD_UNREACHABLE_FAILURE,
     ApplyGuarantee,
     Failure,
     classify_grpc_status,
@@ -58,7 +58,7 @@ this same interval."""
 _MIN_WRITE_WAIT_S = 4.0
 """The minimum time that a write waits for its response, even if the Region has a new leader."""
 _STALLED_STORE_FAILURE = Failure(
-    "store_silent", ApplyGuarantee.NOTHING, "the store did not respond, and another one is now the leader"
+    "store_silent", ApplyGuarantee.MAYBE_APPLIED, "the store did not respond, and another one is now the leader"
 )
 _MAX_KEYS_PER_REQUEST = 512
 """The maximum number of keys in one request."""
@@ -115,10 +115,10 @@ class StoreRpc(Generic[ResponseT]):
     @property
     def may_have_run(self) -> bool:
         """Whether one of the failed attempts may have taken effect."""
-        return any(failure.guarantee is ApplyGuarantee.NOTHING for failure in self.failures)
+        return any(failure.guarantee is ApplyGuarantee.MAYBE_APPLIED for failure in self.failures)
 
 
-class _Attempt:
+class _RpcAttempt:
     """A request that was sent to the leader of a key's Region."""
 
     def __init__(self, rpc: Any, key: bytes, store_id: int, earliest_abandon_time: float) -> None:
@@ -132,7 +132,7 @@ class _Attempt:
 class RegionClient:
     """Sends each request to the leader of its key's Region, with retries. Bound to one event loop.
 
-    Keys include the keyspace prefix (``KeyCodec.key``). A ``deadline`` is a time on the event loop's clock.
+    Keys include the keyspace prefix (``KeyCodec.add_prefix``). A ``deadline`` is a time on the event loop's clock.
     """
 
     def __init__(
@@ -149,7 +149,7 @@ class RegionClient:
         self._region_start_keys: list[bytes] = []
         self._regions: dict[bytes, RegionRoute] = {}
         self._lookup: asyncio.Task[RegionRoute | None] | None = None
-        self._overdue_attempts: set[_Attempt] = set()
+        self._overdue_attempts: set[_RpcAttempt] = set()
         self._leader_poll_task: asyncio.Task[None] | None = None
         self._connections = connections
         self._channels: dict[str, deque[grpc.aio.Channel]] = {}
@@ -243,7 +243,7 @@ class RegionClient:
             region: RegionRoute | None = None
             try:
                 async with asyncio.timeout_at(deadline):
-                    region = await self._locate(key)
+                    region = await self._locate_region(key)
                 if region is None:
                     outcome = Failure("no_region", ApplyGuarantee.NOT_APPLIED, "PD knows no leader of the Region")
                 elif call.reverse_scan_end > region.end > b"":
@@ -252,11 +252,11 @@ class RegionClient:
                 elif call.last_key >= region.end > b"":
                     raise KeysSpanRegionsError(region.end)
                 else:
-                    outcome = await self._attempt(call, key, region, deadline - loop.time())
+                    outcome = await self._send_once(call, key, region, deadline - loop.time())
             except PdResponseError as error:
                 outcome = Failure(error.name.lower(), ApplyGuarantee.NOT_APPLIED, str(error))
             except ClusterError as error:
-                outcome = UNREACHABLE_PD._replace(detail=str(error))
+                outcome = PD_UNREACHABLE_FAILURE._replace(detail=str(error))
             except TimeoutError:  # while waiting for PD
                 outcome = Failure("timeout", ApplyGuarantee.NOT_APPLIED)
             if not isinstance(outcome, Failure):
@@ -266,12 +266,16 @@ class RegionClient:
             failures.append(outcome)
             final = outcome.guarantee is ApplyGuarantee.REQUEST_REFUSED or outcome.name in ("timeout", "store_error")
             wait = (0.5 + random.random() / 2) * max(pause, _BUSY_PAUSE_S if outcome.name in _BUSY_ERRORS else 0.0)  # noqa: S311
-            if final or (call.write and outcome.guarantee is ApplyGuarantee.NOTHING) or loop.time() + wait >= deadline:
+            if (
+                final
+                or (call.write and outcome.guarantee is ApplyGuarantee.MAYBE_APPLIED)
+                or loop.time() + wait >= deadline
+            ):
                 raise CallFailed(failures)
             await asyncio.sleep(wait)
             pause = min(2 * pause, _MAX_BACKOFF_S)
 
-    async def _attempt(
+    async def _send_once(
         self, call: StoreRpc[ResponseT], key: bytes, region: RegionRoute, seconds: float
     ) -> ResponseT | Failure:
         peer_id, store_id, role = region.leader
@@ -299,7 +303,7 @@ class RegionClient:
         earliest_abandon_time = asyncio.get_running_loop().time() + (_MIN_WRITE_WAIT_S if call.write else 0.0)
         try:
             response = await self._await_response(
-                _Attempt(stub(message, timeout=max(0.001, seconds)), key, store_id, earliest_abandon_time)
+                _RpcAttempt(stub(message, timeout=max(0.001, seconds)), key, store_id, earliest_abandon_time)
             )
         except grpc.aio.AioRpcError as error:
             self._evict_region(key)
@@ -315,7 +319,7 @@ class RegionClient:
         parsed: ResponseT = response
         return parsed
 
-    async def _await_response(self, attempt: _Attempt) -> Any:
+    async def _await_response(self, attempt: _RpcAttempt) -> Any:
         """Await an attempt's response. Return ``None`` if the attempt was abandoned because the leader changed."""
         timer = asyncio.get_running_loop().call_later(_OVERDUE_AFTER_S, self._mark_overdue, attempt)
         try:
@@ -329,7 +333,7 @@ class RegionClient:
             timer.cancel()
             self._overdue_attempts.discard(attempt)
 
-    def _mark_overdue(self, attempt: _Attempt) -> None:
+    def _mark_overdue(self, attempt: _RpcAttempt) -> None:
         self._overdue_attempts.add(attempt)
         if self._leader_poll_task is None or self._leader_poll_task.done():
             self._leader_poll_task = asyncio.create_task(self._find_new_leaders())
@@ -379,21 +383,21 @@ class RegionClient:
                 yield start, part_end
                 start = part_end
 
-    async def _locate(self, key: bytes) -> RegionRoute | None:
+    async def _locate_region(self, key: bytes) -> RegionRoute | None:
         """Return the Region of a key, or ``None`` if the Region has no known leader.
 
         Only one PD query runs at a time. Other calls wait for it, because they often need the same Region.
         """
         while (region := self._cached_region(key)) is None:
             is_first = self._lookup is None
-            lookup = self._lookup or self._begin_lookup(key)
+            lookup = self._lookup or self._start_region_lookup(key)
             await asyncio.wait([lookup])
             found = lookup.result()  # raises the error of PD's client for every waiting call
             if is_first:
                 return found  # another call may have removed it from the cache by now
         return region
 
-    def _begin_lookup(self, key: bytes) -> asyncio.Task[RegionRoute | None]:
+    def _start_region_lookup(self, key: bytes) -> asyncio.Task[RegionRoute | None]:
         def ended(task: asyncio.Task[RegionRoute | None]) -> None:
             self._lookup = None
             if not task.cancelled():

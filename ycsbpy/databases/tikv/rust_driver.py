@@ -46,9 +46,9 @@ from tikv_client.asynchronous import RawClient, TransactionClient
 
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.errors import (
-    LOCK_LOST,
-    LOST_ATTEMPT,
-    UNREACHABLE_PD,
+    LOCK_LOST_FAILURE,
+    LOST_RESPONSE_FAILURE,
+    PD_UNREACHABLE_FAILURE,
     WRITE_CONFLICT,
     ApplyGuarantee,
     Failure,
@@ -91,13 +91,13 @@ _ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failu
             r"\blocked: Some\(|^Failed to resolve lock",
             lambda match: Failure("locked", ApplyGuarantee.NOT_APPLIED, match.string),
         ),
-        (r"\bPessimisticLockNotFound\b", lambda _: LOCK_LOST),
+        (r"\bPessimisticLockNotFound\b", lambda _: LOCK_LOST_FAILURE),
         (
             r'\b(retryable|abort): "[^"]|\btxn_lock_not_found: Some\(',
             lambda match: Failure("txn_aborted", ApplyGuarantee.NOT_APPLIED, match.string),
         ),
-        (r"is undetermined$", lambda match: Failure("undetermined_result", ApplyGuarantee.NOTHING, match.string)),
-        (r"^Region error: (?P<error>.*)", lambda match: _region_error(match["error"])),
+        (r"is undetermined$", lambda match: Failure("undetermined_result", ApplyGuarantee.MAYBE_APPLIED, match.string)),
+        (r"^Region error: (?P<error>.*)", lambda match: _parse_region_error(match["error"])),
         (r'KvError \{ message: "(?P<text>.*)" \}', lambda match: classify_store_error(match["text"])),
         (r"^Kv error\. (?P<text>.*)", lambda match: classify_store_error(match["text"])),
         (
@@ -105,7 +105,7 @@ _ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failu
             lambda match: classify_grpc_status(match["status"], match["text"]),
         ),
         (r"^gRPC error: ", lambda _: Failure("store_unreachable", ApplyGuarantee.NOT_APPLIED)),  # only when connecting
-        (r"PD cluster failed to respond|failed to connect to \[", lambda _: UNREACHABLE_PD),
+        (r"PD cluster failed to respond|failed to connect to \[", lambda _: PD_UNREACHABLE_FAILURE),
         (r"not bootstrapped", lambda _: Failure("not_bootstrapped", ApplyGuarantee.NOT_APPLIED)),
         (r"/src/pd/\w+\.rs:\d+\]: (?P<text>.*)",
          lambda match: Failure("pd_error", ApplyGuarantee.NOT_APPLIED, match["text"])),
@@ -115,7 +115,7 @@ _ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failu
 )  # fmt: skip
 """Patterns for classifying tikv-client's error messages. After an unlisted error, a write may have been applied."""
 
-_NOT_COMMITTED_ERRORS = frozenset({WRITE_CONFLICT, LOCK_LOST.name, "locked", "txn_aborted"})
+_NOT_COMMITTED_ERRORS = frozenset({WRITE_CONFLICT, LOCK_LOST_FAILURE.name, "locked", "txn_aborted"})
 """Errors which prove that a transaction was not committed, even if earlier responses were lost."""
 
 
@@ -212,7 +212,7 @@ class TikvClientDriver(TikvDriver):
         except Exception as error:  # noqa: BLE001  the client raises nothing more special
             failure = self.failure(error)
             is_proof = failure.name in proofs or self._clock.now_ns() - started < _FIRST_BACKOFF_NS
-            raise CallFailed([failure] if is_proof else [LOST_ATTEMPT, failure]) from None
+            raise CallFailed([failure] if is_proof else [LOST_RESPONSE_FAILURE, failure]) from None
 
     async def scan_again(
         self, client: Any, start: bytes, end: bytes, count: int, deadline: float, *, keys_only: bool
@@ -236,10 +236,10 @@ class TikvClientDriver(TikvDriver):
         if type(error) is Exception:
             return text_failure(str(error))
         if isinstance(error, TimeoutError):
-            return Failure("timeout", ApplyGuarantee.NOTHING)
+            return Failure("timeout", ApplyGuarantee.MAYBE_APPLIED)
         if isinstance(error, CallFailed):
             return error.failures[-1]
-        return Failure(snake_case(type(error).__name__), ApplyGuarantee.NOTHING, str(error))
+        return Failure(snake_case(type(error).__name__), ApplyGuarantee.MAYBE_APPLIED, str(error))
 
 
 def _unsupported_error(what: str) -> NotSupportedError:
@@ -253,7 +253,7 @@ async def _scan(source: Any, start: bytes, end: bytes, count: int, *, keys_only:
 
 
 class _RawClientAdapter:
-    """Adapts tikv-client's raw API to the ``RawLibrary`` protocol."""
+    """Adapts tikv-client's raw API to the ``RawClientLibrary`` protocol."""
 
     def __init__(self, driver: TikvClientDriver) -> None:
         self._driver = driver
@@ -404,10 +404,10 @@ def text_failure(text: str) -> Failure:
     for pattern, make in _ERROR_PATTERNS:
         if match := pattern.search(text):
             return make(match)
-    return Failure("error", ApplyGuarantee.NOTHING, text)
+    return Failure("error", ApplyGuarantee.MAYBE_APPLIED, text)
 
 
-def _region_error(text: str) -> Failure:
+def _parse_region_error(text: str) -> Failure:
     """Parse Rust's debug output of an ``errorpb.Error`` into a ``Failure``. If tikv-client does not know the kind of
     error, the output contains only the message."""
     message = _QUOTED_STRING_PATTERN.search(text)

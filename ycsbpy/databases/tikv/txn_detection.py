@@ -36,31 +36,31 @@ __all__ = ["TxnDataEvidence", "detect_txn_data"]
 
 _SEARCH_BUDGET_S = 0.7
 _FIRST_PAGE_REGIONS, _REGIONS_PER_PAGE, _MAX_PREFIX_JUMPS = 1024, 8, 24
-_PREFIX_LENGTHS = (1, 8)
+_SAMPLING_PREFIX_LENGTHS = (1, 8)
 """The key prefix lengths for sampling a large cluster's Regions, one pass per length. A pass jumps from each distinct
 prefix to the next, skipping the Regions in between."""
 _MAX_OPTIONAL_SCANS, _MAX_CONCURRENT_SCANS = 128, 16
 _MIN_REGIONS_SCANNED = 8
 """The number of Regions that are always checked for transactional data, even if a busy machine has already used up the
 search's time limit."""
-_KEYSPACE_BYTES = 4
+_KEYSPACE_PREFIX_BYTES = 4
 _TIMESTAMP_BYTES = 8
 _METADATA_RANGE = (memcomparable(f"{METADATA_TABLE}:".encode()), memcomparable(f"{METADATA_TABLE};".encode()))
 _TIDB_KEY_PATTERN = re.compile(rb"m.{8}[\xf7-\xff]|t[\x7f\x80]", re.DOTALL)
 """Matches the start of TiDB's table keys and encoded metadata keys, such as ``mDB:1``."""
 _TABLE_KEY_PATTERN = re.compile(rb"[^\0-\x1f:]+:")
 
-Bounds = tuple[bytes, bytes]
+RegionBounds = tuple[bytes, bytes]
 
 
 class TxnDataEvidence(NamedTuple):
     """The result of a search for transactional data.
 
-    ``found`` describes the first evidence. ``unknown`` is the reason why a candidate Region could not be checked.
+    ``description`` describes the first evidence. ``inconclusive_reason`` is the reason why a candidate Region could not be checked.
     """
 
-    found: str = ""
-    unknown: str = ""
+    description: str = ""
+    inconclusive_reason: str = ""
 
 
 async def detect_txn_data(
@@ -87,22 +87,22 @@ async def detect_txn_data(
         to_scan = [
             region for index, region in enumerate(regions) if index < _MAX_OPTIONAL_SCANS or _may_hold_txn_data(region)
         ]
-        evidence = await _scan_all(calls, to_scan, began + _SEARCH_BUDGET_S, began + seconds)
+        evidence = await _scan_regions_for_mvcc_keys(calls, to_scan, began + _SEARCH_BUDGET_S, began + seconds)
         with suppress(UnimplementedError):
             if (
                 check_gc_safe_point
-                and not evidence.found
+                and not evidence.description
                 and (safe_point := await asyncio.to_thread(directory.gc_safe_point))
             ):
                 return TxnDataEvidence(f"its GC safe point is {safe_point}")
     except ClusterError as error:
-        return TxnDataEvidence(unknown=str(error))
+        return TxnDataEvidence(inconclusive_reason=str(error))
     finally:
         await calls.close()
     return evidence
 
 
-def _sample_regions(directory: PdDirectory, table_key: bytes) -> list[Bounds]:
+def _sample_regions(directory: PdDirectory, table_key: bytes) -> list[RegionBounds]:
     """Return the bounds of the Regions to search: all Regions of a small cluster, or a sample of a large one."""
     first = directory.bounds(b"", _FIRST_PAGE_REGIONS)
     if not (first_end := _next_page_start(first)):
@@ -110,7 +110,7 @@ def _sample_regions(directory: PdDirectory, table_key: bytes) -> list[Bounds]:
     regions = dict(first)
     for key in (table_key, b"m", b"t", b"x", b"\xff" * 16):  # TiDB has its keys below m and t
         regions.update(directory.bounds(key, _REGIONS_PER_PAGE))
-    for length in _PREFIX_LENGTHS:
+    for length in _SAMPLING_PREFIX_LENGTHS:
         end = first_end
         for _ in range(_MAX_PREFIX_JUMPS):
             page = directory.bounds(end[:length] + b"\xff" * 16, _REGIONS_PER_PAGE)
@@ -120,7 +120,7 @@ def _sample_regions(directory: PdDirectory, table_key: bytes) -> list[Bounds]:
     return sorted(regions.items())
 
 
-def _next_page_start(page: list[Bounds]) -> bytes:
+def _next_page_start(page: list[RegionBounds]) -> bytes:
     """Return the start key of the next page of Regions, or an empty key after the last page."""
     if not page:
         return b""
@@ -128,7 +128,7 @@ def _next_page_start(page: list[Bounds]) -> bytes:
     return end
 
 
-def _scan_priority(region: Bounds) -> tuple[bool, int]:
+def _scan_priority(region: RegionBounds) -> tuple[bool, int]:
     """Return the sort key that orders Regions for the search for transactional data.
 
     Regions whose boundaries allow such data come first. Within each group, wider key ranges come first.
@@ -136,12 +136,12 @@ def _scan_priority(region: Bounds) -> tuple[bool, int]:
     return not _may_hold_txn_data(region), len(commonprefix(region))  # noqa: RUF071  these are no paths
 
 
-async def _scan_all(
-    calls: RegionClient, regions: list[Bounds], soft_deadline: float, hard_deadline: float
+async def _scan_regions_for_mvcc_keys(
+    calls: RegionClient, regions: list[RegionBounds], soft_deadline: float, hard_deadline: float
 ) -> TxnDataEvidence:
     loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_MAX_CONCURRENT_SCANS)
 
-    async def scan(index: int, region: Bounds) -> TxnDataEvidence:
+    async def scan(index: int, region: RegionBounds) -> TxnDataEvidence:
         async with slots:
             deadline = hard_deadline if _may_hold_txn_data(region) else soft_deadline
             if index < _MIN_REGIONS_SCANNED:
@@ -155,22 +155,22 @@ async def _scan_all(
                 unknown = "not all Regions were read in time"
             except CallFailed as error:
                 unknown = f"a Region cannot be read ({error.failures[0].name})"
-        return TxnDataEvidence(unknown=unknown) if _may_hold_txn_data(region) else TxnDataEvidence()
+        return TxnDataEvidence(inconclusive_reason=unknown) if _may_hold_txn_data(region) else TxnDataEvidence()
 
     scans, unknown = [asyncio.create_task(scan(*each)) for each in enumerate(regions)], ""
     try:
         for done in asyncio.as_completed(scans):
-            if (evidence := await done).found:
+            if (evidence := await done).description:
                 return evidence
-            unknown = unknown or evidence.unknown
-        return TxnDataEvidence(unknown=unknown)
+            unknown = unknown or evidence.inconclusive_reason
+        return TxnDataEvidence(inconclusive_reason=unknown)
     finally:
         for task in scans:
             task.cancel()
         await asyncio.gather(*scans, return_exceptions=True)
 
 
-async def _first_mvcc_key(calls: RegionClient, region: Bounds, deadline: float) -> bytes | None:
+async def _first_mvcc_key(calls: RegionClient, region: RegionBounds, deadline: float) -> bytes | None:
     """Return the first MVCC key in a Region, skipping ycsbpy's own metadata."""
     (start, end), (metadata_start, metadata_end) = region, _METADATA_RANGE
     key = await _first_write_cf_key(calls, start, deadline)
@@ -201,7 +201,7 @@ def _decode_key(key: bytes) -> bytes | None:
         return None
 
 
-def _may_hold_txn_data(region: Bounds) -> bool:
+def _may_hold_txn_data(region: RegionBounds) -> bool:
     """Return whether a Region could contain transactional data, judging by its boundary keys.
 
     Transactional keys are in memcomparable encoding. So either both boundaries must be valid in that encoding (or
@@ -230,7 +230,7 @@ def _is_txn_key_boundary(bound: bytes) -> bool:
     key = _decode_key(bound)
     if not key or key in (b"s\0\0\0", b"y\0\0\0"):  # the ends of the last keyspace
         return False
-    return len(key) != _KEYSPACE_BYTES or key[:1] not in (b"x", b"r")
+    return len(key) != _KEYSPACE_PREFIX_BYTES or key[:1] not in (b"x", b"r")
 
 
 def _key_for_message(key: bytes) -> str:

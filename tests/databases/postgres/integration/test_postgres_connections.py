@@ -186,7 +186,7 @@ def test_hosts_of_the_wrong_role_take_no_turn():
 
     async def log_in(attempt):
         if attempt.server.host == "primary":
-            raise WrongRoleError(attempt.role)
+            raise WrongRoleError(attempt.target_session_attrs)
         return attempt.server.host
 
     async def connect_six():

@@ -91,7 +91,7 @@ def test_a_reply_that_confirms_no_write_is_no_success(server, datatype, reply):
 
 @on(Redis)
 def test_the_copies_of_an_imitated_memorydb_are_unknown(server, table, monkeypatch):
-    fields = counters.info_fields
-    monkeypatch.setattr(counters, "info_fields", lambda answer: fields(answer) | {"os": "Amazon MemoryDB"})
+    fields = counters.parse_info_reply
+    monkeypatch.setattr(counters, "parse_info_reply", lambda answer: fields(answer) | {"os": "Amazon MemoryDB"})
     setup = updates(server, table).diagnosis.setup
     assert (setup.syncs, setup.copies) == (None, 0)

@@ -60,7 +60,7 @@ def test_a_reply_in_an_open_transaction_is_no_success(server, table):
     with session_on(server, table) as session:
         session.insert(table, b"first", {})
         (connection,) = session.driver._pool._idle
-        session.finish(connection.command("BEGIN"))
+        session.finish(connection.execute_unprepared("BEGIN"))
         result = session.insert(table, b"second", {})
         assert (result.outcome, result.error) == (Outcome.UNKNOWN, "not_committed")
         assert session.insert(table, b"third", {}).outcome is Outcome.OK

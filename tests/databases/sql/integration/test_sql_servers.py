@@ -163,7 +163,9 @@ def test_workers_load_after_one_drop(server, table):
 def test_notes_are_written_while_the_statistics_wait_for_a_lock(server, table):
     async def meanwhile(driver):
         holder, catalog = await driver.dialect.connect_with_timeout(), driver.catalog()
-        await holder.command(f"BEGIN; LOCK {table}" if server.database == "pg" else f"LOCK TABLES {table} WRITE")
+        await holder.execute_unprepared(
+            f"BEGIN; LOCK {table}" if server.database == "pg" else f"LOCK TABLES {table} WRITE"
+        )
         analysis = asyncio.ensure_future(catalog.analyze(table))
         await asyncio.sleep(0)
         await catalog.write_note(table, "alive", "yes")

@@ -159,7 +159,7 @@ def test_the_items_of_after_load_are_in_the_server_at_the_same_time(app):
 @on_both
 @pytest.mark.parametrize("was_compacted", [True, False])
 def test_a_long_log_becomes_a_few_ranges_and_keeps_its_gaps(app, monkeypatch, was_compacted):
-    monkeypatch.setattr(batch_log, "_PAGE_ROWS", 50)
+    monkeypatch.setattr(batch_log, "_LOG_ROWS_PER_QUERY", 50)
     monkeypatch.setattr(batch_log, "_MIN_ROWS_TO_COMPACT", 1 if was_compacted else 1000)
     monkeypatch.setattr(scenario_load, "_BATCHES_PER_LOG_COMPACTION", 20)
     scenario = shop(300, 2, dict.fromkeys([70, 140], disconnect(app)))

@@ -202,7 +202,7 @@ def test_a_pd_of_another_cluster_is_not_followed() -> None:
 def test_a_member_that_does_not_answer_costs_its_time_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """The member that answered last is asked first when PD's leader is looked up again."""
     asked: list[str] = []
-    call = PdClient._unary
+    call = PdClient._call_unary_rpc
 
     def seen(self: PdClient, calls: PdCallGroup, address: str, path: str, request: Any, answer: Any, *_: Any) -> Any:
         if path.endswith("/GetMembers"):
@@ -223,5 +223,5 @@ def test_a_member_that_does_not_answer_costs_its_time_once(monkeypatch: pytest.M
                     directory.close()
                 assert asked == [dead, cluster.pd, cluster.pd]
 
-    monkeypatch.setattr(PdClient, "_unary", seen)
+    monkeypatch.setattr(PdClient, "_call_unary_rpc", seen)
     run(test())

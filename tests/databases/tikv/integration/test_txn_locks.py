@@ -157,7 +157,7 @@ def test_a_pessimistic_lock_without_an_answer_writes_nothing_and_frees_the_other
 
     async def lock_first(held: PessimisticLocks, key: bytes) -> bytes | None:
         if key != memcomparable(keys[0]):
-            raise CallFailed([Failure("timeout", ApplyGuarantee.NOTHING)])
+            raise CallFailed([Failure("timeout", ApplyGuarantee.MAYBE_APPLIED)])
         return await lock_one(held, key)
 
     async def test() -> None:
@@ -223,7 +223,7 @@ def test_a_client_that_died_after_it_had_committed_the_primary_key(cluster: Mini
 
 def lose(monkeypatch: pytest.MonkeyPatch, method: str, *, arrives: bool) -> None:
     """Lose the first request of a method, or its answer."""
-    attempt: Callable[..., Any] = RegionClient._attempt
+    attempt: Callable[..., Any] = RegionClient._send_once
     left = [method]
 
     async def lossy(self: RegionClient, call: StoreRpc[Any], *arguments: Any) -> Any:
@@ -233,9 +233,9 @@ def lose(monkeypatch: pytest.MonkeyPatch, method: str, *, arrives: bool) -> None
         if arrives:
             assert not isinstance(await attempt(self, call, *arguments), Failure)
         call.write = True  # do not send it again
-        return Failure("connection_lost", ApplyGuarantee.NOTHING)
+        return Failure("connection_lost", ApplyGuarantee.MAYBE_APPLIED)
 
-    monkeypatch.setattr(RegionClient, "_attempt", lossy)
+    monkeypatch.setattr(RegionClient, "_send_once", lossy)
 
 
 @pytest.mark.parametrize("arrives", [False, True])

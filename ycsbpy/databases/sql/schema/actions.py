@@ -38,8 +38,8 @@ class ActionKind(Enum):
 class ObjectAction(NamedTuple):
     """The effect of a statement on one database object."""
 
-    verb: ActionKind
-    family: str
+    action_kind: ActionKind
+    object_family: str
     """The group of object kinds that share a namespace, such as ``table`` for tables and views."""
     name: str
     """The object's name. It is empty if the name is not an identifier, as for an operator; the action then matches
@@ -93,7 +93,7 @@ def unquoted(token: str) -> str:
 def parse_actions(tokens: Sequence[str], *, is_mysql: bool) -> list[ObjectAction]:
     """Return a tokenised statement's effects on database objects. The list is empty if the statement only reads, or
     only calls other code."""
-    return list(_ActionParser(tokens, is_mysql=is_mysql).actions())
+    return list(_ActionParser(tokens, is_mysql=is_mysql).parse_actions())
 
 
 class _ActionParser:
@@ -106,8 +106,8 @@ class _ActionParser:
         self._position = 0
         self._cascades = not is_mysql and self._words[-1:] == ["cascade"]
 
-    def actions(self) -> Iterator[ObjectAction]:
-        if self._skip("set", "statement"):  # MariaDB's settings for one statement
+    def parse_actions(self) -> Iterator[ObjectAction]:
+        if self._skip_if_next("set", "statement"):  # MariaDB's settings for one statement
             self._skip_past("for")
         self._skip_tidb_prefix()
         verb = self._next_word()
@@ -120,7 +120,7 @@ class _ActionParser:
         if verb in readers:
             yield from readers[verb]()
         elif verb == "truncate":
-            self._skip("table")
+            self._skip_if_next("table")
             yield from self._parse_target_list(ActionKind.EMPTIES, "table")
         elif verb == "use":
             yield self._parse_target(ActionKind.USES_DATABASE, "schema")
@@ -129,7 +129,7 @@ class _ActionParser:
                 yield from self._parse_delete()
         elif verb == "delete":
             yield from self._parse_delete()
-        elif verb in ("insert", "replace", "update", "merge") or self._begins_import(verb):
+        elif verb in ("insert", "replace", "update", "merge") or self._skip_bulk_import_prefix(verb):
             self._skip_any(_DML_MODIFIERS)
             yield self._parse_target(
                 ActionKind.DELETES if verb == "merge" and "delete" in self._words else ActionKind.WRITES, "table"
@@ -137,42 +137,46 @@ class _ActionParser:
 
     def _skip_tidb_prefix(self) -> None:
         """Skip TiDB's statement prefixes ``BATCH`` and ``TRACE``, which both execute the statement that follows."""
-        if self._skip("trace") and self._skip("format", "="):
+        if self._skip_if_next("trace") and self._skip_if_next("format", "="):
             self._position += 1
-        if self._skip("batch") and self._skip_past("limit"):
+        if self._skip_if_next("batch") and self._skip_past("limit"):
             self._position += 1
 
-    def _begins_import(self, verb: str) -> bool:
-        return (verb == "load" and self._skip_past("into", "table")) or (verb == "import" and self._skip("into"))
+    def _skip_bulk_import_prefix(self, verb: str) -> bool:
+        return (verb == "load" and self._skip_past("into", "table")) or (
+            verb == "import" and self._skip_if_next("into")
+        )
 
     def _parse_create(self) -> Iterator[ObjectAction]:
-        verb = ActionKind.REPLACES if self._skip("or", "replace") else ActionKind.CREATES
+        verb = ActionKind.REPLACES if self._skip_if_next("or", "replace") else ActionKind.CREATES
         if family := self._parse_object_family():
-            self._skip("concurrently")
-            verb = ActionKind.MAY_CREATE if self._skip("if", "not", "exists") else verb
-            self._skip("authorization")
+            self._skip_if_next("concurrently")
+            verb = ActionKind.MAY_CREATE if self._skip_if_next("if", "not", "exists") else verb
+            self._skip_if_next("authorization")
             yield self._parse_target(verb, family)
 
     def _parse_drop(self) -> Iterator[ObjectAction]:
         if family := self._parse_object_family():
-            self._skip("concurrently")
-            self._skip("if", "exists")
+            self._skip_if_next("concurrently")
+            self._skip_if_next("if", "exists")
             yield from self._parse_target_list(ActionKind.DROPS, family)
 
     def _parse_alter(self) -> Iterator[ObjectAction]:
         family = self._parse_object_family()
         if not family or (family == "schema" and self._skip_any(_DATABASE_OPTION_KEYWORDS)):  # the current database
             return
-        self._skip("if", "exists")
+        self._skip_if_next("if", "exists")
         action = self._parse_target(ActionKind.WRITES, family)
-        outside = set(_outside_parentheses(self._words[self._position :]))
+        outside = set(_words_outside_parentheses(self._words[self._position :]))
         takes_away = _DESTRUCTIVE_ALTER_KEYWORDS & outside or _TIDB_ROW_DELETING_CLAUSES.intersection(
             pairwise(self._words[self._position :])
         )
-        yield action._replace(verb=ActionKind.ALTERS) if takes_away else action
-        if self._skip("set", "schema"):
-            yield action._replace(verb=ActionKind.RENAMES_TO, schema=self._identifier())
-        elif self._skip("rename") and (self._skip("to") or self._skip("as") or "to" not in outside):
+        yield action._replace(action_kind=ActionKind.ALTERS) if takes_away else action
+        if self._skip_if_next("set", "schema"):
+            yield action._replace(action_kind=ActionKind.RENAMES_TO, schema=self._parse_identifier())
+        elif self._skip_if_next("rename") and (
+            self._skip_if_next("to") or self._skip_if_next("as") or "to" not in outside
+        ):
             renamed = self._parse_target(ActionKind.RENAMES_TO, family)
             yield renamed if self._is_mysql else renamed._replace(schema=action.schema, table=action.table)
         elif family == "table" and (self._skip_past("attach", "partition") or self._skip_past("with", "table")):
@@ -180,12 +184,12 @@ class _ActionParser:
 
     def _parse_rename(self) -> Iterator[ObjectAction]:
         if self._parse_object_family() == "table":
-            self._skip("if", "exists")
+            self._skip_if_next("if", "exists")
             while self._position < len(self._tokens):
                 yield self._parse_target(ActionKind.ALTERS, "table")
                 self._skip_past("to")
                 yield self._parse_target(ActionKind.RENAMES_TO, "table")
-                self._skip(",")
+                self._skip_if_next(",")
 
     def _parse_delete(self) -> Iterator[ObjectAction]:
         self._skip_any(_DML_MODIFIERS)
@@ -202,12 +206,12 @@ class _ActionParser:
         while (word := self._next_word()) in _DDL_MODIFIERS or word in ("=", "@", "(", ")"):
             is_temporary |= word in ("temp", "temporary")
             self._position += word in ("=", "@")
-            while self._skip("."):  # in the host of a definer
+            while self._skip_if_next("."):  # in the host of a definer
                 self._position += 1
         if is_temporary or word in _IGNORED_OBJECT_KINDS:
             return ""
         if word in _TWO_WORD_OBJECT_KINDS:
-            self._skip(_TWO_WORD_OBJECT_KINDS[word])
+            self._skip_if_next(_TWO_WORD_OBJECT_KINDS[word])
         return "schema" if self._is_mysql and word == "database" else object_family(word)
 
     def _parse_target_list(self, verb: ActionKind, family: str) -> Iterator[ObjectAction]:
@@ -222,32 +226,32 @@ class _ActionParser:
         """Parse an object's name, and its parent table if any, into an action."""
         if family in _UNNAMED_OBJECT_TYPES:
             return ObjectAction(verb, family, "", cascades=self._cascades)
-        schema, name, table = *self._qualified_name(), ""
+        schema, name, table = *self._parse_qualified_name(), ""
         if family in _TABLE_CHILD_OBJECT_TYPES:
             self._position -= name == "on"  # an index without a name
             name = "" if name == "on" else name
             if self._skip_past(
                 "to" if family == "rule" and verb in (ActionKind.CREATES, ActionKind.REPLACES) else "on"
             ):
-                schema_of_table, table = self._qualified_name()
+                schema_of_table, table = self._parse_qualified_name()
                 schema = schema_of_table or schema
         return ObjectAction(verb, family, name, schema, table, self._cascades)
 
-    def _qualified_name(self) -> tuple[str, str]:
-        if not self._is_mysql and self._skip("only"):
-            self._skip("(")
-        schema, name = "", self._identifier()
-        while self._skip(".") and not self._skip("*"):
-            schema, name = name, self._identifier()
+    def _parse_qualified_name(self) -> tuple[str, str]:
+        if not self._is_mysql and self._skip_if_next("only"):
+            self._skip_if_next("(")
+        schema, name = "", self._parse_identifier()
+        while self._skip_if_next(".") and not self._skip_if_next("*"):
+            schema, name = name, self._parse_identifier()
         return schema, name
 
-    def _identifier(self) -> str:
+    def _parse_identifier(self) -> str:
         """Parse the next identifier, and return it unquoted and in the case in which the server stores it.
 
         Identifiers with Unicode escapes (``U&"…"``) are not decoded. They give an empty string, which callers treat as
         matching any name.
         """
-        if self._skip("u", "&"):
+        if self._skip_if_next("u", "&"):
             self._position += 1
             return ""
         token = self._tokens[self._position] if self._position < len(self._tokens) else ";"
@@ -261,7 +265,7 @@ class _ActionParser:
         self._position += 1
         return self._words[self._position - 1] if self._position <= len(self._words) else ""
 
-    def _skip(self, *words: str) -> bool:
+    def _skip_if_next(self, *words: str) -> bool:
         """Consume these words if they come next, and return whether they did."""
         are_next = tuple(self._words[self._position : self._position + len(words)]) == words
         self._position += len(words) if are_next else 0
@@ -282,7 +286,7 @@ class _ActionParser:
         return False
 
 
-def _outside_parentheses(words: Sequence[str]) -> Iterator[str]:
+def _words_outside_parentheses(words: Sequence[str]) -> Iterator[str]:
     depth = 0
     for word in words:
         depth += (word == "(") - (word == ")")

@@ -13,7 +13,7 @@ from contextlib import asynccontextmanager
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.sql.dialect import NO_TABLE
+from ycsbpy.databases.sql.dialect import NO_TABLE_ERROR
 from ycsbpy.drivers.scenario_tables import LoadLog
 from ycsbpy.ops import Result
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 __all__ = ["BatchLog"]
 
-_PAGE_ROWS = 2000
+_LOG_ROWS_PER_QUERY = 2000
 _MIN_ROWS_TO_COMPACT = 64
 """The threshold for compacting the log of loaded batches: rows are merged only if that removes at least this many."""
 _REPEATABLE_READ_SQL = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
@@ -47,7 +47,7 @@ class BatchLog(NamedTuple):
 
     async def read(self) -> LoadLog:
         entries = await self._read_page()
-        if len(entries) == _PAGE_ROWS:
+        if len(entries) == _LOG_ROWS_PER_QUERY:
             entries = await self.catalog.run_long_task(self._read_all_pages)
         insert = f"INSERT INTO {self.metadata_table} (about, name, note) VALUES ($1, $2, $3)"
         update = f"UPDATE {self.metadata_table} SET note = $3 WHERE about = $1 AND name = $2"
@@ -69,7 +69,7 @@ class BatchLog(NamedTuple):
             entries = list(filter(None, page))
             if len(entries) - len(_merge_ranges(entries)) >= _MIN_ROWS_TO_COMPACT:
                 await self.catalog.run_long_task(partial(self._merge_rows, entries))
-            if len(page) < _PAGE_ROWS:
+            if len(page) < _LOG_ROWS_PER_QUERY:
                 return
             after = str(page[-1].start)
 
@@ -80,13 +80,15 @@ class BatchLog(NamedTuple):
             )
 
     async def _read_page(self, after: str = "") -> list[range]:
-        page = await self.catalog.run_admin(partial(self._query_page, after=after), NO_TABLE)
+        page = await self.catalog.run_admin_call(partial(self._query_page, after=after), NO_TABLE_ERROR)
         return [] if isinstance(page, Result) else page
 
     async def _query_page(self, connection: SqlConnection, after: str) -> list[range]:
         where = f"about = {self.dialect.placeholder(1)} AND name > {self.dialect.placeholder(2)}"
-        sql = f"SELECT name, note FROM {self.metadata_table} WHERE {where} ORDER BY name LIMIT {_PAGE_ROWS}"
-        return [range(int(first), int(end)) for first, end in await connection.rows(sql, [self.metadata_key, after])]
+        sql = f"SELECT name, note FROM {self.metadata_table} WHERE {where} ORDER BY name LIMIT {_LOG_ROWS_PER_QUERY}"
+        return [
+            range(int(first), int(end)) for first, end in await connection.fetch_rows(sql, [self.metadata_key, after])
+        ]
 
     async def _read_all_pages(self, connection: SqlConnection) -> list[range]:
         """Read the whole log page by page, merging the record ranges to limit memory use.
@@ -105,19 +107,21 @@ class BatchLog(NamedTuple):
         """Replace the log rows for the record ranges in ``entries`` by rows for their union. Do nothing if a row has
         changed meanwhile, through another process's compaction or a failover."""
         names = [str(entry.start) for entry in entries]
-        names += names[-1:] * (_PAGE_ROWS - len(names))  # so that the server prepares each statement only once
+        names += names[-1:] * (_LOG_ROWS_PER_QUERY - len(names))  # so that the server prepares each statement only once
         chosen = (
             f"FROM {self.metadata_table} WHERE about = '{self.metadata_key}' AND "
-            f"name IN ({self.dialect.placeholders(_PAGE_ROWS)})"
+            f"name IN ({self.dialect.placeholders(_LOG_ROWS_PER_QUERY)})"
         )
         rows = ", ".join(
             f"('{self.metadata_key}', '{entry.start}', '{entry.stop}')" for entry in _merge_ranges(entries)
         )
         async with self._transaction(connection):
-            locked = await connection.rows(f"SELECT name, note {chosen} FOR UPDATE", names)
+            locked = await connection.fetch_rows(f"SELECT name, note {chosen} FOR UPDATE", names)
             if {range(int(first), int(end)) for first, end in locked} == set(entries):
                 await connection.execute_write(f"DELETE {chosen}", names)
-                await connection.command(f"INSERT INTO {self.metadata_table} (about, name, note) VALUES {rows}")
+                await connection.execute_unprepared(
+                    f"INSERT INTO {self.metadata_table} (about, name, note) VALUES {rows}"
+                )
 
     @asynccontextmanager
     async def _transaction(self, connection: SqlConnection) -> AsyncIterator[None]:
@@ -125,13 +129,13 @@ class BatchLog(NamedTuple):
         which rolls back."""
         try:
             if self.dialect.syntax.is_mysql:
-                await connection.command(_REPEATABLE_READ_SQL)
+                await connection.execute_unprepared(_REPEATABLE_READ_SQL)
                 await connection.begin()
             else:
                 await connection.begin()
-                await connection.command(_REPEATABLE_READ_SQL)
+                await connection.execute_unprepared(_REPEATABLE_READ_SQL)
             yield
-            await connection.end("COMMIT")
+            await connection.end_transaction("COMMIT")
         except BaseException:
             connection.abort()
             raise

@@ -10,7 +10,7 @@ from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.dialect import NO_TABLE
+from ycsbpy.databases.sql.dialect import NO_TABLE_ERROR
 from ycsbpy.databases.sql.schema.actions import object_family
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Result
@@ -76,7 +76,7 @@ class SchemaObjects(ABC):
     async def session_state(self) -> SessionState: ...
 
     @abstractmethod
-    async def tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
+    async def fetch_tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
         """Return the existing tables among ``names``. Raises ``UsageError`` for an invalid table name."""
 
     @abstractmethod
@@ -102,9 +102,9 @@ class SchemaObjects(ABC):
         """Return whether the object name in a statement (``action``) may refer to the existing object ``found``.
         ``path`` is the schema search path, if known."""
         is_same = self.is_same_name
-        if action.name and not is_same(action.family, action.name, found.name):
+        if action.name and not is_same(action.object_family, action.name, found.name):
             return False
-        if object_family(found.kind) != action.family or (
+        if object_family(found.kind) != action.object_family or (
             action.table and not is_same("table", action.table, found.table)
         ):
             return False
@@ -138,7 +138,7 @@ class SchemaObjects(ABC):
         keys = set(map(object_key, objects))
         return {object_key(each): each for each in found if object_key(each) in keys}
 
-    async def matching_identities(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
+    async def keys_with_same_identity(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         """Return the keys of the objects that have not been dropped and recreated. ``recorded`` has each object's
         earlier identity, such as its OID, and ``present`` the current one."""
         return [key for key, identity in present.items() if recorded.get(key) == identity]
@@ -147,7 +147,7 @@ class SchemaObjects(ABC):
         """Return the recorded objects that still exist and have not been replaced."""
         present = await self.refetch(recorded)
         then = {object_key(each): each.identity for each in recorded}
-        same = set(await self.matching_identities(then, {key: each.identity for key, each in present.items()}))
+        same = set(await self.keys_with_same_identity(then, {key: each.identity for key, each in present.items()}))
         return [present[key] for key in then if key in same]
 
     async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:
@@ -167,15 +167,17 @@ class SchemaObjects(ABC):
         ``all_or_nothing``, the drop is atomic if the server supports that.
         """
 
-    async def rows(self, sql: str, *values: object) -> list[list[str]]:
+    async def fetch_text_rows(self, sql: str, *values: object) -> list[list[str]]:
         """Run a query, and return its rows as strings. A missing table gives no rows."""
-        rows = await self._catalog.run_admin(lambda connection: connection.rows(sql, values), NO_TABLE)
-        return [] if isinstance(rows, Result) else _as_texts(rows)
+        rows = await self._catalog.run_admin_call(lambda connection: connection.fetch_rows(sql, values), NO_TABLE_ERROR)
+        return [] if isinstance(rows, Result) else _rows_as_strings(rows)
 
-    async def optional_rows(self, topic: str, sql: str, *values: object) -> list[list[str]] | None:
+    async def try_fetch_text_rows(self, topic: str, sql: str, *values: object) -> list[list[str]] | None:
         """Run a query that some servers do not support. Return its rows as strings, or ``None`` if it fails."""
-        rows = await self._catalog.optional_queries.try_query(topic, lambda connection: connection.rows(sql, values))
-        return None if isinstance(rows, Result) else _as_texts(rows)
+        rows = await self._catalog.optional_queries.try_query(
+            topic, lambda connection: connection.fetch_rows(sql, values)
+        )
+        return None if isinstance(rows, Result) else _rows_as_strings(rows)
 
     def quoted_name(self, name: str) -> str:
         """Quote a table name that a scenario declares, for use in SQL. A schema or table name that is already quoted is
@@ -183,7 +185,7 @@ class SchemaObjects(ABC):
         return ".".join(part if part[0] in '"`' else self.dialect.quoted(part) for part in split_table_name(name))
 
 
-def _as_texts(rows: Iterable[Sequence[Any]]) -> list[list[str]]:
+def _rows_as_strings(rows: Iterable[Sequence[Any]]) -> list[list[str]]:
     return [
         [each.decode(errors="replace") if isinstance(each, bytes) else str(each or "") for each in row] for row in rows
     ]

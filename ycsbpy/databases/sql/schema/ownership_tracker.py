@@ -51,11 +51,17 @@ class ObjectReference(NamedTuple):
         action, schema = self.action, self.action.schema
         if not schema and self.search_path is not None and len(self.search_path) == 1:
             schema = self.search_path[0]
-        return DatabaseObject(action.family, schema, action.name, action.name, "", action.table)
+        return DatabaseObject(action.object_family, schema, action.name, action.name, "", action.table)
 
 
-def object_references(statement: AnalyzedStatement, verbs: Iterable[ActionKind] = ActionKind) -> list[ObjectReference]:
-    return [ObjectReference(action, statement.search_path) for action in statement.actions if action.verb in verbs]
+def object_references(
+    statement: AnalyzedStatement, action_kinds: Iterable[ActionKind] = ActionKind
+) -> list[ObjectReference]:
+    return [
+        ObjectReference(action, statement.search_path)
+        for action in statement.actions
+        if action.action_kind in action_kinds
+    ]
 
 
 class OwnershipTracker:
@@ -123,16 +129,16 @@ class OwnershipTracker:
         passed the references to ``fetch_referenced_objects`` before the statement ran, except for a ``CREATE`` that
         certainly succeeded.
         """
-        changed = [self._owner_of_name(each) for each in references if each.action.verb is ActionKind.ALTERS]
+        changed = [self._owner_of_name(each) for each in references if each.action.action_kind is ActionKind.ALTERS]
         for position, reference in enumerate(references):
-            verb, is_table = reference.action.verb, reference.action.family == "table"
+            verb, is_table = reference.action.action_kind, reference.action.object_family == "table"
             if verb is ActionKind.CREATES and is_certain:
                 self._history.append((reference, Owner.CURRENT_HOOK))
             elif verb in (ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.REPLACES):
-                self._history.append((reference, self._tracked_owner(reference) or Owner.CURRENT_HOOK))
+                self._history.append((reference, self._owner_by_metadata_and_history(reference) or Owner.CURRENT_HOOK))
             elif verb is ActionKind.RENAMES_TO:
                 source = references[position - 1]
-                owners = [self._owner_of_name(source), self._tracked_owner(reference)]
+                owners = [self._owner_of_name(source), self._owner_by_metadata_and_history(reference)]
                 if is_certain:
                     self._history.append((source, None))
                 else:
@@ -144,12 +150,12 @@ class OwnershipTracker:
                 self.has_altered_user_table = True
 
     def _owner_of_name(self, reference: ObjectReference) -> Owner | None:
-        return Owner.USER if self.refers_to_user_object(reference) else self._tracked_owner(reference)
+        return Owner.USER if self.refers_to_user_object(reference) else self._owner_by_metadata_and_history(reference)
 
     def refers_to_user_object(self, reference: ObjectReference) -> bool:
         return Owner.USER in self._known_owners(reference)
 
-    def _tracked_owner(self, reference: ObjectReference) -> Owner | None:
+    def _owner_by_metadata_and_history(self, reference: ObjectReference) -> Owner | None:
         """Return the owner of the referenced object according to the scenario's metadata and the statements sent so
         far. Objects that were merely found on the server are ignored."""
         at_start = min(self._known_owners(reference) - {Owner.USER}, default=None)

@@ -42,18 +42,18 @@ key. ``INSERT IGNORE`` does not guarantee such a key."""
 
 class SqlTables(ScenarioTableManager):
     has_non_table_objects = True
-    _objects_class: ClassVar[type[SchemaObjects]]
+    _schema_objects_class: ClassVar[type[SchemaObjects]]
 
     def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
         self._dialect, self._catalog = dialect, catalog
-        self._objects = self._objects_class(dialect, catalog)
-        self._rows = self._objects.rows
+        self._objects = self._schema_objects_class(dialect, catalog)
+        self._rows = self._objects.fetch_text_rows
 
     async def identities(self, names: Sequence[str]) -> dict[str, str]:
-        return {name: table.identity for name, table in (await self._objects.tables(names)).items()}
+        return {name: table.identity for name, table in (await self._objects.fetch_tables(names)).items()}
 
     async def verified_tables(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
-        return await self._objects.matching_identities(recorded, present)
+        return await self._objects.keys_with_same_identity(recorded, present)
 
     def stable_identity(self, identity: str) -> str:
         return self._objects.stable_identity(identity)
@@ -68,7 +68,7 @@ class SqlTables(ScenarioTableManager):
         return (await self._objects.session_state()).database
 
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
-        await self._objects.add_ownership_markers((await self._objects.tables(names)).values())
+        await self._objects.add_ownership_markers((await self._objects.fetch_tables(names)).values())
         return await self.identities(names)
 
     def create_schema_guard(self, permissions: HookPermissions) -> SchemaGuard:
@@ -94,7 +94,7 @@ class SqlTables(ScenarioTableManager):
         if not views:
             return []
         to_drop = [each for each in objects if each.kind not in SHARED_OBJECT_KINDS]
-        to_drop += (await self._objects.tables(names)).values()
+        to_drop += (await self._objects.fetch_tables(names)).values()
         blockers = set(await self._objects.dependents(to_drop))
         for view in views:
             if blockers.difference(await self._objects.dependents([*to_drop, view])):  # the view was a blocker
@@ -118,7 +118,7 @@ class SqlTables(ScenarioTableManager):
 
     async def are_empty(self, names: Sequence[str]) -> bool:
         return await self._have_no_visible_rows(
-            [table.reference for table in (await self._objects.tables(names)).values()]
+            [table.reference for table in (await self._objects.fetch_tables(names)).values()]
         )
 
     async def _have_no_visible_rows(self, tables: Sequence[str]) -> bool:
@@ -136,7 +136,7 @@ class SqlTables(ScenarioTableManager):
         *,
         all_or_nothing: bool,
     ) -> None:
-        if not (to_drop := [*objects, *(await self._objects.tables(names)).values()]):
+        if not (to_drop := [*objects, *(await self._objects.fetch_tables(names)).values()]):
             return
         unshared = [each for each in to_drop if each.kind not in SHARED_OBJECT_KINDS]
         if all_or_nothing and (dependents := await self._objects.dependents(unshared)):
@@ -148,10 +148,10 @@ class SqlTables(ScenarioTableManager):
         await self._objects.drop(to_drop, all_or_nothing=all_or_nothing)
 
     async def drop_statement(self, names: Sequence[str]) -> str:
-        return "; ".join(map(build_drop_sql, group_for_drop((await self._objects.tables(names)).values())))
+        return "; ".join(map(build_drop_sql, group_for_drop((await self._objects.fetch_tables(names)).values())))
 
     async def analyze(self, names: Sequence[str], clients: int, notify: Callable[[str], None]) -> None:
-        tables = [table for table in (await self._objects.tables(names)).values() if table.kind == "table"]
+        tables = [table for table in (await self._objects.fetch_tables(names)).values() if table.kind == "table"]
         statements = [f"{self._dialect.analyze_command} {table.reference}" for table in tables]
         calls = [partial(self._catalog.run_long_statement, statement) for statement in statements]
         await run_concurrently(calls, clients, notify, "updating the statistics")
@@ -163,7 +163,7 @@ class SqlTables(ScenarioTableManager):
         return (await self._catalog.refresh_layout(table)).is_key_value_table
 
     async def drop_key_table(self, table: str) -> None:
-        name = self._dialect.qualified(self._catalog.cached_layout(table).name)
+        name = self._dialect.qualified_name(self._catalog.cached_layout(table).name)
         await self._catalog.run_long_statement(f"DROP TABLE IF EXISTS {name}")
         await self._catalog.refresh_layout(table)
 

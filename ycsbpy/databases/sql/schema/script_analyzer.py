@@ -38,7 +38,7 @@ _REPLICATION_SETTING_PATTERN = re.compile(
 
 class AnalyzedStatement(NamedTuple):
     source: ScriptStatement
-    verb: str
+    first_keyword: str
     """The statement's first keyword, in lower case."""
     actions: Sequence[ObjectAction]
     search_path: tuple[str, ...] | None
@@ -65,19 +65,21 @@ class ScriptAnalyzer:
         self._nonstandard_escape_quotes = state.nonstandard_escape_quotes
         self._has_destructive_sql_variable = False
 
-    def analyze(self, step: ScriptStatement) -> AnalyzedStatement:
+    def analyze(self, script_statement: ScriptStatement) -> AnalyzedStatement:
         syntax = self._syntax
-        tokens = tokens_of(step.text, syntax)
+        tokens = tokens_of(script_statement.text, syntax)
         words = [token.lower() for token in tokens] or [""]
         actions = parse_actions(tokens, is_mysql=syntax.is_mysql)
-        if syntax.is_mysql and "/*" in step.text:
-            plain = parse_actions(tokens_of(step.text, syntax, runs_comments=False), is_mysql=True)
-            actions += [action for action in plain if action.verb in DESTRUCTIVE_ACTIONS | {ActionKind.USES_DATABASE}]
+        if syntax.is_mysql and "/*" in script_statement.text:
+            plain = parse_actions(tokens_of(script_statement.text, syntax, runs_comments=False), is_mysql=True)
+            actions += [
+                action for action in plain if action.action_kind in DESTRUCTIVE_ACTIONS | {ActionKind.USES_DATABASE}
+            ]
         targets_metadata_table = bool(actions) and all(NOTES in (action.name, action.table) for action in actions)
         is_block = words[0] in _CODE_BLOCK_KEYWORDS or words[:2] == ["begin", "not"] or words[1:2] == [":"]
         builds_removal = False
         for action in actions:
-            if action.family == "function" and words[0] == "create":
+            if action.object_family == "function" and words[0] == "create":
                 self._routines[action.name.lower()] = tokens
         if is_block or words[0] in ("select", "set"):
             for code in self._executed_code_blocks(tokens, is_block=is_block):
@@ -91,17 +93,17 @@ class ScriptAnalyzer:
                 builds_removal |= sends_texts and (self._has_destructive_sql_variable or _has_destructive_string(code))
                 self._search_path = None if "search_path" in " ".join(code).lower() else self._search_path
         statement = AnalyzedStatement(
-            source=step,
-            verb=words[0],
+            source=script_statement,
+            first_keyword=words[0],
             actions=actions,
             search_path=self._search_path,
             runs_procedural_code=is_block or (words[0] == "select" and ("into" in words or bool(actions))),
             has_destructive_dynamic_sql=builds_removal,
             rejection_reason=self._rejection_reason(tokens, words),
             targets_metadata_table=targets_metadata_table,
-            replication_setting=_replication_setting(words),
+            replication_setting=_changed_replication_setting(words),
         )
-        self._track_settings(tokens, words)
+        self._track_session_settings(tokens, words)
         return statement
 
     def _executed_code_blocks(self, tokens: Sequence[str], *, is_block: bool) -> Iterator[Sequence[str]]:
@@ -131,13 +133,13 @@ class ScriptAnalyzer:
             token[0] in self._nonstandard_escape_quotes and _ESCAPED_QUOTE_PATTERN.search(token) for token in tokens
         ):
             return "has a backslash before a quote, and a setting leaves it unclear where that string ends"
-        if words[0] == "set" and "," in words and _replication_setting(words):
+        if words[0] == "set" and "," in words and _changed_replication_setting(words):
             return "changes replication together with other settings"
         if words[0] == "flashback" and (words[1:2] == ["cluster"] or {"timestamp", "tso"} & set(words)):
             return "takes back the writes of others too"
         return ""
 
-    def _track_settings(self, tokens: Sequence[str], words: Sequence[str]) -> None:
+    def _track_session_settings(self, tokens: Sequence[str], words: Sequence[str]) -> None:
         if words[0] not in ("set", "reset", "select", "rollback", "abort", "discard"):
             return
         text = " ".join(words)
@@ -174,7 +176,7 @@ def _inner_statements(tokens: Sequence[str]) -> Iterator[Sequence[str]]:
             yield tokens[at:end]
 
 
-def _replication_setting(words: Sequence[str]) -> str:
+def _changed_replication_setting(words: Sequence[str]) -> str:
     if words[0] not in ("set", "change"):
         return ""
     found = _REPLICATION_SETTING_PATTERN.search(" ".join(word for word in words if not _is_string_literal(word)))
@@ -182,7 +184,7 @@ def _replication_setting(words: Sequence[str]) -> str:
 
 
 def _as_conditional_create(action: ObjectAction) -> ObjectAction:
-    return action._replace(verb=ActionKind.MAY_CREATE) if action.verb is ActionKind.CREATES else action
+    return action._replace(action_kind=ActionKind.MAY_CREATE) if action.action_kind is ActionKind.CREATES else action
 
 
 def _is_string_literal(token: str) -> bool:

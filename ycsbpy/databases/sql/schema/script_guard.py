@@ -51,8 +51,8 @@ class ScriptGuard(SchemaGuard):
 
     may_still_be_running = False
     is_retryable = True
-    _state: SessionState
-    _ownership: OwnershipTracker
+    _session_state: SessionState
+    _ownership_tracker: OwnershipTracker
 
     def __init__(self, permissions: HookPermissions, objects: SchemaObjects) -> None:
         super().__init__(permissions)
@@ -76,19 +76,27 @@ class ScriptGuard(SchemaGuard):
 
     # -- before a text is sent
 
-    async def validate(self, steps: Sequence[ScriptStatement], *, is_script: bool) -> list[AnalyzedStatement]:
+    async def validate(
+        self, script_statements: Sequence[ScriptStatement], *, is_script: bool
+    ) -> list[AnalyzedStatement]:
         """Validate the statements of one SQL text, and return those to send. Raises ``ScriptRefusedError`` if the text
         is unsafe."""
         async with self._lock:
-            return await self._validate_locked(steps, is_script=is_script)
+            return await self._validate_locked(script_statements, is_script=is_script)
 
-    async def _validate_locked(self, steps: Sequence[ScriptStatement], *, is_script: bool) -> list[AnalyzedStatement]:
+    async def _validate_locked(
+        self, script_statements: Sequence[ScriptStatement], *, is_script: bool
+    ) -> list[AnalyzedStatement]:
         syntax, hook = self._objects.dialect.syntax, self.permissions.hook
         if self._single_statement_parser is None:
             await self._load_ownership()
-            self._single_statement_parser = ScriptAnalyzer(syntax, self._state, self._routines)
-        reader = ScriptAnalyzer(syntax, self._state, self._routines) if is_script else self._single_statement_parser
-        statements = [each for each in map(reader.analyze, steps) if not (is_script and each.targets_metadata_table)]
+            self._single_statement_parser = ScriptAnalyzer(syntax, self._session_state, self._routines)
+        reader = (
+            ScriptAnalyzer(syntax, self._session_state, self._routines) if is_script else self._single_statement_parser
+        )
+        statements = [
+            each for each in map(reader.analyze, script_statements) if not (is_script and each.targets_metadata_table)
+        ]
         is_strict = is_script and hook is not SchemaHook.BEFORE_DROP
         for statement in statements:
             if reason := (is_script and statement.rejection_reason) or self._find_access_outside_database(
@@ -96,8 +104,8 @@ class ScriptGuard(SchemaGuard):
             ):
                 raise _rejection_error(statement, f"{reason}; take that statement out", is_script=is_script)
         object_refs = [reference for each in statements for reference in object_references(each)]
-        found = await self._ownership.fetch_referenced_objects(
-            [each for each in object_refs if self._needs_lookup(each, is_script=is_script)]
+        found = await self._ownership_tracker.fetch_referenced_objects(
+            [each for each in object_refs if self._needs_catalog_lookup(each, is_script=is_script)]
         )
         if hook is SchemaHook.BEFORE_DROP:
             return [each for each in statements if await self._should_send_in_before_drop(each, found)]
@@ -117,13 +125,13 @@ class ScriptGuard(SchemaGuard):
     async def find_colliding_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
         if self._single_statement_parser is None:
             await self._load_ownership()
-        statements = parse_source_strings(texts, self._objects.dialect.syntax, self._state)
+        statements = parse_source_strings(texts, self._objects.dialect.syntax, self._session_state)
         writes = [reference for each in statements for reference in self._written_tables(each)]
         if only_removals:
-            writes = [each for each in writes if each.action.verb in DESTRUCTIVE_ACTIONS]
+            writes = [each for each in writes if each.action.action_kind in DESTRUCTIVE_ACTIONS]
         if any(each.action.name == RUNTIME_PLACEHOLDER for each in writes):
             writes += [
-                ObjectReference(ObjectAction(ActionKind.WRITES, "table", text), self._state.search_path)
+                ObjectReference(ObjectAction(ActionKind.WRITES, "table", text), self._session_state.search_path)
                 for text in texts
                 if text
             ]
@@ -131,14 +139,16 @@ class ScriptGuard(SchemaGuard):
 
     async def _load_ownership(self) -> None:
         permissions, objects = self.permissions, self._objects
-        self._state = await objects.session_state()
-        tables = await objects.tables(permissions.owned_tables)
+        self._session_state = await objects.session_state()
+        tables = await objects.fetch_tables(permissions.owned_tables)
         self._owned_before = [*await objects.verified_objects(permissions.owned_objects), *tables.values()]
-        self._ownership = OwnershipTracker(objects, self._state.database, permissions.unowned_table_ids)
-        self._ownership.assign_owner(await objects.verified_objects(permissions.replaceable), Owner.USER_REPLACEABLE)
-        self._ownership.assign_owner(self._owned_before, Owner.SCENARIO)
+        self._ownership_tracker = OwnershipTracker(objects, self._session_state.database, permissions.unowned_table_ids)
+        self._ownership_tracker.assign_owner(
+            await objects.verified_objects(permissions.replaceable), Owner.USER_REPLACEABLE
+        )
+        self._ownership_tracker.assign_owner(self._owned_before, Owner.SCENARIO)
 
-    def _needs_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
+    def _needs_catalog_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
         """Return whether to check the catalog for an object before a statement runs, to learn whether the object
         already existed.
 
@@ -146,13 +156,13 @@ class ScriptGuard(SchemaGuard):
         scripts, ambiguous names, and tables that a resumed ``after_load`` hook may create again.
         """
         action = reference.action
-        if action.verb is ActionKind.WRITES:
+        if action.action_kind is ActionKind.WRITES:
             return False
-        if is_script or action.verb is not ActionKind.CREATES:
+        if is_script or action.action_kind is not ActionKind.CREATES:
             return True
-        if action.family == "table" and self.permissions.hook is SchemaHook.AFTER_LOAD:
+        if action.object_family == "table" and self.permissions.hook is SchemaHook.AFTER_LOAD:
             return True
-        return action.family == "function" or not action.name or not reference.as_stub_object().schema
+        return action.object_family == "function" or not action.name or not reference.as_stub_object().schema
 
     def _should_skip_replication_setting(self, statement: AnalyzedStatement) -> bool:
         """Return whether to skip a statement because it changes a replication setting, such as ``sql_log_bin``.
@@ -174,15 +184,15 @@ class ScriptGuard(SchemaGuard):
         tables = object_references(statement, (ActionKind.WRITES, ActionKind.ALTERS))
         if (
             self.permissions.may_remove_user_objects
-            or statement.verb != "alter"
+            or statement.first_keyword != "alter"
             or len({each.action for each in tables}) < 2
         ):
             return ""
-        found = await self._ownership.fetch_referenced_objects(tables)
+        found = await self._ownership_tracker.fetch_referenced_objects(tables)
         owners = {
-            self._ownership.owner_of(table): table
+            self._ownership_tracker.owner_of(table): table
             for each in tables
-            for table in self._ownership.matching_objects(each, found)
+            for table in self._ownership_tracker.matching_objects(each, found)
         }
         if Owner.USER in owners and Owner.SCENARIO in owners:
             source, target = owners[Owner.USER], owners[Owner.SCENARIO]
@@ -199,7 +209,7 @@ class ScriptGuard(SchemaGuard):
             permissions.owned_tables
         )
         if (
-            statement.verb != "call"
+            statement.first_keyword != "call"
             or permissions.unowned_table_ids
             or permissions.may_remove_user_objects
             or not may_claim
@@ -208,7 +218,7 @@ class ScriptGuard(SchemaGuard):
         names, seen = {unquoted(each) for each in tokens_of(statement.source.text, objects.dialect.syntax)}, {""}
         while new_names := names - seen:  # a procedure can call others
             seen |= new_names
-            for routine in await objects.find({"function"}, new_names, [self._state.database]):
+            for routine in await objects.find({"function"}, new_names, [self._session_state.database]):
                 tokens = tokens_of(await objects.routine_body(routine), objects.dialect.syntax)
                 if "rename" in map(str.lower, tokens) and routine.name.lower() not in self._routines:
                     return f"calls {routine}, which has a RENAME; ycsbpy needs the privilege PROCESS to follow that"
@@ -223,10 +233,13 @@ class ScriptGuard(SchemaGuard):
 
         The scenario may not notice such a collision, because it uses ``IF NOT EXISTS`` or catches the error.
         """
-        ownership, refused = self._ownership, self._failed_creates
+        ownership, refused = self._ownership_tracker, self._failed_creates
         found = [*found, *await ownership.fetch_referenced_objects(refused)]
-        for reference in (*refused, *(each for each in object_refs if each.action.verb is ActionKind.MAY_CREATE)):
-            if reference.action.family != "table":
+        for reference in (
+            *refused,
+            *(each for each in object_refs if each.action.action_kind is ActionKind.MAY_CREATE),
+        ):
+            if reference.action.object_family != "table":
                 continue
             for table in ownership.matching_objects(
                 reference._replace(search_path=reference.search_path and reference.search_path[:1]), found
@@ -242,8 +255,8 @@ class ScriptGuard(SchemaGuard):
 
     def _written_tables(self, statement: AnalyzedStatement) -> list[ObjectReference]:
         """Return references to the tables whose rows a statement may change."""
-        actions = [each for each in statement.actions if each.verb in (ActionKind.WRITES, *DESTRUCTIVE_ACTIONS)]
-        if statement.verb in ("with", "update"):
+        actions = [each for each in statement.actions if each.action_kind in (ActionKind.WRITES, *DESTRUCTIVE_ACTIONS)]
+        if statement.first_keyword in ("with", "update"):
             tokens = tokens_of(statement.source.text, self._objects.dialect.syntax)
             for start, word in enumerate(map(str.lower, tokens)):
                 if word in ("insert", "update", "merge"):
@@ -260,9 +273,9 @@ class ScriptGuard(SchemaGuard):
             return ""
         references = " ".join(self.permissions.colliding_tables).lower()
         writes = [each for each in writes if each.action.name.lower() in references]  # this saves most queries
-        for table in await self._ownership.fetch_referenced_objects(writes):
+        for table in await self._ownership_tracker.fetch_referenced_objects(writes):
             if table.reference in self.permissions.colliding_tables and any(
-                self._ownership.may_refer_to(each, table) for each in writes
+                self._ownership_tracker.may_refer_to(each, table) for each in writes
             ):
                 return (
                     f"writes to {table}, which existed before the scenario tried to create it; use another name or "
@@ -274,9 +287,9 @@ class ScriptGuard(SchemaGuard):
         planned = [
             each.as_stub_object()
             for each in object_refs
-            if each.action.verb in (*CREATING_ACTIONS, ActionKind.RENAMES_TO) and each.action.name
+            if each.action.action_kind in (*CREATING_ACTIONS, ActionKind.RENAMES_TO) and each.action.name
             if (each.action.table or each.action.name) not in self.permissions.declared_tables
-            if not self._ownership.refers_to_user_object(each)
+            if not self._ownership_tracker.refers_to_user_object(each)
         ]
         if planned and self.permissions.save_planned_objects is not None:
             await self.permissions.save_planned_objects(planned)
@@ -286,17 +299,19 @@ class ScriptGuard(SchemaGuard):
 
         A single statement may name another database. A script may do so only if ``tables=`` names that database too.
         """
-        home = self._fold_case(self._state.database)
+        home = self._fold_case(self._session_state.database)
         for action in statement.actions:
-            is_database = action.family == ("schema" if self._is_mysql else "database")
+            is_database = action.object_family == ("schema" if self._is_mysql else "database")
             database = self._fold_case(action.name if is_database else action.schema if self._is_mysql else "") or home
-            if database == home and is_database and action.verb in (ActionKind.DROPS, ActionKind.REPLACES):
-                return f"{action.verb.value} the database {action.name}, with all that is in it"
+            if database == home and is_database and action.action_kind in (ActionKind.DROPS, ActionKind.REPLACES):
+                return f"{action.action_kind.value} the database {action.name}, with all that is in it"
             if database != home and (
-                action.verb is ActionKind.USES_DATABASE or (is_strict and database not in self._named_databases)
+                action.action_kind is ActionKind.USES_DATABASE or (is_strict and database not in self._named_databases)
             ):
                 what = f"the database {database}" if is_database else f"{database}.{action.table or action.name}"
-                return f"{action.verb.value} {what}, but the URL names the database {self._state.database}"
+                return (
+                    f"{action.action_kind.value} {what}, but the URL names the database {self._session_state.database}"
+                )
         return ""
 
     def _fold_case(self, database: str) -> str:
@@ -315,29 +330,35 @@ class ScriptGuard(SchemaGuard):
         if statement.has_destructive_dynamic_sql and not is_trusted:
             return "builds a statement that removes something, and ycsbpy cannot tell what"
         for action in statement.actions:
-            if action.verb not in DESTRUCTIVE_ACTIONS or (action.verb is ActionKind.DELETES and not is_strict):
+            if action.action_kind not in DESTRUCTIVE_ACTIONS or (
+                action.action_kind is ActionKind.DELETES and not is_strict
+            ):
                 continue
-            if action.family not in self._objects.listable_object_families:
+            if action.object_family not in self._objects.listable_object_families:
                 if (
-                    (is_strict or action.family in _TABLE_CONTAINER_TYPES)
+                    (is_strict or action.object_family in _TABLE_CONTAINER_TYPES)
                     and not is_trusted
-                    and action.verb in _WIPING_ACTIONS
+                    and action.action_kind in _WIPING_ACTIONS
                 ):
-                    return f"{action.verb.value} the {action.family} {action.name}, whose origin ycsbpy cannot tell"
+                    return f"{action.action_kind.value} the {action.object_family} {action.name}, whose origin ycsbpy cannot tell"
                 continue
-            for target in self._ownership.matching_objects(ObjectReference(action, statement.search_path), found):
-                is_allowed = self._ownership.scenario_may_change(target) or (is_trusted and target.kind != "schema")
+            for target in self._ownership_tracker.matching_objects(
+                ObjectReference(action, statement.search_path), found
+            ):
+                is_allowed = self._ownership_tracker.scenario_may_change(target) or (
+                    is_trusted and target.kind != "schema"
+                )
                 if not is_allowed and not await self._is_routine_unchanged(action, statement, target):
-                    return f"{action.verb.value} {target}, {_NOT_OWNED_MESSAGE}"
+                    return f"{action.action_kind.value} {target}, {_NOT_OWNED_MESSAGE}"
                 if not is_trusted and (victim := await self._find_cascade_victim(action, target)):
-                    return f"{action.verb.value} {target}, and with it {victim}, {_NOT_OWNED_MESSAGE}"
+                    return f"{action.action_kind.value} {target}, and with it {victim}, {_NOT_OWNED_MESSAGE}"
         return ""
 
     async def _is_routine_unchanged(
         self, action: ObjectAction, statement: AnalyzedStatement, target: DatabaseObject
     ) -> bool:
         """Return whether ``CREATE OR REPLACE`` leaves a routine's code unchanged. The routine then keeps its owner."""
-        if action.verb is not ActionKind.REPLACES or action.family != "function":
+        if action.action_kind is not ActionKind.REPLACES or action.object_family != "function":
             return False
         syntax = self._objects.dialect.syntax
         body, tokens = await self._objects.routine_body(target), tokens_of(statement.source.text, syntax)
@@ -351,11 +372,17 @@ class ScriptGuard(SchemaGuard):
     async def _find_cascade_victim(self, action: ObjectAction, target: DatabaseObject) -> str:
         """Describe an object that the scenario does not own and that ``CASCADE`` may drop or truncate along with
         ``target``. Return an empty string if there is none."""
-        if not action.cascades and not (self._is_mysql and target.kind == "schema" and action.verb in _WIPING_ACTIONS):
+        if not action.cascades and not (
+            self._is_mysql and target.kind == "schema" and action.action_kind in _WIPING_ACTIONS
+        ):
             return ""
-        dependents = await self._objects.dependents(list(await self._ownership.fetch_changeable_objects()))
+        dependents = await self._objects.dependents(list(await self._ownership_tracker.fetch_changeable_objects()))
         return next(
-            (each.description for each in dependents if each.is_foreign_key or action.verb is not ActionKind.EMPTIES),
+            (
+                each.description
+                for each in dependents
+                if each.is_foreign_key or action.action_kind is not ActionKind.EMPTIES
+            ),
             "",
         )
 
@@ -368,14 +395,20 @@ class ScriptGuard(SchemaGuard):
         """
         permissions = self.permissions
         removals = object_references(statement, DESTRUCTIVE_ACTIONS)
-        targets = [target for each in removals for target in self._ownership.matching_objects(each, found)]
+        targets = [target for each in removals for target in self._ownership_tracker.matching_objects(each, found)]
         if permissions.may_remove_user_objects:
             return True
-        if targets and all(map(self._is_dropped_with_scenario, targets)) and statement.verb in ("drop", "truncate"):
+        if (
+            targets
+            and all(map(self._is_dropped_with_scenario, targets))
+            and statement.first_keyword in ("drop", "truncate")
+        ):
             return False
         mistaken_write = await self._find_write_to_user_table(self._written_tables(statement))
         if permissions.is_schema_done:  # the hook may undo the schema's changes to a user's table
-            statement = statement._replace(actions=[each for each in statement.actions if each.verb in _WIPING_ACTIONS])
+            statement = statement._replace(
+                actions=[each for each in statement.actions if each.action_kind in _WIPING_ACTIONS]
+            )
             statement = statement._replace(has_destructive_dynamic_sql=False)
         if (
             reason := await self._find_data_loss(statement, found, is_strict=not permissions.is_schema_done)
@@ -397,16 +430,22 @@ class ScriptGuard(SchemaGuard):
         This is done before sending, because the server may complete the statement even if ycsbpy is killed.
         """
         self._has_run_code |= statement.runs_procedural_code
-        if self.permissions.save_ddl_checksums is None or statement.verb not in ("create", "alter"):
+        if self.permissions.save_ddl_checksums is None or statement.first_keyword not in ("create", "alter"):
             return
-        tables = [each for each in object_references(statement, CREATING_ACTIONS) if each.action.family == "table"]
-        if not any(map(self._ownership.refers_to_user_object, tables)):  # or a resumed load would claim the table
+        tables = [
+            each for each in object_references(statement, CREATING_ACTIONS) if each.action.object_family == "table"
+        ]
+        if not any(
+            map(self._ownership_tracker.refers_to_user_object, tables)
+        ):  # or a resumed load would claim the table
             self.permissions.ddl_checksums.add(_checksum(statement))
             async with self._lock:
                 await self.permissions.save_ddl_checksums()
 
     def record_success(self, statement: AnalyzedStatement) -> None:
-        self._ownership.record_actions(object_references(statement), is_certain=not statement.runs_procedural_code)
+        self._ownership_tracker.record_actions(
+            object_references(statement), is_certain=not statement.runs_procedural_code
+        )
 
     def record_failure(self, statement: AnalyzedStatement, *, is_certain: bool, is_script: bool) -> None:
         """Update the objects' owners after a statement has failed.
@@ -418,8 +457,10 @@ class ScriptGuard(SchemaGuard):
             self.permissions.ddl_checksums.discard(_checksum(statement))
             self._failed_creates += object_references(statement, CREATING_ACTIONS)
         else:
-            looked_up = [each for each in object_references(statement) if self._needs_lookup(each, is_script=is_script)]
-            self._ownership.record_actions(looked_up, is_certain=False)
+            looked_up = [
+                each for each in object_references(statement) if self._needs_catalog_lookup(each, is_script=is_script)
+            ]
+            self._ownership_tracker.record_actions(looked_up, is_certain=False)
             self._has_run_code = True
         self.may_still_be_running |= not is_certain
 
@@ -433,12 +474,14 @@ class ScriptGuard(SchemaGuard):
     async def was_created_by_earlier_attempt(self, statement: AnalyzedStatement) -> bool:
         """Return whether an "already exists" error refers to the object that this statement created in an earlier
         ``after_load`` call."""
-        ownership, creations = self._ownership, object_references(statement, CREATING_ACTIONS)
+        ownership, creations = self._ownership_tracker, object_references(statement, CREATING_ACTIONS)
         found = await ownership.fetch_referenced_objects(creations)
         if (
             self.permissions.earlier_ddl_checksums is None
         ):  # then at least an index must be on the table that the statement names
-            return all(ownership.matching_objects(each, found) for each in creations if each.action.family == "index")
+            return all(
+                ownership.matching_objects(each, found) for each in creations if each.action.object_family == "index"
+            )
         if len(targets := [target for each in creations for target in ownership.matching_objects(each, found)]) == 1:
             ownership.assign_owner(targets, Owner.CURRENT_HOOK)  # that call may have been killed before recording it
         return True
@@ -448,9 +491,9 @@ class ScriptGuard(SchemaGuard):
     async def owned_objects(self, *, has_failed: bool) -> OwnedObjects:
         if self._single_statement_parser is None:
             return await super().owned_objects(has_failed=has_failed)
-        named = await self._objects.tables(self.permissions.declared_tables)
+        named = await self._objects.fetch_tables(self.permissions.declared_tables)
         tables = {name: each for name, each in named.items() if self._is_scenario_table(each, has_failed=has_failed)}
-        present = await self._ownership.fetch_changeable_objects()
+        present = await self._ownership_tracker.fetch_changeable_objects()
         parents = {each.reference for each in (*present, *tables.values())}
         named_keys = set(map(object_key, named.values()))
         by_owner: dict[Owner, list[DatabaseObject]] = {owner: [] for owner in Owner}
@@ -475,7 +518,7 @@ class ScriptGuard(SchemaGuard):
         A stored routine can create a table that no statement names. So a table of unknown origin counts as the
         scenario's, unless a failed ``CREATE`` or a possible rename suggests that it existed before.
         """
-        ownership = self._ownership
+        ownership = self._ownership_tracker
         if self._may_be_replaced_by_routine(table):
             return False
         if (owner := ownership.owner_of(table)) is not None:
@@ -491,7 +534,7 @@ class ScriptGuard(SchemaGuard):
         matters only if the server exposes no internal table ids."""
         if not self._has_run_code or found.kind != "table" or self._objects.table_id_of(found.identity):
             return False
-        if self._ownership.owner_of(found) is Owner.CURRENT_HOOK:
+        if self._ownership_tracker.owner_of(found) is Owner.CURRENT_HOOK:
             return False
         lasting = self._objects.stable_identity
         earlier = (each for each in self._owned_before if object_key(each) == object_key(found))

@@ -51,7 +51,7 @@ _INDEX_BUILD_POLL_S = 2.0
 
 class _GuardedTransaction(SqlTransaction):
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
-        return _send_one(self, text, values)
+        return _validate_and_send_statement(self, text, values)
 
 
 class ScriptSession(SqlSession):
@@ -62,27 +62,29 @@ class ScriptSession(SqlSession):
 
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
         syntax = self.sessions.dialect.syntax
-        steps = split_script(text, syntax) if isinstance(text, str) else None
-        if steps is None:
-            return _send_one(self, text, values)
+        statements = split_script(text, syntax) if isinstance(text, str) else None
+        if statements is None:
+            return _validate_and_send_statement(self, text, values)
         if values:
             raise UsageError(
                 "db.sql: a script takes no parameters; send the statement with the placeholders separately"
             )
         if self._channel is not None and self._channel.is_in_transaction:
             raise UsageError("db.sql: a script has a connection of its own; write BEGIN and COMMIT into the script")
-        for step in steps:
+        for step in statements:
             reject_unsupported_sql(step.text, syntax)
-        if steps and all(changes_session(step.text, syntax) for step in steps):  # they are meant for other statements
-            self.sessions.first_session_change = self.sessions.first_session_change or steps[0].text
-        return self._run(steps, _current_guard())
+        if statements and all(
+            changes_session(step.text, syntax) for step in statements
+        ):  # they are meant for other statements
+            self.sessions.first_session_change = self.sessions.first_session_change or statements[0].text
+        return self._run_script(statements, _current_script_guard())
 
-    async def _run(self, steps: Sequence[ScriptStatement], guard: ScriptGuard) -> Rows:
+    async def _run_script(self, statements: Sequence[ScriptStatement], guard: ScriptGuard) -> Rows:
         """Validate and run a script, and return the rows of its last statement."""
         session, rows = SqlSession(self.sessions), Rows()
         try:
             async with guard.send_locks[self.sessions]:
-                for statement in await guard.validate(self._wrap_for_pooler(steps), is_script=True):
+                for statement in await guard.validate(self._wrap_for_pooler(statements), is_script=True):
                     rows = await self._send_script_statement(session, statement, guard)
             if session._channel is not None and session._channel.is_in_transaction:
                 raise UsageError("db.sql: the script has left a transaction open; end it with COMMIT")
@@ -108,25 +110,29 @@ class ScriptSession(SqlSession):
             counts=self.sessions.statements.counts_of("a script"),
         )
         try:
-            return await _send(session, statement, lambda: session.submit(plain, ()), guard, is_script=True)
+            return await _send_and_record_outcome(
+                session, statement, lambda: session.submit(plain, ()), guard, is_script=True
+            )
         except StatementError as error:
             detail = f"line {statement.source.line} of the script: {error.result.detail}"
             outcome, name = error.result.outcome, error.result.error
             raise StatementError(outcome, name, detail, is_script_error=error.is_script_error) from None
 
-    def _wrap_for_pooler(self, steps: Sequence[ScriptStatement]) -> Sequence[ScriptStatement]:
+    def _wrap_for_pooler(self, statements: Sequence[ScriptStatement]) -> Sequence[ScriptStatement]:
         """Behind a pooler, wrap a script that changes settings in one transaction, which resets them at its end.
 
         A pooler reuses server connections, and may give each transaction a different one.
         """
-        if not self.sessions.dialect.has_pooler or not any(_SET_STATEMENT_PATTERN.match(step.text) for step in steps):
-            return steps
+        if not self.sessions.dialect.has_pooler or not any(
+            _SET_STATEMENT_PATTERN.match(step.text) for step in statements
+        ):
+            return statements
         ending = ("SET CONSTRAINTS ALL IMMEDIATE", "RESET ALL", "RESET SESSION AUTHORIZATION", "RESET ROLE", "COMMIT")
-        work = [step for step in steps if not _BEGIN_OR_COMMIT_PATTERN.match(step.text)]
-        return [ScriptStatement("BEGIN", 1), *work, *(ScriptStatement(text, steps[-1].line) for text in ending)]
+        work = [step for step in statements if not _BEGIN_OR_COMMIT_PATTERN.match(step.text)]
+        return [ScriptStatement("BEGIN", 1), *work, *(ScriptStatement(text, statements[-1].line) for text in ending)]
 
 
-def _current_guard() -> ScriptGuard:
+def _current_script_guard() -> ScriptGuard:
     guard = CURRENT_SCHEMA_GUARD.get()
     assert guard is not None, "a function that may change the schema runs only under a guard"
     return cast("ScriptGuard", guard)
@@ -136,16 +142,16 @@ def _is_idempotent(statement: AnalyzedStatement) -> bool:
     """Return whether a statement is safe to run again when the ``after_load`` hook is retried. A SELECT that calls a
     function is unsafe, because the function may write."""
     text = statement.source.text
-    if statement.verb in ("select", "set"):
+    if statement.first_keyword in ("select", "set"):
         return "(" not in text.lower().replace("version()", "")
     if _ATOMIC_DDL_PATTERN.match(text):
         return not _UNNAMED_INDEX_PATTERN.match(text) and all(
-            action.verb is not ActionKind.ALTERS for action in statement.actions
+            action.action_kind is not ActionKind.ALTERS for action in statement.actions
         )
-    return statement.verb in ("analyze", "vacuum")
+    return statement.first_keyword in ("analyze", "vacuum")
 
 
-async def _send_one(session: SqlSession, text: str, values: Sequence[object]) -> Rows:
+async def _validate_and_send_statement(session: SqlSession, text: str, values: Sequence[object]) -> Rows:
     """Validate a single statement, and send it on the session's connection."""
 
     def send() -> Any:
@@ -153,10 +159,14 @@ async def _send_one(session: SqlSession, text: str, values: Sequence[object]) ->
 
     if not isinstance(text, str):
         return cast("Rows", await send())  # raises the TypeError
-    guard = _current_guard()
+    guard = _current_script_guard()
     async with guard.send_locks[session.sessions]:
         statements = await guard.validate([ScriptStatement(text, 1)], is_script=False)
-        return await _send(session, statements[0], send, guard, is_script=False) if statements else Rows()
+        return (
+            await _send_and_record_outcome(session, statements[0], send, guard, is_script=False)
+            if statements
+            else Rows()
+        )
 
 
 async def _send_after_index_build(send: Callable[[], Awaitable[Rows]], timeout_s: float) -> Rows:
@@ -174,7 +184,7 @@ async def _send_after_index_build(send: Callable[[], Awaitable[Rows]], timeout_s
     raise UsageError("TiDB has not finished an earlier job for this index; see ADMIN SHOW DDL JOBS")
 
 
-async def _send(
+async def _send_and_record_outcome(
     session: SqlSession,
     statement: AnalyzedStatement,
     send: Callable[[], Awaitable[Rows]],

@@ -47,16 +47,16 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
     statements = list(parse_source_strings(texts, objects.dialect.syntax, state))
     actions = [action for each in statements for action in each.actions]
     schemas = {*state.search_path, *(schema for each in statements for schema in each.search_path or ())}
-    creations = [each for each in actions if each.verb in CREATING_ACTIONS]
+    creations = [each for each in actions if each.action_kind in CREATING_ACTIONS]
     new_names = _rename_targets(actions)
     if not (named := [*creations, *new_names]):
         return DefinedObjects()
 
     def is_named(found: DatabaseObject, action: ObjectAction) -> bool:
         is_all_computed = RUNTIME_PLACEHOLDER in action.name and not action.name.replace(RUNTIME_PLACEHOLDER, "")
-        if is_all_computed and action.verb is not ActionKind.RENAMES_TO and found.name not in texts:
+        if is_all_computed and action.action_kind is not ActionKind.RENAMES_TO and found.name not in texts:
             return False
-        if object_family(found.kind) != action.family or (
+        if object_family(found.kind) != action.object_family or (
             found.schema and not action.schema and found.schema not in schemas
         ):
             return False
@@ -68,8 +68,8 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
             )
         )
 
-    all_schemas = schemas | {each.name if each.family == "schema" else each.schema for each in named}
-    existing = await objects.find({each.family for each in named}, [""], all_schemas - {""})
+    all_schemas = schemas | {each.name if each.object_family == "schema" else each.schema for each in named}
+    existing = await objects.find({each.object_family for each in named}, [""], all_schemas - {""})
     return DefinedObjects(
         created=[found for found in existing if any(is_named(found, each) for each in creations)],
         renamed=[found for found in existing if any(is_named(found, each) for each in new_names)],
@@ -83,10 +83,10 @@ def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
     """
     created = set()
     for action, following in pairwise(actions):
-        if action.verb in (ActionKind.CREATES, ActionKind.RENAMES_TO) and RUNTIME_PLACEHOLDER not in action.name:
+        if action.action_kind in (ActionKind.CREATES, ActionKind.RENAMES_TO) and RUNTIME_PLACEHOLDER not in action.name:
             created.add((action.schema, action.name))
-        if following.verb is ActionKind.RENAMES_TO and (action.schema, action.name) not in created:
-            return [each for each in actions if each.verb is ActionKind.RENAMES_TO]
+        if following.action_kind is ActionKind.RENAMES_TO and (action.schema, action.name) not in created:
+            return [each for each in actions if each.action_kind is ActionKind.RENAMES_TO]
     return []
 
 

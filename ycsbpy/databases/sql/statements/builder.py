@@ -19,7 +19,11 @@ if TYPE_CHECKING:
 
 __all__ = ["StatementBuilder", "validate_sql_call"]
 
-_COMPARISON_CONTEXTS = (PlaceholderContext.COMPARED, PlaceholderContext.IN, PlaceholderContext.NOT_IN)
+_COMPARISON_CONTEXTS = (
+    PlaceholderContext.COMPARISON_OPERAND,
+    PlaceholderContext.IN_LIST,
+    PlaceholderContext.NOT_IN_LIST,
+)
 
 
 def validate_sql_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str] | None:
@@ -59,12 +63,12 @@ class StatementBuilder:
         self._syntax, self._counts, self._is_insert_only = syntax, counts, is_insert_only
 
     def statement(self, text: str) -> SqlStatement:
-        return self._make(text, self._parameter_types(text), (), self._make_rewriter(text))
+        return self._build_statement(text, self._parameter_types(text), (), self._make_rewriter(text))
 
-    def _build_variant(self, text: str, short: SqlStatement | None, origins: Sequence[int]) -> SqlStatement:
-        return self._make(text, self._parameter_types(text) if short is None else short.types, origins, None)
+    def _build_rewritten_statement(self, text: str, short: SqlStatement | None, origins: Sequence[int]) -> SqlStatement:
+        return self._build_statement(text, self._parameter_types(text) if short is None else short.types, origins, None)
 
-    def _make(
+    def _build_statement(
         self, text: str, types: ParameterTypes | None, origins: Sequence[int], shapes: StatementRewriter | None
     ) -> SqlStatement:
         parsed = parse(text, self._syntax)
@@ -97,4 +101,4 @@ class StatementBuilder:
         placeholders = find_placeholders(text, self._syntax) if parse(text, self._syntax).order else []
         if not any(self._syntax.is_mysql or placeholder.in_list_columns for placeholder in placeholders):
             return None
-        return StatementRewriter(text, placeholders, self._syntax, self._build_variant)
+        return StatementRewriter(text, placeholders, self._syntax, self._build_rewritten_statement)

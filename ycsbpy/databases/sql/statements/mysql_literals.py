@@ -6,7 +6,7 @@ import re
 
 from ycsbpy.errors import UsageError
 
-__all__ = ["CHARACTER_SETS_QUERY", "check_character_sets", "check_quotes"]
+__all__ = ["CHARACTER_SETS_QUERY", "check_character_sets", "reject_backslash_quotes"]
 
 CHARACTER_SETS_QUERY = "SELECT @@character_set_client, @@character_set_connection"
 
@@ -22,7 +22,7 @@ def check_character_sets(*names: object) -> None:
             )
 
 
-def check_quotes(text: str) -> None:
+def reject_backslash_quotes(text: str) -> None:
     """Raise ``UsageError`` if the SQL contains a backslash-escaped quote.
 
     Where such a string ends depends on ``sql_mode``, so parameter values could not be safely embedded in the text.

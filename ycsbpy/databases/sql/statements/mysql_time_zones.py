@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.sql.statements.parsing import COMPARISONS, MYSQL, iter_tokens
+from ycsbpy.databases.sql.statements.parsing import COMPARISON_OPERATORS, MYSQL, iter_tokens
 from ycsbpy.databases.sql.statements.postgres_types import LookupRequest
 
 if TYPE_CHECKING:
@@ -77,7 +77,7 @@ def _nearest_temporal_columns(words: Sequence[str], index: int, columns: Sequenc
     The guess is the nearest such column before the placeholder, or after it in a comparison such as ``$1 < created``.
     """
     before, after = words[:index][::-1], words[index + 1 :]
-    is_left_side = bool(after) and after[0] in (*COMPARISONS, "between")
+    is_left_side = bool(after) and after[0] in (*COMPARISON_OPERATORS, "between")
     for word in (*after, *before) if is_left_side else (*before, *after):
         if found := [column for column in columns if column.name == word and column.type in _TEMPORAL_TYPES]:
             return found

@@ -8,14 +8,14 @@ from enum import Enum, IntEnum, auto
 from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.sql.statements.values import mysql_value, postgres_value
+from ycsbpy.databases.sql.statements.values import encode_mysql_parameter, encode_postgres_parameter
 from ycsbpy.errors import NotSupportedError, UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
 __all__ = [
-    "COMPARISONS",
+    "COMPARISON_OPERATORS",
     "MAX_PARAMETERS",
     "MYSQL",
     "POSTGRES",
@@ -74,11 +74,11 @@ class ParsedStatement(NamedTuple):
 class PlaceholderContext(Enum):
     """The syntactic context of a placeholder."""
 
-    COMPARED = auto()
+    COMPARISON_OPERAND = auto()
     """The placeholder is one entire side of a comparison."""
-    IN = auto()
-    NOT_IN = auto()
-    IN_SUM = auto()
+    IN_LIST = auto()
+    NOT_IN_LIST = auto()
+    ADDED_OR_SUBTRACTED = auto()
     """The placeholder is an operand of an addition or subtraction."""
     ELSEWHERE = auto()
 
@@ -123,7 +123,7 @@ _MYSQL_PLACEHOLDER = "\0"
 ``ext/servers/mysql/literals.hpp``."""
 _PLACEHOLDER_OR_WORD_PATTERN = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
 _OPERATOR_PATTERN = re.compile(r"[<>=!]+|\S")
-COMPARISONS = ("=", "<", ">", "<=", ">=", "<>", "!=")
+COMPARISON_OPERATORS = ("=", "<", ">", "<=", ">=", "<>", "!=")
 _TOKENS_BEFORE_CONDITION = ("where", "and", "or", "not", "on", "having", "when", "select", "row", "(", ",")
 _FUNCTIONS_WITH_INTERVALS = ("date_add", "date_sub", "adddate", "subdate")
 _MAX_PAREN_SEARCH_TOKENS = 200
@@ -177,11 +177,11 @@ _CACHED_PARSERS = {size: lru_cache(size)(_parse) for size in (_SHORT_SQL_CACHE_S
 
 def calls_procedure(text: str, syntax: Syntax) -> bool:
     """Return whether a statement runs other statements, which may commit before one of them fails."""
-    verb = next(_words(text, syntax), "")
+    verb = next(_lowercase_words(text, syntax), "")
     return verb in ("call", "do", "execute", "begin", "if", "case", "for", "loop", "repeat", "while")
 
 
-def _words(text: str, syntax: Syntax) -> Iterator[str]:
+def _lowercase_words(text: str, syntax: Syntax) -> Iterator[str]:
     return (token["word"].lower() for token in syntax.token_pattern.finditer(text) if token["word"])
 
 
@@ -195,8 +195,8 @@ def find_placeholders(text: str, syntax: Syntax) -> list[Placeholder]:
             placeholder = Placeholder(
                 int(piece["mark"]) - 1, piece.start(), piece.end(), _placeholder_context(names, index)
             )
-            if placeholder.context in (PlaceholderContext.IN, PlaceholderContext.NOT_IN):
-                operator = index - (3 if placeholder.context is PlaceholderContext.NOT_IN else 2)
+            if placeholder.context in (PlaceholderContext.IN_LIST, PlaceholderContext.NOT_IN_LIST):
+                operator = index - (3 if placeholder.context is PlaceholderContext.NOT_IN_LIST else 2)
                 placeholder = placeholder._replace(
                     in_list_columns=_count_operand_columns(names, operator - 1), end_of_list=pieces[index + 1].end()
                 )
@@ -220,17 +220,23 @@ def _placeholder_context(names: Sequence[str], index: int) -> PlaceholderContext
         names[near] if 0 <= near < len(names) else "" for near in (index - 3, index - 2, index - 1, index + 1)
     )
     if (second, before, after) == ("in", "(", ")"):
-        return PlaceholderContext.NOT_IN if third == "not" else PlaceholderContext.IN
+        return PlaceholderContext.NOT_IN_LIST if third == "not" else PlaceholderContext.IN_LIST
     ends_operand = after in ("", ")", ",", ";") or after.isalpha()
-    if (before in ("+", "-") and (ends_operand or after in ("+", "-", *COMPARISONS))) or after == "+":
-        return PlaceholderContext.IN_SUM
-    is_right_side = ends_operand and (before in (*COMPARISONS, "between") or (third, before) == ("between", "and"))
-    is_left_side = before in _TOKENS_BEFORE_CONDITION and after in COMPARISONS
+    if (before in ("+", "-") and (ends_operand or after in ("+", "-", *COMPARISON_OPERATORS))) or after == "+":
+        return PlaceholderContext.ADDED_OR_SUBTRACTED
+    is_right_side = ends_operand and (
+        before in (*COMPARISON_OPERATORS, "between") or (third, before) == ("between", "and")
+    )
+    is_left_side = before in _TOKENS_BEFORE_CONDITION and after in COMPARISON_OPERATORS
     is_item = before in ("(", ",") and after in (",", ")")
     before_list = names[max(0, _find_opening_paren(names, index) - 1)] if is_item else ""
     if is_right_side or is_left_side or before_list == "in":
-        return PlaceholderContext.COMPARED
-    return PlaceholderContext.IN_SUM if before_list in _FUNCTIONS_WITH_INTERVALS else PlaceholderContext.ELSEWHERE
+        return PlaceholderContext.COMPARISON_OPERAND
+    return (
+        PlaceholderContext.ADDED_OR_SUBTRACTED
+        if before_list in _FUNCTIONS_WITH_INTERVALS
+        else PlaceholderContext.ELSEWHERE
+    )
 
 
 def _find_opening_paren(names: Sequence[str], inside: int) -> int:
@@ -262,7 +268,7 @@ def reject_unsupported_sql(text: str, syntax: Syntax) -> None:
         raise UsageError(
             "db.sql: the statement contains a zero byte; pass bytes as a parameter, with a placeholder such as $1"
         )
-    words = _words(text, syntax)
+    words = _lowercase_words(text, syntax)
     verb = next(words, "")
     pairs = set(itertools.pairwise(words)) if verb in ("copy", "load") else ()
     if ("to", "stdout") in pairs or ("to", "stdin") in pairs:
@@ -296,7 +302,7 @@ def _takes_parameters(words: list[str]) -> bool:
 
 def _build_syntax(*skipped: str, is_mysql: bool) -> Syntax:
     tokens = re.compile("|".join((*skipped, _PLACEHOLDER_OR_WORD_PATTERN)), re.DOTALL)
-    return Syntax(tokens, skipped, is_mysql, mysql_value if is_mysql else postgres_value)
+    return Syntax(tokens, skipped, is_mysql, encode_mysql_parameter if is_mysql else encode_postgres_parameter)
 
 
 def _nested_comment_pattern(depth: int) -> str:

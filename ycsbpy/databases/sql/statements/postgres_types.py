@@ -27,12 +27,12 @@ if TYPE_CHECKING:
 __all__ = ["LookupRequest", "ParameterTypes"]
 
 # PostgreSQL type OIDs
-_INFERRED, _BOOL, _BYTEA, _INT8, _INT2, _INT4, _TEXT, _JSON, _POINT = 0, 16, 17, 20, 21, 23, 25, 114, 600
+_UNSPECIFIED_OID, _BOOL, _BYTEA, _INT8, _INT2, _INT4, _TEXT, _JSON, _POINT = 0, 16, 17, 20, 21, 23, 25, 114, 600
 _FLOAT4, _FLOAT8, _DATE, _TIME, _TIMESTAMP, _TIMESTAMPTZ, _INTERVAL = 700, 701, 1082, 1083, 1114, 1184, 1186
 _CHAR, _VARCHAR, _NUMERIC, _UUID, _JSONB = 1042, 1043, 1700, 2950, 3802
 _TEXT_ARRAY, _CHAR_ARRAY, _VARCHAR_ARRAY, _INT8_ARRAY, _FLOAT8_ARRAY = 1009, 1014, 1015, 1016, 1022
-_INTEGERS = (_INT2, _INT4, _INT8)
-_NUMBERS = (*_INTEGERS, _FLOAT4, _FLOAT8, _NUMERIC)
+_INTEGER_OIDS = (_INT2, _INT4, _INT8)
+_NUMBER_OIDS = (*_INTEGER_OIDS, _FLOAT4, _FLOAT8, _NUMERIC)
 _INT_PARAMETER_TYPE_BY_COLUMN_TYPE = {_FLOAT4: _FLOAT8} | {
     same: same for same in (_INT8, _FLOAT8, _NUMERIC, _TEXT, _VARCHAR)
 }
@@ -63,14 +63,14 @@ _FALLBACK_TYPES = {
 }
 """The type OID for each value kind if the server infers no type, or a wrong one."""
 _UNSUITABLE_INFERRED_TYPES = {
-    ValueKind.DATE: (_INTERVAL, *_NUMBERS),
-    ValueKind.DATETIME: (_INTERVAL, *_NUMBERS),
-    ValueKind.AWARE_DATETIME: (_INTERVAL, *_NUMBERS),
+    ValueKind.DATE: (_INTERVAL, *_NUMBER_OIDS),
+    ValueKind.DATETIME: (_INTERVAL, *_NUMBER_OIDS),
+    ValueKind.AWARE_DATETIME: (_INTERVAL, *_NUMBER_OIDS),
 }
 _KINDS_NEEDING_EXPLICIT_TYPE = (ValueKind.BOOLEAN, ValueKind.LIST, ValueKind.LIST_OF_INTEGERS, ValueKind.LIST_OF_FLOATS)
 """The value kinds whose text encoding depends on the parameter type, so the type must be explicit."""
 _TYPE_ERROR_CODES = ("0/42883", "0/42804", "0/42725", "0/42P18", "0/42P08", "0/42846", "0/22023")
-_SAVEPOINT = b"ycsbpy_types"
+_SAVEPOINT_NAME = b"ycsbpy_types"
 
 
 class LookupRequest(NamedTuple):
@@ -86,8 +86,8 @@ class _DescribeResult(NamedTuple):
     are the parameter types that the client proposed."""
 
     requested_types: Sequence[int]
-    parameters: Sequence[int]
-    columns: Sequence[int]
+    parameter_types: Sequence[int]
+    column_types: Sequence[int]
 
 
 class ParameterTypes:
@@ -122,14 +122,14 @@ class ParameterTypes:
         error.
         """
         if is_in_transaction:  # an error would abort the transaction
-            yield LookupRequest(b"SAVEPOINT " + _SAVEPOINT)
+            yield LookupRequest(b"SAVEPOINT " + _SAVEPOINT_NAME)
         while (kinds := self._next_kinds_to_resolve(values)) is not None:
-            types = yield from _TypeResolver(self, kinds, is_in_transaction).types()
+            types = yield from _TypeResolver(self, kinds, is_in_transaction).resolve_types()
             if types is None:
                 break
             self._store_types(kinds, types)
         if is_in_transaction:
-            yield LookupRequest(b"RELEASE SAVEPOINT " + _SAVEPOINT)
+            yield LookupRequest(b"RELEASE SAVEPOINT " + _SAVEPOINT_NAME)
 
     @staticmethod
     def text_of_list(items: Sequence[object], chosen_type: int) -> str | None:
@@ -180,21 +180,23 @@ class _TypeResolver:
         self._statement, self._kinds, self._is_in_transaction = statement, kinds, is_in_transaction
         self._last_error = ""
 
-    def types(self) -> LookupGenerator[Sequence[int] | None]:
+    def resolve_types(self) -> LookupGenerator[Sequence[int] | None]:
         best = yield from self._find_accepted_types()
         if best is None:
             return None
         kinds = dict(enumerate(self._kinds))
         wrong = [
-            index for index, kind in kinds.items() if best.parameters[index] in _UNSUITABLE_INFERRED_TYPES.get(kind, ())
+            index
+            for index, kind in kinds.items()
+            if best.parameter_types[index] in _UNSUITABLE_INFERRED_TYPES.get(kind, ())
         ]
         best = yield from self._try_type_changes(best, {index: _FALLBACK_TYPES[kinds[index]] for index in wrong})
         better = yield from self._find_usable_inferred_types(best)
         best = yield from self._try_type_changes(best, better, keeps_columns=True)
         if self._statement.is_insert_only:  # so that a text has the type of the numbers in its column
-            return best.parameters
+            return best.parameter_types
         types = [
-            best.parameters[index] if kind in _KINDS_NEEDING_EXPLICIT_TYPE else best.requested_types[index]
+            best.parameter_types[index] if kind in _KINDS_NEEDING_EXPLICIT_TYPE else best.requested_types[index]
             for index, kind in kinds.items()
         ]
         for index in self._statement.compared:
@@ -204,22 +206,22 @@ class _TypeResolver:
 
     def _find_accepted_types(self) -> LookupGenerator[_DescribeResult | None]:
         """Find parameter types that the server accepts, keeping as many preferred types as possible."""
-        first_choices = [_PREFERRED_TYPES.get(kind, _INFERRED) for kind in self._kinds]
-        accepted = yield from self._describe(first_choices)
+        first_choices = [_PREFERRED_TYPES.get(kind, _UNSPECIFIED_OID) for kind in self._kinds]
+        accepted = yield from self._describe_statement(first_choices)
         if accepted is not None or self._last_error not in _TYPE_ERROR_CODES:
             return accepted
-        for types in dict.fromkeys(self._fallback_candidates(first_choices)):
-            if list(types) != first_choices and (accepted := (yield from self._describe(types))) is not None:
+        for types in dict.fromkeys(self._fallback_type_combinations(first_choices)):
+            if list(types) != first_choices and (accepted := (yield from self._describe_statement(types))) is not None:
                 return (yield from self._try_type_changes(accepted, dict(enumerate(first_choices))))
         return None
 
-    def _fallback_candidates(self, first_choices: Sequence[int]) -> Iterator[tuple[int, ...]]:
+    def _fallback_type_combinations(self, first_choices: Sequence[int]) -> Iterator[tuple[int, ...]]:
         kinds = self._kinds
-        inferred = [_INTERVAL if kind == ValueKind.INTERVAL else _INFERRED for kind in kinds]
+        inferred = [_INTERVAL if kind == ValueKind.INTERVAL else _UNSPECIFIED_OID for kind in kinds]
         for own_types in ({}, _FALLBACK_TYPES, _FALLBACK_TYPES | {ValueKind.TEXT: _TEXT, ValueKind.NULL: _TEXT}):
             for others in (first_choices, inferred):
                 yield tuple(map(own_types.get, kinds, others))
-        yield (_INFERRED,) * len(kinds)
+        yield (_UNSPECIFIED_OID,) * len(kinds)
 
     def _find_usable_inferred_types(self, best: _DescribeResult) -> LookupGenerator[dict[int, int]]:
         """Return a new type OID for each parameter whose server-inferred type suits the statement better without
@@ -227,13 +229,13 @@ class _TypeResolver:
         candidates = [
             index
             for index in range(len(self._kinds))
-            if best.requested_types[index] != _INFERRED and self._may_use_inferred_type(index)
+            if best.requested_types[index] != _UNSPECIFIED_OID and self._may_use_inferred_type(index)
         ]
-        inferred = yield from self._try_type_changes(best, dict.fromkeys(candidates, _INFERRED))
+        inferred = yield from self._try_type_changes(best, dict.fromkeys(candidates, _UNSPECIFIED_OID))
         better = {
             index: found
             for index in candidates
-            if (found := self._usable_inferred_type(index, inferred.parameters[index]))
+            if (found := self._usable_inferred_type(index, inferred.parameter_types[index]))
         }
         # Bytes become text only where the server would convert any type to text, and so print them in hex. The type
         # point tests for that: md5($1), which is meaningful for bytes, rejects it.
@@ -261,7 +263,7 @@ class _TypeResolver:
             return _INT_PARAMETER_TYPE_BY_COLUMN_TYPE.get(inferred)
         if kind == ValueKind.INTERVAL:
             return _TIME if inferred == _TIME else None
-        if inferred in _INTEGERS and kind != ValueKind.FLOAT and index in self._statement.compared:
+        if inferred in _INTEGER_OIDS and kind != ValueKind.FLOAT and index in self._statement.compared:
             return _INT8
         return _NUMERIC if inferred == _NUMERIC else None
 
@@ -272,22 +274,22 @@ class _TypeResolver:
         pairs = [(index, new_type) for index, new_type in changes.items() if new_type != start.requested_types[index]]
         if not pairs:
             return start
-        changed = yield from self._describe(
+        changed = yield from self._describe_statement(
             [changes.get(index, old_type) for index, old_type in enumerate(start.requested_types)]
         )
-        if changed is not None and (not keeps_columns or changed.columns == start.columns):
+        if changed is not None and (not keeps_columns or changed.column_types == start.column_types):
             return changed
         if len(pairs) > 1:
             for half in (pairs[: len(pairs) // 2], pairs[len(pairs) // 2 :]):
                 start = yield from self._try_type_changes(start, dict(half), keeps_columns=keeps_columns)
         return start
 
-    def _describe(self, types: Sequence[int]) -> LookupGenerator[_DescribeResult | None]:
+    def _describe_statement(self, types: Sequence[int]) -> LookupGenerator[_DescribeResult | None]:
         response = yield LookupRequest(self._statement.text, types)
         if not isinstance(response, str):
             [described] = response
             return _DescribeResult(types, described[: len(types)], described[len(types) :])
         self._last_error = response
         if self._is_in_transaction:
-            yield LookupRequest(b"ROLLBACK TO SAVEPOINT " + _SAVEPOINT)
+            yield LookupRequest(b"ROLLBACK TO SAVEPOINT " + _SAVEPOINT_NAME)
         return None

@@ -45,10 +45,10 @@ _MAX_CACHED_VARIANTS = 256
 class _BindMode(Enum):
     SINGLE_VALUE = auto()
     LIST_ITEMS = auto()
-    MICROSECONDS = auto()
+    INTERVAL_AS_MICROSECONDS = auto()
 
 
-class _StatementVariant(NamedTuple):
+class _RewrittenStatement(NamedTuple):
     statement: SqlStatement
     first_placeholders: dict[tuple[int, _BindMode], int]
     """The index of each original parameter's first placeholder in the rewritten SQL. The key includes the
@@ -71,13 +71,15 @@ class StatementRewriter:
             if placeholder.in_list_columns
         }
         conditions = [range(*found.span()) for found in _CONDITION_CLAUSE_PATTERN.finditer(text)]
-        compared = (placeholder for placeholder in placeholders if placeholder.context is PlaceholderContext.COMPARED)
+        compared = (
+            placeholder for placeholder in placeholders if placeholder.context is PlaceholderContext.COMPARISON_OPERAND
+        )
         self._in_conditions = [
             placeholder.parameter_index
             for placeholder in compared
             if any(placeholder.start in each for each in conditions)
         ]
-        self._variants: dict[tuple[ParameterShape, ...], _StatementVariant] = {}
+        self._variants: dict[tuple[ParameterShape, ...], _RewrittenStatement] = {}
         self._utc_placeholders: set[int] | None = None
         self.needs_column_types = False
         """Whether the last rewrite is provisional, because a datetime's time zone conversion depends on its column's
@@ -103,7 +105,7 @@ class StatementRewriter:
             return None
         for number, items in lists.items():
             shapes[number] = tuple(self._placeholder_templates(items))
-        shaped = self._get_variant(tuple(shapes))
+        shaped = self._cached_rewrite(tuple(shapes))
         new_values: list[object] = []
         for number, use in shaped.first_placeholders:
             if use is _BindMode.LIST_ITEMS:
@@ -123,32 +125,34 @@ class StatementRewriter:
         if not self._is_mysql:
             return [_PLAIN_TEMPLATE] * len(values)
         return [
-            _mysql_template(value) if isinstance(value, dt.datetime | dt.timedelta) else _PLAIN_TEMPLATE
+            _mysql_time_placeholder_template(value)
+            if isinstance(value, dt.datetime | dt.timedelta)
+            else _PLAIN_TEMPLATE
             for value in values
         ]
 
-    def _get_variant(self, shapes: tuple[ParameterShape, ...]) -> _StatementVariant:
+    def _cached_rewrite(self, shapes: tuple[ParameterShape, ...]) -> _RewrittenStatement:
         if shapes not in self._variants:
             if len(self._variants) >= _MAX_CACHED_VARIANTS:
                 self._variants.clear()
-            self._variants[shapes] = self._build_variant(shapes)
+            self._variants[shapes] = self._build_rewrite(shapes)
         return self._variants[shapes]
 
-    def _build_variant(self, shapes: tuple[ParameterShape, ...]) -> _StatementVariant:
+    def _build_rewrite(self, shapes: tuple[ParameterShape, ...]) -> _RewrittenStatement:
         text, first_placeholders = self._render_sql(shapes)
         short_shapes = tuple(
             shape if isinstance(shape, str) else shape[: self._widths[number]] for number, shape in enumerate(shapes)
         )
         if short_shapes == shapes:
-            return _StatementVariant(self._make(text, None, ()), first_placeholders)
-        short = self._get_variant(short_shapes)
+            return _RewrittenStatement(self._make(text, None, ()), first_placeholders)
+        short = self._cached_rewrite(short_shapes)
         origins: list[int] = []
         for (number, use), first in short.first_placeholders.items():
             if use is _BindMode.LIST_ITEMS:
                 origins += (first + item % self._widths[number] for item in range(len(shapes[number])))
             else:
                 origins.append(first)
-        return _StatementVariant(self._make(text, short.statement, origins), first_placeholders)
+        return _RewrittenStatement(self._make(text, short.statement, origins), first_placeholders)
 
     def _render_sql(self, shapes: Sequence[ParameterShape]) -> tuple[str, dict[tuple[int, _BindMode], int]]:
         pieces: list[str] = []
@@ -187,7 +191,7 @@ class StatementRewriter:
     def _render_empty_in_list(self, nulls: str, placeholder: Placeholder) -> str:
         """Build the SQL after ``IN (`` for an empty list. ``IN ()`` is invalid, so an equivalent constant condition is
         used, which the server evaluates without reading the table."""
-        if placeholder.context is PlaceholderContext.NOT_IN:
+        if placeholder.context is PlaceholderContext.NOT_IN_LIST:
             return f"{nulls}) IS NOT FALSE"
         if not self._is_mysql:
             return f"{nulls}) IS TRUE"
@@ -198,7 +202,7 @@ class StatementRewriter:
         return f"SELECT {nulls.strip('()')} FROM (SELECT 1) AS nothing WHERE FALSE)"  # noqa: S608  no data
 
 
-def _mysql_template(value: dt.datetime | dt.timedelta) -> str:
+def _mysql_time_placeholder_template(value: dt.datetime | dt.timedelta) -> str:
     if isinstance(value, dt.timedelta):
         return _INTERVAL_TEMPLATE
     return _PLAIN_TEMPLATE if value.utcoffset() is None else _CONVERT_TZ_TEMPLATE
@@ -214,8 +218,8 @@ def _bind_mode_at(placeholder: Placeholder, shape: ParameterShape) -> tuple[_Bin
         return _BindMode.LIST_ITEMS, [
             _CONVERT_TZ_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else _PLAIN_TEMPLATE for form in shape
         ]
-    if shape == _INTERVAL_TEMPLATE and placeholder.context is PlaceholderContext.IN_SUM:
-        return _BindMode.MICROSECONDS, [_INTERVAL_TEMPLATE]
+    if shape == _INTERVAL_TEMPLATE and placeholder.context is PlaceholderContext.ADDED_OR_SUBTRACTED:
+        return _BindMode.INTERVAL_AS_MICROSECONDS, [_INTERVAL_TEMPLATE]
     return _BindMode.SINGLE_VALUE, [_CONVERT_TZ_TEMPLATE if shape == _CONVERT_TZ_TEMPLATE else _PLAIN_TEMPLATE]
 
 

@@ -35,7 +35,7 @@ _ROUTINE_DEFINITION_PATTERN = re.compile(
 _COMPOUND_STATEMENT_PATTERN = re.compile(r"(begin not atomic|if|case|for|loop|repeat|while) ")
 _BEGIN_ATOMIC_PATTERN = re.compile(r" begin atomic (?!end $)")
 _BYTE_ORDER_MARK = "\ufeff"
-_DIALECTS = {"postgres": POSTGRES, "mysql": MYSQL}
+_SYNTAX_BY_DIALECT = {"postgres": POSTGRES, "mysql": MYSQL}
 
 
 class ScriptStatement(NamedTuple):
@@ -51,7 +51,7 @@ class _Segment(NamedTuple):
     start: int
     end: int
     words: str
-    may_continue: bool
+    statement_may_continue: bool
     """Whether the statement may continue after this segment, because its semicolon may be inside a routine body."""
 
 
@@ -62,11 +62,11 @@ def split_sql(text: str, dialect: str) -> list[str]:
     A semicolon in a string, a comment or the body of a routine does not end a statement. Comments between statements
     are left out, except optimizer hints. Raises ``UsageError`` if the text has no statement or cannot be split.
     """
-    if dialect not in _DIALECTS:
+    if dialect not in _SYNTAX_BY_DIALECT:
         raise UsageError(f'split_sql: the dialect must be "postgres" or "mysql", not {dialect!r:.40}')
-    syntax = _DIALECTS[dialect]
+    syntax = _SYNTAX_BY_DIALECT[dialect]
     try:
-        segments = list(_segments(text, syntax, [], keeps_hints=True))
+        segments = list(_split_at_delimiters(text, syntax, [], keeps_hints=True))
     except ScriptRefusedError as error:
         raise UsageError(f"split_sql: {str(error).removeprefix('db.sql: ')}") from None
     if not segments:
@@ -78,7 +78,7 @@ def split_script(text: str, syntax: Syntax) -> list[ScriptStatement] | None:
     """Split a script into statements, or return ``None`` if the text is a single plain statement. Raises
     ``UsageError``."""
     commands: list[str] = []
-    steps = _join_segments(text, list(_segments(text, syntax, commands)), syntax)
+    steps = _join_segments(text, list(_split_at_delimiters(text, syntax, commands)), syntax)
     is_from_file = text.startswith(_BYTE_ORDER_MARK) or any(step.text.startswith("/*") for step in steps)
     return steps if commands or is_from_file or len(steps) > 1 else None
 
@@ -101,14 +101,16 @@ def tokens_of(statement: str, syntax: Syntax, *, runs_comments: bool = True) -> 
     """
     tokens: list[str] = []
     end, is_ignored = 0, False
-    for piece in _token_pattern(syntax, ";", has_commands=False).finditer(statement):
-        if piece.lastgroup in ("versioned", "closed"):
-            is_ignored = piece.lastgroup == "versioned" and not runs_comments
-        elif tokens and piece.start() == end and piece[0][0] in "'\"`" and piece[0][0] == tokens[-1][0]:
-            tokens[-1] += piece[0]  # a doubled quote
-        elif not is_ignored and not _is_comment(piece, syntax):
-            tokens.append(piece[0])
-        end = piece.end()
+    for token_match in _token_pattern(syntax, ";", has_commands=False).finditer(statement):
+        if token_match.lastgroup in ("versioned", "closed"):
+            is_ignored = token_match.lastgroup == "versioned" and not runs_comments
+        elif (
+            tokens and token_match.start() == end and token_match[0][0] in "'\"`" and token_match[0][0] == tokens[-1][0]
+        ):
+            tokens[-1] += token_match[0]  # a doubled quote
+        elif not is_ignored and not _is_comment(token_match, syntax):
+            tokens.append(token_match[0])
+        end = token_match.end()
     return tokens[:-1] if tokens[-1:] == [";"] else tokens
 
 
@@ -124,7 +126,9 @@ def _token_pattern(syntax: Syntax, delimiter: str, *, has_commands: bool = True)
     return re.compile("|".join(kinds), re.DOTALL | re.MULTILINE)
 
 
-def _segments(text: str, syntax: Syntax, commands: list[str], *, keeps_hints: bool = False) -> Iterator[_Segment]:
+def _split_at_delimiters(
+    text: str, syntax: Syntax, commands: list[str], *, keeps_hints: bool = False
+) -> Iterator[_Segment]:
     """Yield the script's segments between delimiters, and append client commands such as DELIMITER to ``commands``.
 
     With ``keeps_hints``, a segment can begin with an optimizer hint, which is where pg_hint_plan expects one.
@@ -132,35 +136,37 @@ def _segments(text: str, syntax: Syntax, commands: list[str], *, keeps_hints: bo
     delimiter, offset, depth = ";", 0, 0
     start: int | None = None
     words: list[str] = []
-    while piece := _token_pattern(syntax, delimiter).search(text, offset):
-        offset = piece.end()
-        if piece["unended"]:
-            line = text.count("\n", 0, piece.start()) + 1
-            raise ScriptRefusedError(f"db.sql: line {line} of the SQL: no end is found for {printable(piece[0], 30)}")
-        if piece["command"] and syntax.is_mysql and words:  # it is a column of that name
-            offset = piece.start("delimiter")
-        elif piece["command"] and syntax.is_mysql:
-            commands.append(piece[0])
-            delimiter = piece["delimiter"]
-        elif piece["command"]:
-            commands.append(piece[0])
-            _check_psql_command(piece[0], text.count("\n", 0, piece.start()) + 1)
-        elif piece["end"] and (depth <= 0 or syntax.is_mysql):
+    while token_match := _token_pattern(syntax, delimiter).search(text, offset):
+        offset = token_match.end()
+        if token_match["unended"]:
+            line = text.count("\n", 0, token_match.start()) + 1
+            raise ScriptRefusedError(
+                f"db.sql: line {line} of the SQL: no end is found for {printable(token_match[0], 30)}"
+            )
+        if token_match["command"] and syntax.is_mysql and words:  # it is a column of that name
+            offset = token_match.start("delimiter")
+        elif token_match["command"] and syntax.is_mysql:
+            commands.append(token_match[0])
+            delimiter = token_match["delimiter"]
+        elif token_match["command"]:
+            commands.append(token_match[0])
+            _check_psql_command(token_match[0], text.count("\n", 0, token_match.start()) + 1)
+        elif token_match["end"] and (depth <= 0 or syntax.is_mysql):
             if start is not None:
-                yield _Segment(start, piece.start(), "".join(words), may_continue=delimiter == ";")
+                yield _Segment(start, token_match.start(), "".join(words), statement_may_continue=delimiter == ";")
             start, words, depth = None, [], 0
-        elif not _is_comment(piece, syntax) or (keeps_hints and piece[0].startswith("/*+")):
-            start = piece.start() if start is None else start
-            words += [piece["word"].lower() + " "] if piece["word"] else []
-            depth += (piece[0] == "(") - (piece[0] == ")")
+        elif not _is_comment(token_match, syntax) or (keeps_hints and token_match[0].startswith("/*+")):
+            start = token_match.start() if start is None else start
+            words += [token_match["word"].lower() + " "] if token_match["word"] else []
+            depth += (token_match[0] == "(") - (token_match[0] == ")")
     if start is not None:
-        yield _Segment(start, len(text), "".join(words), may_continue=False)
+        yield _Segment(start, len(text), "".join(words), statement_may_continue=False)
 
 
-def _is_comment(piece: re.Match[str], syntax: Syntax) -> bool:
+def _is_comment(token_match: re.Match[str], syntax: Syntax) -> bool:
     if syntax.is_mysql:
-        return not piece["versioned"] and piece[0].startswith(("--", "/*", "#"))
-    return piece[0].startswith(("--", "/*"))
+        return not token_match["versioned"] and token_match[0].startswith(("--", "/*", "#"))
+    return token_match[0].startswith(("--", "/*"))
 
 
 def _check_psql_command(text: str, line: int) -> None:
@@ -183,7 +189,7 @@ def _last_segment_index(segments: Sequence[_Segment], first: int, *, is_mysql: b
     else:
         has_body = _ROUTINE_DEFINITION_PATTERN.match(words) and _BEGIN_ATOMIC_PATTERN.search(words)
     last = first
-    for number in range(first + 1, len(segments) if has_body and segments[first].may_continue else 0):
+    for number in range(first + 1, len(segments) if has_body and segments[first].statement_may_continue else 0):
         if _ROUTINE_DEFINITION_PATTERN.match(segments[number].words):
             break
         if segments[number].words.startswith(("end ", "until ")):

@@ -20,9 +20,9 @@ __all__ = [
     "TextEncodedValue",
     "ValueKind",
     "array_literal",
+    "encode_mysql_parameter",
+    "encode_postgres_parameter",
     "json_text",
-    "mysql_value",
-    "postgres_value",
 ]
 
 LIST_PARAMETER_HINT = "write db.sql(text, item) without a tuple around the values, or IN ($1) for a list"
@@ -63,7 +63,7 @@ class TextEncodedValue(NamedTuple):
     text: str
 
 
-def postgres_value(value: object) -> object:
+def encode_postgres_parameter(value: object) -> object:
     """Convert a PostgreSQL parameter to a type that the engine supports, or to a ``TextEncodedValue``. Raises
     ``TypeError``."""
     if isinstance(value, list | tuple):
@@ -71,7 +71,7 @@ def postgres_value(value: object) -> object:
     return _encode_scalar(value, utc_suffix="+00")
 
 
-def mysql_value(value: object) -> object:
+def encode_mysql_parameter(value: object) -> object:
     """Convert a MySQL parameter to a type that the engine supports, or to a ``TextEncodedValue``. Lists become JSON,
     because MySQL has no arrays."""
     if isinstance(value, list | tuple):
@@ -150,11 +150,11 @@ def _array_element_literal(item: object, decodes_bytes: bool) -> str:
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
-def _json_default(part: object) -> object:
+def _json_default(value: object) -> object:
     """Convert a value that JSON does not support, as the ``default`` hook of ``json.dumps``."""
-    if isinstance(part, dt.date | dt.time):
-        return part.isoformat()
-    plain = _encode_scalar(part, utc_suffix="")
+    if isinstance(value, dt.date | dt.time):
+        return value.isoformat()
+    plain = _encode_scalar(value, utc_suffix="")
     if isinstance(plain, TextEncodedValue):
         return plain.text
     if isinstance(plain, Decimal):

@@ -96,19 +96,19 @@ class Transaction:
 
     async def get(self, key: bytes) -> bytes | None:
         """Return the value; ``None`` if the key does not exist."""
-        prefixed = self._codec.key(key)
+        prefixed = self._codec.add_prefix(key)
         return self._local_values[prefixed] if prefixed in self._local_values else await self._snapshot.get(prefixed)
 
     async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
         """Return the values of the keys that exist."""
-        prefixed = set(map(self._codec.key, keys))
+        prefixed = set(map(self._codec.add_prefix, keys))
         own = {key: self._local_values[key] for key in prefixed if key in self._local_values}
         found = {**await self._snapshot.get_many(prefixed - own.keys()), **own}
         return {self._without_prefix(key): value for key, value in found.items() if value is not None}
 
     async def get_for_update(self, key: bytes) -> bytes | None:
         """Read a key that will be written. A pessimistic transaction locks the key and returns its latest value."""
-        prefixed = self._codec.key(key)
+        prefixed = self._codec.add_prefix(key)
         if self._pessimistic_locks is not None and prefixed not in self._local_values:
             newest = await self._pessimistic_locks.lock(prefixed)
             self._write_buffer.update({prefixed: self._writes.get(prefixed, newest)})
@@ -125,7 +125,7 @@ class Transaction:
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[tuple[bytes, bytes]]:
         """Return up to ``count`` pairs from ``start`` (inclusive) to ``end`` (exclusive), in order, across Regions."""
-        first, last = self._codec.key(start), self._codec.key(end)
+        first, last = self._codec.add_prefix(start), self._codec.add_prefix(end)
         if first >= last:
             return []
         pairs = await self._write_buffer.scan(
@@ -135,24 +135,24 @@ class Transaction:
 
     def put(self, key: bytes, value: bytes) -> None:
         """Write a value when the transaction is committed."""
-        self._write({self._codec.key(key): value})
+        self._buffer_writes({self._codec.add_prefix(key): value})
 
     def delete(self, key: bytes) -> None:
         """Delete a key when the transaction is committed. The key need not exist."""
-        self._write({self._codec.key(key): None})
+        self._buffer_writes({self._codec.add_prefix(key): None})
 
-    def _write(self, values: dict[bytes, bytes | None]) -> None:
+    def _buffer_writes(self, values: dict[bytes, bytes | None]) -> None:
         self._writes.update(values)
         self._write_buffer.update(values)
 
     async def commit(self) -> None:
-        """Commit all writes atomically, or raise ``CallFailed``. If one of its failures has ``ApplyGuarantee.NOTHING``,
+        """Commit all writes atomically, or raise ``CallFailed``. If one of its failures has ``ApplyGuarantee.MAYBE_APPLIED``,
         the transaction may still have been committed."""
         held = self._pessimistic_locks
         if not self._writes and not (held and held.keys):
             return
         if held is not None:
-            await self._lock_writes(held)
+            await self._lock_written_keys(held)
         commit = Committer(
             self._locks,
             self.start_ts,
@@ -170,7 +170,7 @@ class Transaction:
             if held is not None:
                 held.stop_heartbeat()
 
-    async def _lock_writes(self, held: PessimisticLocks) -> None:
+    async def _lock_written_keys(self, held: PessimisticLocks) -> None:
         """Take pessimistic locks on the written keys that are not locked yet."""
         try:
             for key in sorted(self._writes.keys() - held.keys):

@@ -17,10 +17,16 @@ import asyncio
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.tikv.errors import LOST_ATTEMPT, WRITE_CONFLICT, ApplyGuarantee, Failure, classify_key_error
+from ycsbpy.databases.tikv.errors import (
+    LOST_RESPONSE_FAILURE,
+    WRITE_CONFLICT,
+    ApplyGuarantee,
+    Failure,
+    classify_key_error,
+)
 from ycsbpy.databases.tikv.lock_resolver import LockState
 from ycsbpy.databases.tikv.region_client import CallFailed, KeysSpanRegionsError, StoreRpc
-from ycsbpy.databases.tikv.txn.locks import LockBackoff, background_deadline
+from ycsbpy.databases.tikv.txn.locks import LockBackoff, background_cleanup_deadline
 from ycsbpy.databases.tikv.txn.timestamps import add_ms
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
@@ -52,7 +58,7 @@ class CommitOptions:
 
     async_commit: bool = True
     one_pc: bool = True
-    timestamps: int = 1
+    timestamps_per_txn: int = 1
     """The number of timestamps that each transaction fetches from PD before its prewrite: 1 or 2.
 
     With 2, async and one-phase commits fetch a second timestamp to use for ``min_commit_ts``.
@@ -119,7 +125,7 @@ class Committer:
         few = len(self._keys) <= _MAX_ASYNC_COMMIT_KEYS and sum(map(len, self._keys)) <= _MAX_ASYNC_COMMIT_KEY_BYTES
         self._is_async = options.async_commit and few
         self._one_pc = options.one_pc
-        self._fetches_min_commit_ts = options.timestamps > 1 and (self._is_async or self._one_pc)
+        self._fetches_min_commit_ts = options.timestamps_per_txn > 1 and (self._is_async or self._one_pc)
         self._latest_ts = 0
         self._prewrites: list[StoreRpc[kvrpcpb.PrewriteResponse]] = []
         self._prewrite_responses: list[kvrpcpb.PrewriteResponse] = []
@@ -175,7 +181,7 @@ class Committer:
         one_pc = self._one_pc and len(group) == len(self._keys)
         request = kvrpcpb.PrewriteRequest(
             context=kvrpcpb.Context(is_retry_request=bool(call.failures)),
-            mutations=map(self._mutation, group),
+            mutations=map(self._build_mutation, group),
             primary_lock=self._primary,
             start_version=self._start_ts,
             lock_ttl=lock_ttl_ms(self._size, age_ms),
@@ -193,7 +199,7 @@ class Committer:
             request.max_commit_ts = add_ms(self._start_ts, age_ms + _MAX_COMMIT_TS_AHEAD_MS)
         return request
 
-    def _mutation(self, key: bytes) -> kvrpcpb.Mutation:
+    def _build_mutation(self, key: bytes) -> kvrpcpb.Mutation:
         if key not in self._writes:
             return kvrpcpb.Mutation(op=kvrpcpb.Lock, key=key)
         value = self._writes[key]
@@ -243,7 +249,7 @@ class Committer:
 
     def _commit_in_background(self, keys: Collection[bytes], commit_ts: int) -> None:
         async def commit(group: Sequence[bytes]) -> None:
-            await self._commit(group, commit_ts, [], max(self._deadline, background_deadline()))
+            await self._commit(group, commit_ts, [], max(self._deadline, background_cleanup_deadline()))
 
         if keys:
             self._locks.run_in_background(self._regions.run_per_region(keys, commit))
@@ -260,7 +266,7 @@ class Committer:
             try:
                 commit_ts = await self._locks.resolve_commit(self._start_ts, self._primary, self._keys, deadline)
             except CallFailed:
-                raise CallFailed([LOST_ATTEMPT, *error.failures]) from None
+                raise CallFailed([LOST_RESPONSE_FAILURE, *error.failures]) from None
             if commit_ts:
                 return commit_ts
         elif self._prewrite_responses or self._for_update_ts or any(call.may_have_run for call in self._prewrites):

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.region_client import RegionClient
     from ycsbpy.databases.tikv.txn.timestamps import TsoClient
 
-__all__ = ["LockBackoff", "LockManager", "background_deadline", "check_key_error"]
+__all__ = ["LockBackoff", "LockManager", "background_cleanup_deadline", "check_key_error"]
 
 _STATUS_CACHE_SIZE = 2048
 """The number of finished transactions whose status is cached."""
@@ -48,7 +48,7 @@ class _TxnStatus(NamedTuple):
     commit_ts: int = 0
     ttl_left_ms: int = 0
     is_min_commit_ts_pushed: bool = False
-    keys: Sequence[bytes] = ()
+    async_commit_keys: Sequence[bytes] = ()
 
 
 class LockBackoff:
@@ -114,9 +114,9 @@ class LockManager:
                 return LockResolution(LockState.IGNORED)
             return LockResolution(LockState.ALIVE, status.ttl_left_ms)
         if is_write:
-            await self._remove(lock, status, deadline)
+            await self._remove_lock(lock, status, deadline)
             return LockResolution(LockState.REMOVED)
-        self.run_in_background(self._remove(lock, status, background_deadline()))
+        self.run_in_background(self._remove_lock(lock, status, background_cleanup_deadline()))
         return LockResolution(LockState.COMMITTED if 0 < status.commit_ts <= start_ts else LockState.IGNORED)
 
     async def resolve_commit(self, start_ts: int, primary: bytes, keys: Iterable[bytes], deadline: float) -> int:
@@ -126,7 +126,9 @@ class LockManager:
         """
         status = await self._txn_status_from_primary(primary, start_ts, 0, MAX_TS, deadline, roll_back_if_missing=True)
         if status.commit_ts:
-            self.run_in_background(self.resolve_keys(start_ts, status.commit_ts, keys, background_deadline()))
+            self.run_in_background(
+                self.resolve_locks_on_keys(start_ts, status.commit_ts, keys, background_cleanup_deadline())
+            )
         else:
             self.roll_back(start_ts, keys)
         return status.commit_ts
@@ -140,11 +142,13 @@ class LockManager:
                 return kvrpcpb.BatchRollbackRequest(start_version=start_ts, keys=group)
 
             call = StoreRpc("KvBatchRollback", kvrpcpb.BatchRollbackResponse, request, last_key=group[-1])
-            await self.regions.run(call, group[0], background_deadline())
+            await self.regions.run(call, group[0], background_cleanup_deadline())
 
         self.run_in_background(self.regions.run_per_region(keys, roll_back))
 
-    async def resolve_keys(self, start_ts: int, commit_ts: int, keys: Iterable[bytes], deadline: float) -> None:
+    async def resolve_locks_on_keys(
+        self, start_ts: int, commit_ts: int, keys: Iterable[bytes], deadline: float
+    ) -> None:
         """Commit a transaction's locks on these keys, or roll them back if ``commit_ts`` is 0. Keys without such a lock
         are unaffected."""
 
@@ -173,7 +177,9 @@ class LockManager:
             is_pessimistic=is_pessimistic,
         )
         if not status.ttl_left_ms and not is_pessimistic:
-            self._status_cache[start_ts] = status._replace(keys=())  # the caller removes the locks on all keys
+            self._status_cache[start_ts] = status._replace(
+                async_commit_keys=()
+            )  # the caller removes the locks on all keys
             if len(self._status_cache) > _STATUS_CACHE_SIZE:
                 self._status_cache.popitem(last=False)
         return status
@@ -251,21 +257,23 @@ class LockManager:
         await self.regions.run_per_region(primary.secondaries, check)
         keys = (primary.primary_lock, *primary.secondaries)
         if decided:
-            return _TxnStatus(max(decided), keys=keys)
+            return _TxnStatus(max(decided), async_commit_keys=keys)
         if not all(lock.use_async_commit for lock in locks):
             return None
-        return _TxnStatus(max(lock.min_commit_ts for lock in locks), keys=keys)
+        return _TxnStatus(max(lock.min_commit_ts for lock in locks), async_commit_keys=keys)
 
     # ---- removing locks
 
-    async def _remove(self, lock: kvrpcpb.LockInfo, status: _TxnStatus, deadline: float) -> None:
+    async def _remove_lock(self, lock: kvrpcpb.LockInfo, status: _TxnStatus, deadline: float) -> None:
         start_ts = lock.lock_version
         if lock.lock_type == kvrpcpb.PessimisticLock:
             await self._pessimistic_rollback(lock, deadline)
-        elif lock.txn_size >= _LARGE_TXN_KEYS and not status.keys:
+        elif lock.txn_size >= _LARGE_TXN_KEYS and not status.async_commit_keys:
             await self._resolve_lock(start_ts, status.commit_ts, (), lock.key, deadline)
         else:
-            await self.resolve_keys(start_ts, status.commit_ts, status.keys or (lock.key,), deadline)
+            await self.resolve_locks_on_keys(
+                start_ts, status.commit_ts, status.async_commit_keys or (lock.key,), deadline
+            )
 
     async def _resolve_lock(
         self, start_ts: int, commit_ts: int, keys: Sequence[bytes], region_key: bytes, deadline: float
@@ -295,6 +303,6 @@ class LockManager:
             raise CallFailed([classify_key_error(response.errors[0])])
 
 
-def background_deadline() -> float:
+def background_cleanup_deadline() -> float:
     """Return the deadline for a background call that starts now."""
     return asyncio.get_running_loop().time() + _BACKGROUND_TIMEOUT_S

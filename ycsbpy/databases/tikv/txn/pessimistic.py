@@ -27,7 +27,7 @@ _INITIAL_BACKOFF_S = 0.01
 _LOCK_TTL_S = 20.0
 _TTL_MARGIN_S = 3.0
 """The maximum time by which a lock outlives its transaction's deadline."""
-_DEADLOCK = Failure(
+_DEADLOCK_FAILURE = Failure(
     "deadlock", ApplyGuarantee.NOT_APPLIED, "it waited long for a lock while it held that of a later key"
 )
 
@@ -60,7 +60,7 @@ class PessimisticLocks:
         self.keys.add(key)  # even if the response is lost
         backoff = LockBackoff(_INITIAL_BACKOFF_S)
         while True:
-            call = StoreRpc("KvPessimisticLock", kvrpcpb.PessimisticLockResponse, lambda: self._request(key))
+            call = StoreRpc("KvPessimisticLock", kvrpcpb.PessimisticLockResponse, lambda: self._build_lock_request(key))
             response = await self._locks.regions.run(call, key, self._deadline)
             if not response.errors:
                 return None if response.not_founds and response.not_founds[0] else response.values[0]
@@ -69,7 +69,7 @@ class PessimisticLocks:
                 continue
             is_held = await wait_for_locks(response.errors, self._locks, self._start_ts, backoff, self._deadline)
             if is_held and key < max(self.keys):
-                raise CallFailed([_DEADLOCK])
+                raise CallFailed([_DEADLOCK_FAILURE])
 
     def release(self) -> None:
         """Remove the locks in the background."""
@@ -107,7 +107,7 @@ class PessimisticLocks:
         end = min(self._loop.time() + _LOCK_TTL_S, self._deadline + _TTL_MARGIN_S)
         return round(1000 * (end - self._began))
 
-    def _request(self, key: bytes) -> kvrpcpb.PessimisticLockRequest:
+    def _build_lock_request(self, key: bytes) -> kvrpcpb.PessimisticLockRequest:
         return kvrpcpb.PessimisticLockRequest(
             mutations=[kvrpcpb.Mutation(op=kvrpcpb.PessimisticLock, key=key)],
             primary_lock=self.primary,

@@ -37,9 +37,9 @@ class Snapshot:
         """Return the value; ``None`` if the key does not exist."""
 
         def request() -> kvrpcpb.GetRequest:
-            return kvrpcpb.GetRequest(context=self._context(), key=key, version=self.timestamp)
+            return kvrpcpb.GetRequest(context=self._request_context(), key=key, version=self.timestamp)
 
-        response = await self._run(StoreRpc("KvGet", kvrpcpb.GetResponse, request), key)
+        response = await self._read_resolving_locks(StoreRpc("KvGet", kvrpcpb.GetResponse, request), key)
         return None if response.not_found else response.value
 
     async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
@@ -48,11 +48,11 @@ class Snapshot:
 
         async def get(group: Sequence[bytes]) -> None:
             def request() -> kvrpcpb.BatchGetRequest:
-                return kvrpcpb.BatchGetRequest(context=self._context(), keys=group, version=self.timestamp)
+                return kvrpcpb.BatchGetRequest(context=self._request_context(), keys=group, version=self.timestamp)
 
             call = StoreRpc("KvBatchGet", kvrpcpb.BatchGetResponse, request, last_key=group[-1])
-            response = await self._run(call, group[0])
-            values.update(await self._reread_locked(response.pairs))
+            response = await self._read_resolving_locks(call, group[0])
+            values.update(await self._reread_locked_keys(response.pairs))
 
         await self._locks.regions.run_per_region(keys, get)
         return values
@@ -67,7 +67,7 @@ class Snapshot:
             left = min(count - len(pairs), MAX_SCAN_ROWS)
             request = partial(
                 kvrpcpb.ScanRequest,
-                context=self._context(),
+                context=self._request_context(),
                 start_key=end if reverse else start,
                 end_key=start if reverse else end,
                 limit=left,
@@ -80,7 +80,7 @@ class Snapshot:
             if response.HasField("error"):
                 await self._handle_lock(response.error, backoff)
                 continue
-            pairs += await self._reread_locked(response.pairs)
+            pairs += await self._reread_locked_keys(response.pairs)
             if len(response.pairs) >= left:  # some locked keys have no value, so there may be more in this Region
                 last = _pair_key(response.pairs[-1])
                 rest = (start, last) if reverse else (last + b"\0", end)
@@ -89,10 +89,10 @@ class Snapshot:
             return [(key, b"") for key, _ in pairs]
         return pairs
 
-    def _context(self) -> kvrpcpb.Context:
+    def _request_context(self) -> kvrpcpb.Context:
         return kvrpcpb.Context(resolved_locks=self._ignored_txns, committed_locks=self._committed_txns)
 
-    async def _run(self, call: StoreRpc[Any], key: bytes) -> Any:
+    async def _read_resolving_locks(self, call: StoreRpc[Any], key: bytes) -> Any:
         """Send a read, and retry while the whole request fails because of a lock."""
         backoff = LockBackoff(_INITIAL_BACKOFF_S)
         while True:
@@ -101,7 +101,7 @@ class Snapshot:
                 return response
             await self._handle_lock(response.error, backoff)
 
-    async def _reread_locked(self, pairs: Iterable[kvrpcpb.KvPair]) -> list[tuple[bytes, bytes]]:
+    async def _reread_locked_keys(self, pairs: Iterable[kvrpcpb.KvPair]) -> list[tuple[bytes, bytes]]:
         """Return the keys and values of a response, re-reading each key that was locked."""
         found: list[tuple[bytes, bytes]] = []
         for pair in pairs:

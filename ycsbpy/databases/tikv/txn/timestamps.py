@@ -24,7 +24,7 @@ __all__ = ["MAX_TS", "TsoClient", "add_ms", "ms_between"]
 MAX_TS = 2**64 - 1
 """A timestamp later than any that PD can issue."""
 
-_COUNTER_BITS = 18
+_LOGICAL_COUNTER_BITS = 18
 _MAX_BATCH_SIZE = 10_000
 """The maximum number of timestamps in one request."""
 _RESPONSE_TIMEOUT_S = 3.0
@@ -34,12 +34,12 @@ _MAX_BACKOFF_S = 0.5
 
 def ms_between(earlier: int, later: int) -> int:
     """Return the milliseconds between two PD timestamps."""
-    return (later >> _COUNTER_BITS) - (earlier >> _COUNTER_BITS)
+    return (later >> _LOGICAL_COUNTER_BITS) - (earlier >> _LOGICAL_COUNTER_BITS)
 
 
 def add_ms(timestamp: int, milliseconds: int) -> int:
     """Add milliseconds to a PD timestamp."""
-    return timestamp + (milliseconds << _COUNTER_BITS)
+    return timestamp + (milliseconds << _LOGICAL_COUNTER_BITS)
 
 
 class TsoClient:
@@ -82,7 +82,7 @@ class TsoClient:
             group, self._waiting = self._waiting[:_MAX_BATCH_SIZE], self._waiting[_MAX_BATCH_SIZE:]
             try:
                 async with asyncio.timeout(_RESPONSE_TIMEOUT_S):
-                    last = await self._fetch(len(group))
+                    last = await self._fetch_timestamps(len(group))
             except (ClusterError, grpc.aio.AioRpcError, grpc.aio.UsageError, asyncio.InvalidStateError) as error:
                 self._last_error = str(getattr(error, "details", lambda: None)() or error)
             except TimeoutError:
@@ -99,7 +99,7 @@ class TsoClient:
             await asyncio.sleep(pause)
             pause = min(2 * pause, _MAX_BACKOFF_S)
 
-    async def _fetch(self, count: int) -> int:
+    async def _fetch_timestamps(self, count: int) -> int:
         """Request ``count`` timestamps from PD, and return the largest."""
         if self._stream is None:
             leader = await asyncio.to_thread(self._client.find_leader, self._calls)
@@ -117,7 +117,7 @@ class TsoClient:
             raise ClusterError("PD has closed the stream of timestamps")
         if response.header.error.type:
             raise ClusterError(response.header.error.message)
-        return int(response.timestamp.physical << _COUNTER_BITS) + int(response.timestamp.logical)
+        return int(response.timestamp.physical << _LOGICAL_COUNTER_BITS) + int(response.timestamp.logical)
 
     async def _disconnect(self) -> None:
         channel, self._channel, self._stream = self._channel, None, None
