@@ -26,7 +26,7 @@ from status_ports import status_ports
 
 from ycsbpy.config import make_config
 from ycsbpy.diagnosis.key_heatmap import KeySamples
-from ycsbpy.diagnosis.phases import run_diagnosed
+from ycsbpy.diagnosis.phases import run_phase_with_diagnosis
 from ycsbpy.diagnosis.scraper import Scraper, scrape_interval_s
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
@@ -54,10 +54,10 @@ def _cpu(address: str) -> None:
     scraper = Scraper([address], None)
     time.sleep(1.5)  # the settings are read only once
     began = time.process_time()
-    scraper.begin()
+    scraper.start_scraping()
     time.sleep(16)
     used, pause = time.process_time() - began, scrape_interval_s(STORES, 1_800_000)
-    assert sum(bool(store["cores"]) for store in scraper.end(0)["stores"]) == STORES
+    assert sum(bool(store["cores"]) for store in scraper.finish_scraping(0)["stores"]) == STORES
     print(f"{STORES} stores: {used / STORES * 1e3:.1f} ms a scrape, every {pause:.0f} s: {used / pause:.1%} of a core")
 
 
@@ -65,7 +65,7 @@ def _runs(address: str, title: str, properties: dict[str, Any], figures: dict[st
     """Each run has as many scrapes a second as a long one on 100 stores, and also pays for the start of the scraper."""
     config = make_config({"recordcount": 1000, "operationcount": 0, "maxexecutiontime": SECONDS, **properties})
     job = Job.from_config("run", "tikv", config.with_value("diagnosis", "false", "bench"))
-    jobs = job, replace(job, phase_runner=partial(run_diagnosed, run_in_process, [address], None))
+    jobs = job, replace(job, phase_runner=partial(run_phase_with_diagnosis, run_in_process, [address], None))
     pairs = [[run_job(each).phases[-1] for each in jobs] for _ in range(ROUNDS)]
     for name, figure in figures.items():
         ratios = sorted(figure(on) / figure(off) for off, on in pairs)
@@ -79,7 +79,7 @@ def _sizes() -> None:
     points = tuple(StorePoint(15 * n, draw.randrange(999) / 100, draw.randrange(10**7), 1e9) for n in range(240))
     diagnosis, plain = recorded("slow-sync").phases[0].diagnosis, reportkit.document(3600)
     stores = tuple(replace(store, points=points) for store in diagnosis.stores)
-    diagnosis = replace(diagnosis, rate=plain.phases[0].throughput, stores=stores, keys=keys.key_map())
+    diagnosis = replace(diagnosis, rate=plain.phases[0].throughput, stores=stores, keys=keys.build_heatmap())
     with TemporaryDirectory() as folder:
         for name, write in (("HTML", write_page), ("JSON", write_document)):
             sizes: list[float] = []

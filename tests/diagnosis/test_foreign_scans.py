@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from planted_causes import recorded
 
-from ycsbpy.diagnosis.conclusion import diagnose_recorded
+from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 
 
 @pytest.mark.parametrize(
@@ -17,5 +17,5 @@ def test_only_a_statement_that_reads_rows_is_blamed_for_scans(text, is_blamed):
     ((operation, calls),) = summary.calls.items()
     (counts,) = calls.statements.values()
     renamed = replace(summary, calls={operation: replace(calls, statements={text: counts})})
-    rules = [finding.rule for finding in diagnose_recorded(renamed, summary.diagnosis).findings]
+    rules = [finding.rule for finding in diagnose_from_recorded_metrics(renamed, summary.diagnosis).findings]
     assert ("full_scan" in rules) == is_blamed

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from planted_causes import recorded
 
-from ycsbpy.diagnosis.conclusion import diagnose_recorded
+from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.drivers.sessions import StatementTally
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
@@ -62,6 +62,6 @@ def test_scans_of_all_tables_add_up():
     names = ("full_scans", "scanned_rows")
     growth = {f"{name}:{table}": sum(counters.growth_by_name(name).values()) / 8 for name in names for table in tables}
     recording = replace(summary.diagnosis, _counters=replace(counters, growth=growth))
-    diagnosis = diagnose_recorded(replace(summary, calls={operation: calls}), recording)
+    diagnosis = diagnose_from_recorded_metrics(replace(summary, calls={operation: calls}), recording)
     assert "rows of sbtest* for each call" in diagnosis.findings[0].evidence
     assert dominant_call_of(diagnosis).text == "SELECT id FROM sbtest* WHERE k = $1"

@@ -126,7 +126,7 @@ def test_the_document_and_the_page_have_all_of_it():
     keys = KeySamples()
     keys.add(1.0, 100, [(b"<img>", 7, 1)] * 100)
     summary = phase("slow-sync")
-    summary = replace(summary, diagnosis=replace(summary.diagnosis, keys=keys.key_map()))
+    summary = replace(summary, diagnosis=replace(summary.diagnosis, keys=keys.build_heatmap()))
     text = json.dumps(to_json(replace(recorded("slow-sync"), phases=(summary,))))
     assert text.count("server.grpc-concurrency") == 1
     document = from_json(json.loads(text))

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from planted_causes import PLANTED, recorded
 
-from ycsbpy.diagnosis.conclusion import diagnose_recorded
+from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
 
 OF_THE_CLIENT = {"few_clients", "client_cpu", "other_programs"}
@@ -15,7 +15,7 @@ OF_THE_CLIENT = {"few_clients", "client_cpu", "other_programs"}
 @pytest.mark.parametrize("planted", PLANTED, ids=lambda planted: planted.name)
 def test_only_the_planted_cause_is_named(planted):
     summary = recorded(planted.name)
-    diagnosis = diagnose_recorded(summary, summary.diagnosis)
+    diagnosis = diagnose_from_recorded_metrics(summary, summary.diagnosis)
     assert not diagnosis.is_short
     causes = [finding for finding in diagnosis.findings if finding.rule not in OF_THE_CLIENT - {planted.rule}]
     assert [each.rule for each in causes if each.rule != planted.also] == ([planted.rule] if planted.rule else [])
@@ -49,7 +49,8 @@ def test_only_the_planted_cause_is_named(planted):
 def test_the_largest_part_of_the_service_time(name, largest):
     summary = recorded(name)
     dearest = max(
-        diagnose_recorded(summary, summary.diagnosis).breakdowns, key=lambda each: each.count * each.service_ns
+        diagnose_from_recorded_metrics(summary, summary.diagnosis).breakdowns,
+        key=lambda each: each.count * each.service_ns,
     )
     assert max(dearest.parts_ns.keys() - {"client"}, key=dearest.parts_ns.get) == largest
 
@@ -59,7 +60,7 @@ def test_own_code_is_blamed_for_locks_only_if_it_runs_in_the_transaction(share_i
     summary = recorded("sleep_with_a_lock-postgresql-untimed")
     reserve = summary.calls["reserve"]
     reserve = replace(reserve, own_in_transactions_ns=round(reserve.own_in_transactions_ns * share_in_transactions))
-    findings = diagnose_recorded(replace(summary, calls={"reserve": reserve}), summary.diagnosis).findings
+    findings = diagnose_from_recorded_metrics(replace(summary, calls={"reserve": reserve}), summary.diagnosis).findings
     [locks] = [finding for finding in findings if finding.rule == "conflicts"]
     assert ("own code" in locks.evidence) == is_blamed
 
@@ -71,4 +72,4 @@ def test_spreading_the_writes_is_advised_only_if_our_clients_hold_the_locks():
         changed = replace(
             summary.diagnosis, _counters=replace(counters, waits=replace(counters.waits, holders=holders))
         )
-        assert diagnose_recorded(summary, changed).findings[0].advice.startswith(advice)
+        assert diagnose_from_recorded_metrics(summary, changed).findings[0].advice.startswith(advice)

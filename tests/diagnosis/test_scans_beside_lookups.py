@@ -3,7 +3,7 @@
 import pytest
 from planted_causes import recorded
 
-from ycsbpy.diagnosis.conclusion import diagnose_recorded
+from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.diagnosis import get_server_counters
 
 LOOKUPS = ["nothing", "slow_syncs", "healthy_oltp", "one_branch", "far_server"]
@@ -18,5 +18,5 @@ def test_only_our_own_scans_are_found(run, kind, counter, monkeypatch):
     counters = get_server_counters(summary.diagnosis)
     for name, rate in {counter: 3_000_000, "full_scans:": 60}.items():
         monkeypatch.setitem(counters.growth, name, counters.of(name) + rate * summary.seconds)
-    rules = {finding.rule for finding in diagnose_recorded(summary, summary.diagnosis).findings}
+    rules = {finding.rule for finding in diagnose_from_recorded_metrics(summary, summary.diagnosis).findings}
     assert rules & {"full_scan", "wide_reads"} == ({"full_scan"} if run in SCANS else set())

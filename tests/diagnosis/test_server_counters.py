@@ -9,7 +9,7 @@ import reportkit
 from phasekit import MS, Numbered, go, taking
 
 from ycsbpy.databases.common.watcher import CounterSample, ServerReading, ServerWatcher
-from ycsbpy.diagnosis.conclusion import diagnose_merged, diagnose_recorded
+from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics, diagnose_merged_shards
 from ycsbpy.measure.diagnosis import Diagnosis, get_server_counters
 from ycsbpy.measure.server_info import ServerCounters, Setup
 from ycsbpy.measure.summary import Accounting, ErrorCount
@@ -53,7 +53,7 @@ def rules(diagnosis):
 
 
 def test_what_was_recorded_survives_a_report():
-    diagnosis = diagnose_recorded(RUN, grown(requests=10 * RUN.accounting.done))
+    diagnosis = diagnose_from_recorded_metrics(RUN, grown(requests=10 * RUN.accounting.done))
     assert rules(diagnosis) == {"other_traffic"}
     assert Diagnosis.from_json(json.loads(json.dumps(diagnosis.to_json()))) == diagnosis
 
@@ -61,15 +61,15 @@ def test_what_was_recorded_survives_a_report():
 def test_the_requests_of_a_shard_that_is_lost_or_late_are_not_other_clients():
     first = replace(RUN, diagnosis=grown(requests=3 * RUN.accounting.done))
     late = replace(RUN, started_wall_ns=RUN.started_wall_ns + 10**10)
-    assert rules(diagnose_merged(RUN, [first], is_wanted=True)) == {"other_traffic"}
-    assert not rules(diagnose_merged(RUN, [first], is_wanted=True, is_whole=False))
-    assert not rules(diagnose_merged(RUN, [first, late], is_wanted=True))
+    assert rules(diagnose_merged_shards(RUN, [first], is_diagnosis_enabled=True)) == {"other_traffic"}
+    assert not rules(diagnose_merged_shards(RUN, [first], is_diagnosis_enabled=True, covers_all_shards=False))
+    assert not rules(diagnose_merged_shards(RUN, [first, late], is_diagnosis_enabled=True))
 
 
 def test_waits_that_are_longer_than_our_operations_are_those_of_others():
     ours_s = RUN.series["UPDATE"].service.sum_ns / 1e9
-    assert rules(diagnose_recorded(RUN, grown(lock_waits=50, lock_s=ours_s / 2))) == {"conflicts"}
-    assert not rules(diagnose_recorded(RUN, grown(lock_waits=50, lock_s=ours_s * 100)))
+    assert rules(diagnose_from_recorded_metrics(RUN, grown(lock_waits=50, lock_s=ours_s / 2))) == {"conflicts"}
+    assert not rules(diagnose_from_recorded_metrics(RUN, grown(lock_waits=50, lock_s=ours_s * 100)))
 
 
 @pytest.mark.parametrize(
@@ -81,7 +81,7 @@ def test_waits_that_are_longer_than_our_operations_are_those_of_others():
     ],
 )
 def test_counters_that_cannot_be_compared_cost_one_note(last, reason):
-    diagnosis = diagnose_recorded(RUN, watched(reading(requests=100), last))
+    diagnosis = diagnose_from_recorded_metrics(RUN, watched(reading(requests=100), last))
     assert bool(get_server_counters(diagnosis).replaced) == (reason == "another server")
     assert reason in diagnosis.gap
     assert diagnosis.gap.isprintable()
@@ -125,7 +125,8 @@ def run_of(read_ms, write_ms, target=None):
 def diagnosed(summary, setup=None, servers=1, round_trip_s=0.0, gap="", **growth):
     counters = ServerCounters(summary.seconds, servers, growth, round_trip_s=round_trip_s)
     return replace(
-        summary, diagnosis=diagnose_recorded(summary, Diagnosis(1.0, gap=gap, setup=setup, _counters=counters))
+        summary,
+        diagnosis=diagnose_from_recorded_metrics(summary, Diagnosis(1.0, gap=gap, setup=setup, _counters=counters)),
     )
 
 

@@ -8,8 +8,8 @@ import pytest
 import reportkit
 from planted_causes import recorded
 
-from ycsbpy.diagnosis.call_profiles import CallProfile, choose_headline_call
-from ycsbpy.diagnosis.conclusion import diagnose_recorded
+from ycsbpy.diagnosis.call_profiles import CallProfile, choose_dominant_call
+from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
 from ycsbpy.measure.problems import ProblemCause
@@ -30,7 +30,7 @@ def diagnosed(name, *, is_whole=True, **changed_waits):
     if changed_waits:
         counters = replace(counters, waits=replace(counters.waits, **changed_waits))
     recording = replace(summary.diagnosis, _counters=counters, gap="")
-    return replace(summary, diagnosis=diagnose_recorded(summary, recording, is_whole=is_whole))
+    return replace(summary, diagnosis=diagnose_from_recorded_metrics(summary, recording, covers_all_shards=is_whole))
 
 
 @pytest.mark.parametrize("name", [ONE_BRANCH, "one_branch_with_workers-postgresql-untimed"])
@@ -61,7 +61,9 @@ def test_a_missed_target_advises_no_clients_against_a_measured_cause(name):
 
 def test_the_long_statements_of_a_load_are_no_cause():
     load = replace(recorded("computing_statement-postgresql-untimed"), phase="load")
-    assert "slow_statement" not in [finding.rule for finding in diagnose_recorded(load, load.diagnosis).findings]
+    assert "slow_statement" not in [
+        finding.rule for finding in diagnose_from_recorded_metrics(load, load.diagnosis).findings
+    ]
 
 
 def test_a_few_samples_prove_nothing():
@@ -127,8 +129,10 @@ def test_the_statement_whose_time_differs_most(old, new, ending):
 )
 def test_only_a_statement_that_the_user_has_written_is_named(text, is_named):
     counts = StatementCounts(1, sum_ns=50)
-    call = CallProfile("add", text, counts, ns=50, operations=1, operation_ns=100, fastest_operation_ns=100)
-    assert (choose_headline_call([call], None, ["add"]) is not None) == is_named
+    call = CallProfile(
+        "add", text, counts, attributed_ns=50, operation_count=1, total_operation_ns=100, fastest_operation_ns=100
+    )
+    assert (choose_dominant_call([call], None, ["add"]) is not None) == is_named
 
 
 @pytest.mark.parametrize(("running_ms", "is_named"), [(8, True), (1, False)])

@@ -7,7 +7,7 @@ import pytest
 from tidb_recordings import answers, recorded, statement_counters
 
 from ycsbpy.databases.tidb.statement_summary import parse_rows, row_deltas
-from ycsbpy.diagnosis.conclusion import diagnose_recorded
+from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
 from ycsbpy.measure.statement_names import normalize_statement
 from ycsbpy.report.document import from_json, to_json
@@ -49,7 +49,7 @@ def phase(name):
 def changed(summary, growth):
     counters = get_server_counters(summary.diagnosis)
     counters = replace(counters, growth={**counters.growth, **growth})
-    return diagnose_recorded(summary, replace(summary.diagnosis, _counters=counters))
+    return diagnose_from_recorded_metrics(summary, replace(summary.diagnosis, _counters=counters))
 
 
 @pytest.mark.parametrize(("name", "rule"), CAUSES.items())

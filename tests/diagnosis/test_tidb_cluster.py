@@ -35,7 +35,7 @@ def test_only_the_pd_that_knows_the_node_is_taken(monkeypatch):
     ("pd", "asked"), [("10.0.0.1:2379", ["10.0.0.7:1"]), ("127.0.0.1:1", ["10.0.0.7:1", "127.0.0.1:2"])]
 )
 def test_a_node_that_calls_itself_localhost_is_not_looked_for_on_the_clients_machine(pd, asked, monkeypatch):
-    monkeypatch.setattr(nodes, "status_page", lambda *_: "tidb_server_maxprocs 4")
+    monkeypatch.setattr(nodes, "fetch_status_page", lambda *_: "tidb_server_maxprocs 4")
     read = nodes.read_node_metrics(["10.0.0.7:1", "127.0.0.1:2"], PdHttp([pd]))
     assert [address for address, figures in read.items() if figures] == asked
 

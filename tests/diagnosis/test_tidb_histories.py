@@ -11,7 +11,7 @@ from tidb_recordings import answers, recorded
 from ycsbpy.databases.common.watcher import ServerWatcher
 from ycsbpy.databases.tidb import ddl_jobs
 from ycsbpy.databases.tidb.counters import read_tidb_stats
-from ycsbpy.diagnosis.conclusion import diagnose_recorded
+from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.statement_names import normalize_statement, statement_name
@@ -57,7 +57,7 @@ def watched(statement=SCAN, digest=DIGEST, *, jobs=((), ()), refuses=False, time
         await watcher.begin(reads=True)
         return await watcher.end(summary)
 
-    return replace(summary, diagnosis=diagnose_recorded(summary, asyncio.run(watch()).diagnosis))
+    return replace(summary, diagnosis=diagnose_from_recorded_metrics(summary, asyncio.run(watch()).diagnosis))
 
 
 def with_columns(count):
@@ -128,7 +128,9 @@ def test_only_a_low_hit_rate_of_the_plan_cache_is_shown(executions, misses, unca
     counters = get_server_counters(summary.diagnosis)
     growth = {f"executions:{words}": executions, f"plan_misses:{words}": misses, f"uncacheable:{words}": uncacheable}
     counters = replace(counters, growth=counters.growth | growth, why_uncacheable={words: "<why>"})
-    summary = replace(summary, diagnosis=diagnose_recorded(summary, replace(summary.diagnosis, _counters=counters)))
+    summary = replace(
+        summary, diagnosis=diagnose_from_recorded_metrics(summary, replace(summary.diagnosis, _counters=counters))
+    )
     (stored,) = from_json(json.loads(json.dumps(to_json(replace(recorded("full_scan"), phases=(summary,)))))).phases
     assert [(low.hit_rate, low.reason) for low in get_server_counters(stored.diagnosis).low_plan_cache] == expected
     assert (

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from ycsbpy.databases.tidb import statement_summary
 from ycsbpy.databases.tidb.nodes import node_metric_deltas, parse_node_metrics, with_tidb_request_times
-from ycsbpy.diagnosis.conclusion import diagnose_recorded
+from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.report.document import from_json
 
@@ -51,4 +51,4 @@ def recorded(name):
         growth |= nodes.counters
         stores = tuple(with_tidb_request_times(store, nodes.store_request_metrics) for store in stores)
     found = replace(summary.diagnosis, stores=stores, _counters=replace(counters, growth=growth))
-    return replace(document, phases=(replace(summary, diagnosis=diagnose_recorded(summary, found)),))
+    return replace(document, phases=(replace(summary, diagnosis=diagnose_from_recorded_metrics(summary, found)),))

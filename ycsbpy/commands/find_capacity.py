@@ -17,7 +17,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.config import Rank
 from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.diagnosis.conclusion import diagnose_recorded
+from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
 from ycsbpy.jobs.build import build_run_job
@@ -484,7 +484,7 @@ class RateSearch:
         if known is None or not known.breakdowns:
             return known
         judged = replace(step, objectives=tuple(slo.judge(step) for slo in self._slos))
-        return diagnose_recorded(judged, known)
+        return diagnose_from_recorded_metrics(judged, known)
 
     def _lowest_rate_failing_trial(self, rate: float) -> Summary | None:
         """Return the summary of the lowest-rate trial that missed an SLO, ignoring trials below ``rate``.
@@ -574,7 +574,7 @@ class RateSearch:
                 # the measured seconds.
                 lag_s = counters.lag_s + step.warmup_counts.elapsed_ns / NS_PER_SECOND
                 known = replace(known, _counters=replace(counters, lag_s=lag_s, waits=None))
-            summary = replace(summary, diagnosis=diagnose_recorded(summary, known))
+            summary = replace(summary, diagnosis=diagnose_from_recorded_metrics(summary, known))
         if any(slo.figure == "errors" for slo in self._slos):
             plan = replace(plan, allowed_errors=AllowedErrors(percent=100))
         seen = [problem for problem in full_summary.problems if problem.kind not in SUMMARY_PROBLEM_KINDS]

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.diagnosis.client_waits import with_latency_parts
+from ycsbpy.diagnosis.client_waits import with_latency_components
 from ycsbpy.diagnosis.phase_metrics import ping_times_s, round_trip_ns
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.drivers.access import WRITE_CONFLICT
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["breakdown_of", "compute_breakdowns", "stages_of_request"]
+__all__ = ["compute_breakdowns", "latency_breakdown_of", "stage_latencies_of_request"]
 
-LatencyParts = dict[str, float]
+NsByLatencyComponent = dict[str, float]
 
 _MAX_STORE_TO_CLIENT_LATENCY_RATIO = 1.25
 """The factor by which the mean latency in a store's metrics may exceed the latency that the client measured.
@@ -65,19 +65,21 @@ def compute_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Break
         name = TOTAL if len(series) > 1 else next(iter(series))
         series = {name: [one for each in series.values() for one in each]}
         times = {name: added(times.values())} if times else {}
-    sums: Mapping[str, Mapping[str, float]] = times or _estimate_requests(summary, stores, series)
+    sums: Mapping[str, Mapping[str, float]] = times or _estimate_request_counts(summary, stores, series)
     request_types = [
-        kind
-        for kind in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
-        if any(each.get(f"{kind}.count") for each in sums.values())
+        request_type
+        for request_type in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
+        if any(each.get(f"{request_type}.count") for each in sums.values())
     ]
     current = [store for store in stores if _has_fresh_metrics(store, request_types)]
-    stages = {kind: stages_of_request(kind, current, request_types) for kind in request_types}
+    stages = {
+        request_type: stage_latencies_of_request(request_type, current, request_types) for request_type in request_types
+    }
     trip_ns = round_trip_ns(summary, ping_times_s(stores))
     return tuple(
         _split_out_network_time(
             _compute_breakdown(name, each, sums.get(name, {}), stages, _time_outside_calls(summary, name)),
-            trip_ns * sum(sums.get(name, {}).get(f"{kind}.count", 0) for kind in request_types),
+            trip_ns * sum(sums.get(name, {}).get(f"{request_type}.count", 0) for request_type in request_types),
         )
         for name, each in series.items()
         if each
@@ -86,10 +88,10 @@ def compute_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Break
 
 def _split_out_network_time(whole: Breakdown, all_round_trips_ns: float) -> Breakdown:
     network_ns = min(whole.of("rest"), all_round_trips_ns / whole.count)
-    return with_latency_parts(whole, {"network": network_ns, "rest": whole.of("rest") - network_ns})
+    return with_latency_components(whole, {"network": network_ns, "rest": whole.of("rest") - network_ns})
 
 
-def breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]) -> Breakdown:
+def latency_breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]) -> Breakdown:
     """Return the latency breakdown of the operation type ``name``.
 
     If ``known`` has no breakdown for this type, build a coarse one that reports all database time as one component.
@@ -104,7 +106,7 @@ def _series_of_all_outcomes(summary: Summary, name: str) -> list[Series]:
     return [summary.series[name + end] for end in _OUTCOME_SUFFIXES if name + end in summary.series]
 
 
-def _time_outside_calls(summary: Summary, name: str) -> LatencyParts:
+def _time_outside_calls(summary: Summary, name: str) -> NsByLatencyComponent:
     """Return the time that a scenario spent in its own code, and in backoff after conflicts."""
     counts = [each for operation, each in summary.calls.items() if name in (operation, TOTAL)]
     return {"scenario": sum(each.own_ns for each in counts), "locks": sum(each.paused_ns for each in counts)}
@@ -114,8 +116,8 @@ def _compute_breakdown(
     name: str,
     series: Sequence[Series],
     sums: Mapping[str, float],
-    stages: Mapping[str, LatencyParts],
-    outside: LatencyParts,
+    stages: Mapping[str, NsByLatencyComponent],
+    outside: NsByLatencyComponent,
 ) -> Breakdown:
     count, service = sum(one.count for one in series), sum(one.service.sum_ns for one in series)
     response = count * sum(one.latencies().sum_ns for one in series) / sum(one.latencies().total for one in series)
@@ -124,9 +126,12 @@ def _compute_breakdown(
     waits = added([outside, _shrink_to_fit(waits, service - sum(outside.values()))])
     left = service - sum(waits.values())
     requests = []
-    for kind, from_metrics in stages.items():
-        parts = _scaled(_stages_from_responses(kind, sums, from_metrics) or from_metrics, sums.get(f"{kind}.count", 0))
-        seen = sums.get(f"{kind}.ns")
+    for request_type, from_metrics in stages.items():
+        parts = _scale_latencies(
+            _stage_latencies_from_responses(request_type, sums, from_metrics) or from_metrics,
+            sums.get(f"{request_type}.count", 0),
+        )
+        seen = sums.get(f"{request_type}.ns")
         if sum(parts.values()) > _MAX_STORE_TO_CLIENT_LATENCY_RATIO * (seen or left):
             parts = {}
         requests.append(_fit_to_total(parts, seen, "rest") if seen else parts)
@@ -135,25 +140,27 @@ def _compute_breakdown(
     return Breakdown(name, count, {part: round(parts[part] / count) for part in PARTS if parts.get(part, 0) >= count})
 
 
-def _stages_from_responses(kind: str, sums: Mapping[str, float], from_metrics: LatencyParts) -> LatencyParts:
+def _stage_latencies_from_responses(
+    request_type: str, sums: Mapping[str, float], from_metrics: NsByLatencyComponent
+) -> NsByLatencyComponent:
     """Return the mean time that one request type spent in each stage inside TiKV, such as queueing, fsync and apply.
 
     The source is the time details that TiKV attaches to responses. The result is empty if no response had them.
     """
-    responses = sums.get(f"{kind}.detailed")
+    responses = sums.get(f"{request_type}.detailed")
     if not responses:
         return {}
-    parts = {stage: sums.get(f"{kind}.{stage}_ns", 0) for stage in IN_STORES}
-    commit = sums.get(f"{kind}.commit_ns", 0)
+    parts = {stage: sums.get(f"{request_type}.{stage}_ns", 0) for stage in IN_STORES}
+    commit = sums.get(f"{request_type}.commit_ns", 0)
     parts["sync"] = min(parts["sync"], commit or parts["sync"])  # the leader syncs while the followers do
     parts["replication"] = commit - parts["sync"]
     parts["read"] -= parts["block_read"]
     # The scheduler's clock runs until the write is applied.
     parts["scheduler"] -= commit + sum(parts[stage] for stage in ("throttle", "raft_queue", "apply_queue", "apply"))
     # The detailed responses are a sample, whose mean a single slow response can push above the true mean.
-    sampled_ns = sums.get(f"{kind}.detailed_ns", 0)
-    weight = max(responses, sums[f"{kind}.count"] * sampled_ns / (sums.get(f"{kind}.ns") or 1))
-    parts = _scaled(_fit_to_total(parts, sums.get(f"{kind}.store_ns", 0), "store_rest"), 1 / weight)
+    sampled_ns = sums.get(f"{request_type}.detailed_ns", 0)
+    weight = max(responses, sums[f"{request_type}.count"] * sampled_ns / (sums.get(f"{request_type}.ns") or 1))
+    parts = _scale_latencies(_fit_to_total(parts, sums.get(f"{request_type}.store_ns", 0), "store_rest"), 1 / weight)
     # If the read pool has a queue, TiKV merges gets, and their responses report neither queue nor read time.
     unreported = {stage: from_metrics.get(stage, 0) - parts.get(stage, 0) for stage in ("read_queue", "read")}
     unreported["read"] -= parts.get("block_read", 0)
@@ -161,26 +168,30 @@ def _stages_from_responses(kind: str, sums: Mapping[str, float], from_metrics: L
     return added([parts, _fit_to_total(unreported, unexplained, "store_rest")])
 
 
-def stages_of_request(kind: str, stores: Sequence[Store], request_types: Collection[str]) -> LatencyParts:
+def stage_latencies_of_request(
+    request_type: str, stores: Sequence[Store], request_types: Collection[str]
+) -> NsByLatencyComponent:
     """Return the mean time that one request type spent in each stage inside TiKV, such as queueing, fsync and apply.
 
     The source is the stores' Prometheus metrics.
     """
-    rate = sum(store.rate(f"{kind}.count") for store in stores)
+    rate = sum(store.rate(f"{request_type}.count") for store in stores)
     return added(
-        _scaled(
-            _fit_to_total(_store_stages(kind, store, request_types), store.mean_ns(kind), "store_rest"),
-            store.rate(f"{kind}.count") / rate,
+        _scale_latencies(
+            _fit_to_total(
+                _stage_latencies_in_store(request_type, store, request_types), store.mean_ns(request_type), "store_rest"
+            ),
+            store.rate(f"{request_type}.count") / rate,
         )
         for store in stores
-        if store.count(kind)
+        if store.count(request_type)
     )
 
 
-def _store_stages(kind: str, store: Store, request_types: Collection[str]) -> LatencyParts:
+def _stage_latencies_in_store(request_type: str, store: Store, request_types: Collection[str]) -> NsByLatencyComponent:
     calls = sum(
         store.count(each)
-        for each in (READ_REQUEST_TYPES if kind in READ_REQUEST_TYPES else WRITE_REQUEST_TYPES)
+        for each in (READ_REQUEST_TYPES if request_type in READ_REQUEST_TYPES else WRITE_REQUEST_TYPES)
         if each in request_types
     )
 
@@ -192,22 +203,22 @@ def _store_stages(kind: str, store: Store, request_types: Collection[str]) -> La
         """
         return (
             store.mean_ns(timer)
-            if store.mean_ns(timer) <= _MAX_STORE_TO_CLIENT_LATENCY_RATIO * store.mean_ns(kind)
+            if store.mean_ns(timer) <= _MAX_STORE_TO_CLIENT_LATENCY_RATIO * store.mean_ns(request_type)
             else 0.0
         )
 
     def per_call(timer: str) -> float:
         return store.mean_ns(timer) * min(1.0, store.count(timer) / calls)
 
-    if kind in READ_REQUEST_TYPES:
-        return {"read_queue": mean("read_queue"), "read": mean(f"{kind}.work"), "grpc": mean("grpc")}
+    if request_type in READ_REQUEST_TYPES:
+        return {"read_queue": mean("read_queue"), "read": mean(f"{request_type}.work"), "grpc": mean("grpc")}
     raft = {"raft_queue": store.mean_ns("raft_queue"), "sync": store.mean_ns("sync")}
     raft = _fit_to_total(raft, store.mean_ns("raft") or sum(raft.values()), "replication")
     raft |= _fit_to_total({"apply_queue": store.mean_ns("apply_queue")}, store.mean_ns("apply"), "apply")
     proposed = min(1.0, (store.count("apply") or calls) / calls)  # a write that meets a conflict is not proposed
     parts = {"latch": per_call("latch"), "throttle": per_call("throttle"), "grpc": mean("grpc")}
-    parts |= _scaled(raft, proposed)
-    return parts | {"scheduler": min(mean("scheduler_queue"), store.mean_ns(kind) - sum(parts.values()))}
+    parts |= _scale_latencies(raft, proposed)
+    return parts | {"scheduler": min(mean("scheduler_queue"), store.mean_ns(request_type) - sum(parts.values()))}
 
 
 def _has_fresh_metrics(store: Store, request_types: Collection[str]) -> bool:
@@ -223,42 +234,46 @@ def _are_core_operations(names: Collection[str]) -> bool:
     return all(name.removeprefix("BATCH_") in _REQUESTS_BY_OPERATION for name in names)
 
 
-def _estimate_requests(summary: Summary, stores: Sequence[Store], names: Collection[str]) -> dict[str, LatencyParts]:
+def _estimate_request_counts(
+    summary: Summary, stores: Sequence[Store], names: Collection[str]
+) -> dict[str, NsByLatencyComponent]:
     """Estimate the TiKV requests that each operation type sent, for drivers that do not count them."""
     seen = {
-        kind: sum(store.rate(f"{kind}.count") for store in stores) * summary.seconds
-        for kind in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
+        request_type: sum(store.rate(f"{request_type}.count") for store in stores) * summary.seconds
+        for request_type in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
     }
     if not _are_core_operations(names):
-        return {name: {f"{kind}.count": count for kind, count in seen.items()} for name in names}
+        return {name: {f"{request_type}.count": count for request_type, count in seen.items()} for name in names}
     is_raw = max(seen, key=seen.__getitem__).startswith("raw")
     done = {name: summary.by_kind[name].done for name in names}
     usual = {name: _REQUESTS_BY_OPERATION[name.removeprefix("BATCH_")] for name in names}
     writers = {name: count for name, count in done.items() if usual[name][-1] in ("put", "delete")}
     conflicts = summary.attempts.failed.get(WRITE_CONFLICT, 0) if summary.attempts else 0
-    other_reads = sum(seen[kind] for kind in READ_REQUEST_TYPES) - sum(done.values()) + sum(writers.values())
-    sums: dict[str, LatencyParts] = {name: {} for name in names}
+    other_reads = (
+        sum(seen[request_type] for request_type in READ_REQUEST_TYPES) - sum(done.values()) + sum(writers.values())
+    )
+    sums: dict[str, NsByLatencyComponent] = {name: {} for name in names}
     for name in names:
         batch = "batch_" * name.startswith("BATCH_")
         tries = 1 + conflicts / sum(writers.values()) if name in writers else 1
         for call in usual[name]:
-            kind = f"{'raw' if is_raw else 'kv'}_{batch}{call}"
-            kind = kind if is_raw or kind in READ_REQUEST_TYPES else "kv_prewrite"
+            request_type = f"{'raw' if is_raw else 'kv'}_{batch}{call}"
+            request_type = request_type if is_raw or request_type in READ_REQUEST_TYPES else "kv_prewrite"
             if not (name.endswith("UPDATE") and call == "get" and other_reads < done[name] / 2):  # writeallfields
-                sums[name][f"{kind}.count"] = done[name] * tries
+                sums[name][f"{request_type}.count"] = done[name] * tries
     return sums
 
 
-def _scaled(parts: Mapping[str, float], factor: float) -> LatencyParts:
+def _scale_latencies(parts: Mapping[str, float], factor: float) -> NsByLatencyComponent:
     return {name: ns * factor for name, ns in parts.items() if ns > 0}
 
 
-def _shrink_to_fit(parts: Mapping[str, float], whole: float) -> LatencyParts:
+def _shrink_to_fit(parts: Mapping[str, float], whole: float) -> NsByLatencyComponent:
     """Scale latency components down proportionally, so that their sum does not exceed ``whole``."""
-    return _scaled(parts, min(1.0, whole / (sum(ns for ns in parts.values() if ns > 0) or 1)))
+    return _scale_latencies(parts, min(1.0, whole / (sum(ns for ns in parts.values() if ns > 0) or 1)))
 
 
-def _fit_to_total(parts: Mapping[str, float], whole: float, rest: str) -> LatencyParts:
+def _fit_to_total(parts: Mapping[str, float], whole: float, rest: str) -> NsByLatencyComponent:
     """Make latency components add up to ``whole``: scale them down, or add the remainder to the component named by
     ``rest``."""
     fitted = _shrink_to_fit(parts, whole)

@@ -19,16 +19,16 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Finding
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["CallProfile", "Cause", "choose_headline_call", "profile_calls"]
+__all__ = ["BottleneckCause", "CallProfile", "choose_dominant_call", "profile_calls"]
 
-_LOCKING_PATTERNS = {
+_STATEMENT_PATTERN_BY_LOCK_TYPE = {
     Activity.TABLE_LOCK: re.compile(r"^(LOCK|ALTER|TRUNCATE|OPTIMIZE|REFRESH|createIndexes|collMod)\b", re.IGNORECASE),
     Activity.GLOBAL_LOCK: re.compile(r"^(FLUSH|BACKUP|fsync)\b", re.IGNORECASE),
 }
 _MONGODB_COMMAND_PATTERN = re.compile(
     r"(find|aggregate|count|distinct|findAndModify|insert|update|delete) ([^\s:]+)($|:| by )"
 )
-_MIN_HEADLINE_FRACTION = 0.2
+_MIN_DOMINANT_CALL_TIME_FRACTION = 0.2
 _MAX_LABEL_CHARS = 40
 
 
@@ -43,17 +43,17 @@ class CallProfile(NamedTuple):
     """
 
     operation: str
-    text: str
+    statement: str
     counts: StatementCounts
-    ns: float
-    operations: int
-    operation_ns: float
+    attributed_ns: float
+    operation_count: int
+    total_operation_ns: float
     fastest_operation_ns: float
-    texts: tuple[str, ...] = ()
+    grouped_statements: tuple[str, ...] = ()
 
     @property
-    def time_fraction(self) -> float:
-        return self.ns / self.operation_ns
+    def fraction_of_operation_time(self) -> float:
+        return self.attributed_ns / self.total_operation_ns
 
     @property
     def mean_ns(self) -> float:
@@ -61,39 +61,46 @@ class CallProfile(NamedTuple):
 
     @property
     def calls_per_operation(self) -> float:
-        return self.counts.count / self.operations
+        return self.counts.count / self.operation_count
 
     @property
     def is_commit(self) -> bool:
-        return self.text.lower() in ("commit", "committransaction")
+        return self.statement.lower() in ("commit", "committransaction")
 
     @property
     def is_mongodb_command(self) -> bool:
         """Whether the call is a MongoDB command."""
-        return _MONGODB_COMMAND_PATTERN.match(self.text) is not None
+        return _MONGODB_COMMAND_PATTERN.match(self.statement) is not None
 
     def takes_lock(self, kind: Activity) -> bool:
         """Return whether the statement explicitly takes the given type of lock, as ``LOCK TABLES`` takes a table lock.
 
         Only table locks and global locks are recognised.
         """
-        return kind in _LOCKING_PATTERNS and _LOCKING_PATTERNS[kind].match(self.text) is not None
+        return (
+            kind in _STATEMENT_PATTERN_BY_LOCK_TYPE
+            and _STATEMENT_PATTERN_BY_LOCK_TYPE[kind].match(self.statement) is not None
+        )
 
     @property
     def name(self) -> str:
         """A short label for the statement in diagnostic messages."""
-        if not self.text:
+        if not self.statement:
             return self.operation
-        if self.text == OTHER_STATEMENTS:
+        if self.statement == OTHER_STATEMENTS:
             return f"a statement of {self.operation}"
-        if len(self.text) <= _MAX_LABEL_CHARS and " " not in self.text:
-            return self.text
+        if len(self.statement) <= _MAX_LABEL_CHARS and " " not in self.statement:
+            return self.statement
         if self.counts.places:
             return f"the statement ({self.counts.places[0]})"
-        return f'"{self.text[:_MAX_LABEL_CHARS]}…"' if len(self.text) > _MAX_LABEL_CHARS else f'"{self.text}"'
+        return (
+            f'"{self.statement[:_MAX_LABEL_CHARS]}…"'
+            if len(self.statement) > _MAX_LABEL_CHARS
+            else f'"{self.statement}"'
+        )
 
 
-class Cause(NamedTuple):
+class BottleneckCause(NamedTuple):
     """A diagnosed bottleneck, and the statement that is responsible for it, if known.
 
     ``server_time_fraction`` is the fraction of the server's time that the statement used, or 0 if the diagnosis did not
@@ -110,7 +117,7 @@ class Cause(NamedTuple):
 def profile_calls(summary: Summary) -> list[CallProfile]:
     """Return the timings of all statements in a phase, sorted by descending total time."""
     calls = [call for name in summary.by_kind for call in _profile_operation(summary, name)]
-    return sorted(calls, key=lambda call: -call.ns)
+    return sorted(calls, key=lambda call: -call.attributed_ns)
 
 
 def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile]:
@@ -138,8 +145,8 @@ def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile
         yield CallProfile(operation, text, each, each.sum_ns * fitted, count, all_ns, fastest_ns, texts)
 
 
-def choose_headline_call(
-    calls: Sequence[CallProfile], cause: Cause | None, operations: Collection[str]
+def choose_dominant_call(
+    calls: Sequence[CallProfile], cause: BottleneckCause | None, operations: Collection[str]
 ) -> DominantCall | None:
     """Choose the statement to show at the top of a diagnosis. This is the statement that ``cause`` blames, or else the
     most expensive statement of the given operation types."""
@@ -148,9 +155,15 @@ def choose_headline_call(
     else:
         candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
-        if call is None or call.time_fraction < _MIN_HEADLINE_FRACTION or NOTES in call.text:  # skip metadata queries
+        if (
+            call is None
+            or call.fraction_of_operation_time < _MIN_DOMINANT_CALL_TIME_FRACTION
+            or NOTES in call.statement
+        ):  # skip metadata queries
             return None
-    if call.text in ("", OTHER_STATEMENTS):
+    if call.statement in ("", OTHER_STATEMENTS):
         return None
-    share, per_operation = round(call.time_fraction, 4), round(call.calls_per_operation, 2)
-    return DominantCall(call.operation, call.text, call.counts.places, share, per_operation, round(server_share, 4))
+    share, per_operation = round(call.fraction_of_operation_time, 4), round(call.calls_per_operation, 2)
+    return DominantCall(
+        call.operation, call.statement, call.counts.places, share, per_operation, round(server_share, 4)
+    )

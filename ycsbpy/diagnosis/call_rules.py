@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.diagnosis.call_profiles import Cause
+from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import SLOW_NETWORK, Finding
@@ -35,7 +35,7 @@ whether a result's size can explain a call's latency."""
 _BATCH_EQUIVALENTS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
 
 
-def detect_slow_network(run: PhaseMetrics, operation: Breakdown, round_trip_ns: float) -> Cause | None:
+def detect_slow_network(run: PhaseMetrics, operation: Breakdown, round_trip_ns: float) -> BottleneckCause | None:
     """Detect a long network round trip to the server."""
     if round_trip_ns < SLOW_ROUND_TRIP_NS:
         return None
@@ -43,10 +43,12 @@ def detect_slow_network(run: PhaseMetrics, operation: Breakdown, round_trip_ns: 
     name = "an operation" if operation.operation == TOTAL else operation.operation
     evidence = f"{name} waits for {format_count(trips, 'round trip')} of {format_latency(round_trip_ns)}"
     advice = "Run ycsbpy nearer to the server" + ", or make fewer calls" * (trips > 1 and bool(run.summary.calls))
-    return Cause(Finding(SLOW_NETWORK, "Slow network", evidence, advice, run.time_in("network").ns))
+    return BottleneckCause(
+        Finding(SLOW_NETWORK, "Slow network", evidence, advice, run.time_in_components("network").mean_ns)
+    )
 
 
-def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[CallProfile]) -> Cause | None:
+def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[CallProfile]) -> BottleneckCause | None:
     """Detect an operation that makes many sequential calls."""
     if run.summary.phase == "load":  # an operation is a batch of records
         return None
@@ -54,68 +56,73 @@ def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[CallProfile]) -> 
         counts = run.summary.calls.get(call.operation)
         if counts is None:
             continue
-        all_calls = counts.calls / call.operations  # a pipeline counts as one call
-        together = [each for each in run.calls if each.operation == call.operation]
+        all_calls = counts.calls / call.operation_count  # a pipeline counts as one call
+        together = [each for each in run.call_profiles if each.operation == call.operation]
         if (
             all_calls < _MIN_REPEATED_CALLS
-            or sum(each.counts.sum_ns for each in together) > _CONCURRENT_CALLS_TIME_RATIO * call.operation_ns
+            or sum(each.counts.sum_ns for each in together) > _CONCURRENT_CALLS_TIME_RATIO * call.total_operation_ns
         ):
             continue
-        if call.calls_per_operation >= _MIN_REPEATED_CALLS and call.time_fraction >= _MIN_TIME_FRACTION:
-            sends, ns = f"sends {call.name} {min(call.calls_per_operation, all_calls):,.0f} times", call.ns
+        if call.calls_per_operation >= _MIN_REPEATED_CALLS and call.fraction_of_operation_time >= _MIN_TIME_FRACTION:
+            sends, ns = f"sends {call.name} {min(call.calls_per_operation, all_calls):,.0f} times", call.attributed_ns
             each_ns = call.mean_ns
         elif all_calls >= _MIN_TOTAL_CALLS:
-            sends, ns = f"makes {all_calls:,.0f} calls", sum(each.ns for each in together)
+            sends, ns = f"makes {all_calls:,.0f} calls", sum(each.attributed_ns for each in together)
             each_ns = ns / counts.calls
         else:
             continue
-        if ns >= _MIN_TIME_FRACTION * call.operation_ns:
+        if ns >= _MIN_TIME_FRACTION * call.total_operation_ns:
             evidence = f"{call.operation} {sends}, one after the other, and waits {format_latency(each_ns)} for each"
-            return Cause(
-                Finding("round_trips", "Many small calls", evidence, _batching_advice(call), ns / run.operations), call
+            return BottleneckCause(
+                Finding("round_trips", "Many small calls", evidence, _batching_advice(call), ns / run.operation_count),
+                call,
             )
     return None
 
 
 def _batching_advice(call: CallProfile) -> str:
-    if call.text in _BATCH_EQUIVALENTS:
-        return f"Pass the keys to one {_BATCH_EQUIVALENTS[call.text]}"
-    if call.text.startswith("db."):
+    if call.statement in _BATCH_EQUIVALENTS:
+        return f"Pass the keys to one {_BATCH_EQUIVALENTS[call.statement]}"
+    if call.statement.startswith("db."):
         return "Make fewer calls, or make them at once with asyncio.gather"
-    if " " not in call.text:
+    if " " not in call.statement:
         return "Pass them to db.command as one list, which is a pipeline"
     return "Let one statement handle many rows, for example with a list of keys or a join"
 
 
-def detect_large_results(run: PhaseMetrics, calls: Sequence[CallProfile], record_bytes: int = 0) -> Cause | None:
+def detect_large_results(
+    run: PhaseMetrics, calls: Sequence[CallProfile], record_bytes: int = 0
+) -> BottleneckCause | None:
     """Detect an operation that is slow because its main database call sends or receives a lot of data.
 
     Built-in workloads do not count transferred bytes, so their record size, ``record_bytes``, is used instead.
     """
     for call in calls:
-        record_counts = CallCounts(bytes_read=record_bytes * call.operations)
+        record_counts = CallCounts(bytes_read=record_bytes * call.operation_count)
         counts = run.summary.calls.get(call.operation, record_counts)
         written = 0 if run.summary.phase == "load" else counts.bytes_written  # a load sends whole batches
         rows, size = counts.keys_found, max(counts.bytes_read, written)
         has_many_rows = rows >= _LARGE_RESULT_ROWS * call.counts.count
-        if call.time_fraction < _MIN_TIME_FRACTION or not (
+        if call.fraction_of_operation_time < _MIN_TIME_FRACTION or not (
             has_many_rows or size >= LARGE_RESULT_BYTES * call.counts.count
         ):
             continue
         if (
             rows * _MAX_NS_PER_ROW + size * _MAX_NS_PER_BYTE
-        ) / call.operations < _MIN_TIME_FRACTION * call.fastest_operation_ns:
+        ) / call.operation_count < _MIN_TIME_FRACTION * call.fastest_operation_ns:
             continue
-        amount = f"{size / call.operations / 1e6:,.2f} MB"
+        amount = f"{size / call.operation_count / 1e6:,.2f} MB"
         if has_many_rows:
-            amount = f"{rows / call.operations:,.0f} {'keys' if call.text.startswith('db.') else 'rows'} ({amount})"
+            amount = f"{rows / call.operation_count:,.0f} {'keys' if call.statement.startswith('db.') else 'rows'} ({amount})"
         title, evidence = "Large results", f"each {call.operation} receives {amount}"
         advice = "Ask for less: fewer rows or fields, or let the server add them up"
         if counts is record_counts:
             title, evidence, advice = "Large values", f"a record has {amount}", "Lower fieldlength or fieldcount"
         elif written > counts.bytes_read and not has_many_rows:
             title, evidence, advice = "Large values", f"each {call.operation} sends {amount}", "Write smaller values"
-        elif call.text == "db.scan":
+        elif call.statement == "db.scan":
             title, advice = "Long scans", "Give db.scan a smaller limit or range, or keys_only=True"
-        return Cause(Finding("large_results", title, evidence, advice, call.ns / run.operations), call)
+        return BottleneckCause(
+            Finding("large_results", title, evidence, advice, call.attributed_ns / run.operation_count), call
+        )
     return None

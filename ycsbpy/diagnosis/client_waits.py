@@ -24,15 +24,15 @@ if TYPE_CHECKING:
 __all__ = [
     "busiest_thread_load",
     "is_builtin_scenario",
-    "scenario_thread_fraction",
+    "thread_time_fraction_in_scenario_code",
     "with_client_waits",
-    "with_latency_parts",
+    "with_latency_components",
 ]
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
 
 
-def with_latency_parts(breakdown: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
+def with_latency_components(breakdown: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
     """Return a copy of a latency breakdown in which the components in ``parts_ns`` are added or replaced."""
     parts = {**breakdown.parts_ns, **parts_ns}
     return replace(breakdown, parts_ns={part: round(parts[part]) for part in PARTS if parts.get(part, 0) >= 1})
@@ -53,7 +53,7 @@ def is_builtin_scenario(summary: Summary) -> bool:
     return bool(files) and files <= {path.name for path in builtin_scenario_paths().values()}
 
 
-def scenario_thread_fraction(summary: Summary) -> float:
+def thread_time_fraction_in_scenario_code(summary: Summary) -> float:
     """Return the fraction of a client thread's time that the scenario's Python code spent computing or blocking.
 
     Return 0 unless that code was slow enough to delay other operations.
@@ -83,7 +83,7 @@ def with_client_waits(
     is moved out of the latency component named by ``unexplained_part``.
     """
     load = busiest_thread_load(summary)
-    busy = min(1.0, load.cpu + load.waiting + scenario_thread_fraction(summary))
+    busy = min(1.0, load.cpu + load.waiting + thread_time_fraction_in_scenario_code(summary))
     rest_ns = sum(each.parts_ns.get(unexplained_part, 0) * each.count for each in breakdowns)
     if not busy or not rest_ns:
         return tuple(breakdowns)
@@ -103,7 +103,7 @@ def with_client_waits(
     def with_waits(each: Breakdown) -> Breakdown:
         left_ns = each.parts_ns.get(unexplained_part, 0)
         ns = min(left_ns, left_ns * waited_ns / rest_ns, max_fraction * (each.service_ns - each.of("scenario")))
-        return with_latency_parts(
+        return with_latency_components(
             each, {thread: ns * (1 - for_core), "core": ns * for_core, unexplained_part: left_ns - ns}
         )
 

@@ -49,8 +49,8 @@ CONTENTION_ADVICE = format_possible_causes(
 
 def format_time_fraction(time: LatencyComponent) -> str:
     """Format a fraction of latency, such as ``90% of UPDATE's time``."""
-    whose = "the" if time.operation == TOTAL else f"{time.operation}'s"
-    return f"{min(1.0, time.fraction):.0%} of {whose} time"
+    whose = "the" if time.most_affected_operation == TOTAL else f"{time.most_affected_operation}'s"
+    return f"{min(1.0, time.service_time_fraction):.0%} of {whose} time"
 
 
 def slow_disk_finding(log: str, sync_ns: float, where: str, time: LatencyComponent, setting: str = "") -> Finding:
@@ -64,7 +64,7 @@ def slow_disk_finding(log: str, sync_ns: float, where: str, time: LatencyCompone
     advice = f"Put the {log} on a faster disk"
     if setting:
         advice += f" ({setting})"
-    return Finding("slow_syncs", "Slow disk", evidence, advice, time.ns)
+    return Finding("slow_syncs", "Slow disk", evidence, advice, time.mean_ns)
 
 
 def cache_miss_finding(
@@ -76,7 +76,7 @@ def cache_miss_finding(
     if miss_ratio:
         evidence.append(f"{miss_ratio:.0%} of the {unit} are not in the cache")
     advice = f"Raise {setting}, or warm the cache (warmuptime)"
-    return Finding("cache_misses", title, "; ".join(evidence), advice, 0.0 if time is None else time.ns)
+    return Finding("cache_misses", title, "; ".join(evidence), advice, 0.0 if time is None else time.mean_ns)
 
 
 def other_traffic_finding(

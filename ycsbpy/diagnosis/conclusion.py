@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.diagnosis.breakdown import breakdown_of, compute_breakdowns
-from ycsbpy.diagnosis.call_profiles import choose_headline_call
+from ycsbpy.diagnosis.breakdown import compute_breakdowns, latency_breakdown_of
+from ycsbpy.diagnosis.call_profiles import choose_dominant_call
 from ycsbpy.diagnosis.client_waits import with_client_waits
 from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
-from ycsbpy.diagnosis.plan_cache import low_hit_rates
+from ycsbpy.diagnosis.plan_cache import find_poorly_cached_statements
 from ycsbpy.diagnosis.rules import find_tikv_causes
-from ycsbpy.diagnosis.server_breakdown import server_breakdowns
+from ycsbpy.diagnosis.server_breakdown import compute_server_latency_breakdowns
 from ycsbpy.diagnosis.server_metrics import ServerMetrics
 from ycsbpy.diagnosis.server_rules import find_server_causes, server_event_findings
 from ycsbpy.diagnosis.server_time import attribute_server_time
@@ -25,14 +25,14 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from ycsbpy.diagnosis.call_profiles import Cause
+    from ycsbpy.diagnosis.call_profiles import BottleneckCause
     from ycsbpy.measure.diagnosis import Breakdown, DominantCall, Finding, KeyMap
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["diagnose", "diagnose_merged", "diagnose_recorded"]
+__all__ = ["diagnose", "diagnose_from_recorded_metrics", "diagnose_merged_shards"]
 
-_MIN_OPERATIONS = 30
+_MIN_OPERATIONS_TO_DIAGNOSE = 30
 _MIN_SLOW_CALLS, _MIN_TOTAL_WAIT_S = 3, 2.0
 """Thresholds for diagnosing a phase with very few operations. Such a phase is diagnosed only if it made this many
 database calls, and the clients waited this many seconds in total."""
@@ -48,7 +48,7 @@ def diagnose(
     stores: Sequence[Store] = (),
     keys: KeyMap | None = None,
     *,
-    is_whole: bool = True,
+    covers_all_shards: bool = True,
     problem: str = "",
 ) -> Diagnosis:
     """Find the bottlenecks of a benchmark phase on TiKV, from the phase's summary and the stores' metrics.
@@ -58,46 +58,53 @@ def diagnose(
     """
     parts = with_client_waits(compute_breakdowns(summary, stores), summary, "rest")
     late = _operations_missing_slo(summary)
-    missed = tuple(breakdown_of(summary, name, parts) for name in late if name != TOTAL)
-    run = PhaseMetrics(summary, parts, stores, keys, is_whole, () if TOTAL in late else _operations_to_explain(missed))
+    missed = tuple(latency_breakdown_of(summary, name, parts) for name in late if name != TOTAL)
+    run = PhaseMetrics(
+        summary, parts, stores, keys, covers_all_shards, () if TOTAL in late else _operations_to_explain(missed)
+    )
     diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
     if _is_too_short_to_diagnose(run, few_slow_calls_are_enough=bool(summary.calls)):
-        return replace(diagnosis, is_short=True, gap=problem or _describe_unreachable(stores))
+        return replace(diagnosis, is_short=True, gap=problem or _describe_unreachable_stores(stores))
     causes = find_tikv_causes(run)
     found = tuple(cause.finding for cause in causes)
-    gap = problem or _describe_unreachable(stores) or _describe_missing_metrics(run)
+    gap = problem or _describe_unreachable_stores(stores) or _describe_missing_metrics(run)
     return replace(
         diagnosis,
         findings=found,
         ruled_out=_rule_out_store_cpu(run, found),
         gap=gap,
-        _subject=_headline_call(run, causes),
+        _subject=_find_dominant_call(run, causes),
     )
 
 
-def diagnose_recorded(summary: Summary, recorded: Diagnosis, *, is_whole: bool = True) -> Diagnosis:
+def diagnose_from_recorded_metrics(
+    summary: Summary, recorded: Diagnosis, *, covers_all_shards: bool = True
+) -> Diagnosis:
     """Find the bottlenecks of a benchmark phase on any database, from its summary and the server metrics in
     ``recorded``."""
     counters = get_server_counters(recorded)
     if counters is None:
         return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)
     undivided = PhaseMetrics(
-        summary, compute_breakdowns(replace(summary, times={}), ()), recorded.stores, covers_all_shards=is_whole
+        summary,
+        compute_breakdowns(replace(summary, times={}), ()),
+        recorded.stores,
+        covers_all_shards=covers_all_shards,
     )
-    if not undivided.breakdowns or not undivided.service_ns:
+    if not undivided.breakdowns or not undivided.mean_service_ns:
         return replace(
             recorded, rate=summary.throughput, findings=server_event_findings(counters), is_short=True, _subject=None
         )
     server = ServerMetrics(undivided, counters, recorded.setup or Setup())
     server = replace(server, activity_times=attribute_server_time(server))
-    parts, late = server_breakdowns(server), _operations_missing_slo(summary)
+    parts, late = compute_server_latency_breakdowns(server), _operations_missing_slo(summary)
     missed = tuple(each for each in parts if each.operation in late)
     run = replace(undivided, breakdowns=parts, focus_operations=() if TOTAL in late else _operations_to_explain(missed))
     is_short = _is_too_short_to_diagnose(run, few_slow_calls_are_enough=True)
-    causes = [] if is_short or counters.restarted else find_server_causes(replace(server, run=run))
+    causes = [] if is_short or counters.restarted else find_server_causes(replace(server, phase=run))
     further = (
         _SESSION_NAME_COLLISION_MESSAGE * server.has_session_name_collision,
-        _describe_unreachable(run.stores) or _describe_missing_metrics(run),
+        _describe_unreachable_stores(run.stores) or _describe_missing_metrics(run),
     )
     gap = ", and ".join(filter(None, (recorded.gap, *(text for text in further if text not in recorded.gap))))
     return replace(
@@ -109,13 +116,15 @@ def diagnose_recorded(summary: Summary, recorded: Diagnosis, *, is_whole: bool =
         ruled_out="" if is_short else _rule_out_store_cpu(run, [cause.finding for cause in causes]),
         gap=gap,
         is_short=is_short,
-        _subject=None if is_short or counters.restarted else _headline_call(run, causes),
+        _subject=None if is_short or counters.restarted else _find_dominant_call(run, causes),
         _operation=causes[0].operation if causes else "",
-        _counters=replace(counters, low_plan_cache=low_hit_rates(summary, counters) if is_whole else ()),
+        _counters=replace(
+            counters, low_plan_cache=find_poorly_cached_statements(summary, counters) if covers_all_shards else ()
+        ),
     )
 
 
-def _headline_call(run: PhaseMetrics, causes: Sequence[Cause]) -> DominantCall | None:
+def _find_dominant_call(run: PhaseMetrics, causes: Sequence[BottleneckCause]) -> DominantCall | None:
     """Choose the statement that the diagnosis names as the main consumer of time.
 
     Return ``None`` if most of the latency arises in the client or the network, which delay all statements alike.
@@ -126,11 +135,11 @@ def _headline_call(run: PhaseMetrics, causes: Sequence[Cause]) -> DominantCall |
     is_outside = operation.of(*CLIENT_WAIT_PARTS, "network", "scenario") >= operation.service_ns / 2
     if blame is None and is_outside and not any(cause.finding.rule == "conflicts" for cause in causes):
         return None
-    return choose_headline_call(run.calls, blame, explained or [operation.operation])
+    return choose_dominant_call(run.call_profiles, blame, explained or [operation.operation])
 
 
-def diagnose_merged(
-    merged: Summary, shards: Collection[Summary], *, is_wanted: bool, is_whole: bool = True
+def diagnose_merged_shards(
+    merged: Summary, shards: Collection[Summary], *, is_diagnosis_enabled: bool, covers_all_shards: bool = True
 ) -> Diagnosis | None:
     """Find the bottlenecks of a run that was split over several workers, from the merged results.
 
@@ -138,12 +147,14 @@ def diagnose_merged(
     """
     first = next((shard for shard in shards if shard.diagnosis), None)
     if first is None or first.diagnosis is None:
-        return diagnose(merged, problem="the shard that reads the stores has no result") if is_wanted else None
+        return (
+            diagnose(merged, problem="the shard that reads the stores has no result") if is_diagnosis_enabled else None
+        )
     if (counters := get_server_counters(first.diagnosis)) is not None:
         # A shard that began later may have been warming up until then.
         apart_s = (max(shard.started_wall_ns for shard in shards) - first.started_wall_ns) / 1e9
         recorded = replace(first.diagnosis, _counters=replace(counters, lag_s=counters.lag_s + apart_s))
-        return diagnose_recorded(merged, recorded, is_whole=is_whole)
+        return diagnose_from_recorded_metrics(merged, recorded, covers_all_shards=covers_all_shards)
     keys, stores = first.diagnosis.keys, first.diagnosis.stores
     late_s = (first.started_wall_ns - merged.started_wall_ns) / 1e9
     if keys is not None:
@@ -155,11 +166,13 @@ def diagnose_merged(
 
 
 def _is_too_short_to_diagnose(run: PhaseMetrics, *, few_slow_calls_are_enough: bool) -> bool:
-    samples = max(run.operations, sum(counts.calls for counts in run.summary.calls.values()))
-    if not run.breakdowns or run.summary.seconds < MIN_DIAGNOSED_DURATION_S or not run.service_ns:
+    samples = max(run.operation_count, sum(counts.calls for counts in run.summary.calls.values()))
+    if not run.breakdowns or run.summary.seconds < MIN_DIAGNOSED_DURATION_S or not run.mean_service_ns:
         return True
-    has_slow_calls = few_slow_calls_are_enough and run.in_flight * run.summary.seconds >= _MIN_TOTAL_WAIT_S
-    return samples < (_MIN_SLOW_CALLS if has_slow_calls else _MIN_OPERATIONS)
+    has_slow_calls = (
+        few_slow_calls_are_enough and run.mean_operations_in_flight * run.summary.seconds >= _MIN_TOTAL_WAIT_S
+    )
+    return samples < (_MIN_SLOW_CALLS if has_slow_calls else _MIN_OPERATIONS_TO_DIAGNOSE)
 
 
 def _operations_missing_slo(summary: Summary) -> list[str]:
@@ -183,19 +196,19 @@ def _operations_to_explain(missed: Sequence[Breakdown]) -> list[str]:
 
 
 def _rule_out_store_cpu(run: PhaseMetrics, found: Sequence[Finding]) -> str:
-    if not run.hosts or not all(store.seconds for store in run.stores):
+    if not run.host_loads or not all(store.seconds for store in run.stores):
         return ""
-    host = run.hosts[0]
+    host = run.host_loads[0]
     thread = max(store.rate(f"busiest.{pool}") for store in run.stores for pool in THREAD_POOLS)
     if max(thread, host.used_cores / host.cores, run.machine_cpu_fraction) > _MAX_UNSATURATED_CPU or any(
         finding.rule == "full_pool" for finding in found
     ):
         return ""
-    where = " on the busiest machine" * (len(run.hosts) > 1)
+    where = " on the busiest machine" * (len(run.host_loads) > 1)
     return f"The stores' CPU is not the bottleneck ({host.used_cores:.1f} of {host.cores:g} cores{where})"
 
 
-def _describe_unreachable(stores: Sequence[Store]) -> str:
+def _describe_unreachable_stores(stores: Sequence[Store]) -> str:
     silent = [store for store in stores if store.problem and not store.seconds]
     return f"no metrics from {_format_stores(silent)} ({silent[0].problem})" if silent else ""
 
@@ -213,9 +226,9 @@ def _describe_missing_metrics(run: PhaseMetrics) -> str:
 
 
 def _missing_metric_names(store: Store) -> list[str]:
-    is_idle = store.figures.get("requests", 0) < _MIN_OPERATIONS
+    is_idle = store.figures.get("requests", 0) < _MIN_OPERATIONS_TO_DIAGNOSE
     syncs = (
-        sum(map(store.count, WRITE_REQUEST_TYPES)) >= _MIN_OPERATIONS
+        sum(map(store.count, WRITE_REQUEST_TYPES)) >= _MIN_OPERATIONS_TO_DIAGNOSE
         and store.config.get("raftstore.sync-log") != "false"
     )
     has = {

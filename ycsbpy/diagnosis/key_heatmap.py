@@ -19,27 +19,30 @@ KeySample: TypeAlias = tuple[bytes, int, int]
 """A sampled request: its key, Region ID and store ID."""
 
 _KEY_RANGE_COUNT, _MAX_COLUMNS, _MAX_SAMPLES = 24, 96, 512
-_HOT_LIST_SIZE = 10
+_MAX_HOT_KEYS_OR_REGIONS = 10
 _MAX_KEY_BYTES = 64
 
 
 @dataclass(frozen=True, slots=True)
 class _HeatmapColumn:
     end_s: float
-    windows: int
-    requests: int
+    time_window_count: int
+    request_count: int
     samples: Sequence[KeySample]
 
     def merge(self, later: _HeatmapColumn) -> _HeatmapColumn:
         """Merge two adjacent time intervals of the heat map into one. The sampled keys are thinned out, so that each
         interval is represented in proportion to its request count."""
-        both, requests = [one for one in (self, later) if one.samples and one.requests], self.requests + later.requests
-        density = min([_MAX_SAMPLES / max(1, requests), *(len(one.samples) / one.requests for one in both)])
+        both, requests = (
+            [one for one in (self, later) if one.samples and one.request_count],
+            self.request_count + later.request_count,
+        )
+        density = min([_MAX_SAMPLES / max(1, requests), *(len(one.samples) / one.request_count for one in both)])
         samples = []
         for one in both:
-            kept = round(one.requests * density)
+            kept = round(one.request_count * density)
             samples += [one.samples[index * len(one.samples) // kept] for index in range(kept)]
-        return _HeatmapColumn(later.end_s, self.windows + later.windows, requests, samples)
+        return _HeatmapColumn(later.end_s, self.time_window_count + later.time_window_count, requests, samples)
 
 
 class KeySamples:
@@ -57,10 +60,12 @@ class KeySamples:
         columns = self._columns
         columns.append(_HeatmapColumn(end_s, 1, max(requests, len(samples)), samples))
         if len(columns) > _MAX_COLUMNS:
-            at = min(range(_MAX_COLUMNS), key=lambda at: columns[at].windows + columns[at + 1].windows)
+            at = min(
+                range(_MAX_COLUMNS), key=lambda at: columns[at].time_window_count + columns[at + 1].time_window_count
+            )
             columns[at : at + 2] = [columns[at].merge(columns[at + 1])]
 
-    def key_map(self) -> KeyMap | None:
+    def build_heatmap(self) -> KeyMap | None:
         """Build the key heat map, or return ``None`` if there are no samples."""
         columns = self._columns
         keys = sorted({key for column in columns for key, _, _ in column.samples})
@@ -68,13 +73,13 @@ class KeySamples:
             return None
         ranges = [
             [key for key, _ in group]
-            for _, group in groupby(_assign_ranges(keys, 0, _KEY_RANGE_COUNT), lambda pair: pair[1])
+            for _, group in groupby(_assign_keys_to_buckets(keys, 0, _KEY_RANGE_COUNT), lambda pair: pair[1])
         ]
         range_of = {key: index for index, group in enumerate(ranges) for key in group}
         by_key, by_region, leaders = Counter[bytes](), Counter[int](), {}
         rates, begin_s = [], 0.0
         for column in columns:
-            weight = 1000 * column.requests // max(1, len(column.samples))  # in thousandths of a request
+            weight = 1000 * column.request_count // max(1, len(column.samples))  # in thousandths of a request
             counts = [0] * len(ranges)
             for key, region, store in column.samples:
                 counts[range_of[key]] += weight
@@ -90,16 +95,17 @@ class KeySamples:
             ends_s=tuple(round(column.end_s, 2) for column in columns),
             rates=tuple(rates),
             hot_keys=tuple(
-                (_format_key(key), round(count / whole, 4)) for key, count in by_key.most_common(_HOT_LIST_SIZE)
+                (_format_key(key), round(count / whole, 4))
+                for key, count in by_key.most_common(_MAX_HOT_KEYS_OR_REGIONS)
             ),
             hot_regions=tuple(
                 (region, leaders[region], round(count / whole, 4))
-                for region, count in by_region.most_common(_HOT_LIST_SIZE)
+                for region, count in by_region.most_common(_MAX_HOT_KEYS_OR_REGIONS)
             ),
         )
 
 
-def _assign_ranges(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
+def _assign_keys_to_buckets(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
     """Distribute sorted keys over the heat map's buckets, and yield each key with its bucket index.
 
     ``width`` buckets are available, starting at index ``begin``. The keys are grouped by the first byte in which they
@@ -112,7 +118,7 @@ def _assign_ranges(keys: Sequence[bytes], begin: float, width: float) -> Iterato
     at = len(os.path.commonprefix([keys[0], keys[-1]]))  # noqa: RUF071  these are no paths
     groups = [[*group] for _, group in groupby(keys, lambda key: key[at : at + 1])]
     for index, group in enumerate(groups):
-        yield from _assign_ranges(group, begin + index * width / len(groups), width / len(groups))
+        yield from _assign_keys_to_buckets(group, begin + index * width / len(groups), width / len(groups))
 
 
 def _format_key(key: bytes) -> str:

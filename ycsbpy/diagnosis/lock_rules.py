@@ -6,7 +6,7 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.call_profiles import Cause
+from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.common_findings import (
     CONTENTION_ADVICE,
     NOTABLE_TIME_FRACTION,
@@ -58,7 +58,7 @@ _UNKNOWN_HOLDER_ADVICE = {
 }
 
 
-class _Conflict(Enum):
+class _ConflictType(Enum):
     """The kinds of conflict. Each value is the title of the finding."""
 
     LOCKS = "Locks"
@@ -68,31 +68,40 @@ class _Conflict(Enum):
     SERIALIZATION_FAILURES = "Serialization failures"
 
 
-def detect_conflicts(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def detect_conflicts(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect operations that wait for locks or are retried after conflicts."""
     kind, facts, advice = _describe_aborts(server)
     if operation.of("lock_waits") >= NOTABLE_TIME_FRACTION * operation.of("lock_waits", "locks") > 0:
         fact, for_locks = _describe_lock_waits(server, operation)
-        kind, facts, advice = kind or _Conflict.LOCKS, [*facts, fact], advice or for_locks
+        kind, facts, advice = kind or _ConflictType.LOCKS, [*facts, fact], advice or for_locks
     if kind is None:
         return None
-    if (deadlocks := round(server.counters.of("deadlocks"))) and kind in (_Conflict.LOCKS, _Conflict.CONTENTION):
+    if (deadlocks := round(server.counters.of("deadlocks"))) and kind in (
+        _ConflictType.LOCKS,
+        _ConflictType.CONTENTION,
+    ):
         facts.append(f"the server also ended {format_count(deadlocks, 'deadlock')}")
     if holding := _describe_idle_in_transaction(server, operation):
         facts.append(holding)
-        advice = advice if kind is _Conflict.DEADLOCKS else "Move that out of the transaction, or before its first lock"
-    return Cause(Finding("conflicts", kind.value, "; ".join(facts), advice or CONTENTION_ADVICE))
+        advice = (
+            advice if kind is _ConflictType.DEADLOCKS else "Move that out of the transaction, or before its first lock"
+        )
+    return BottleneckCause(Finding("conflicts", kind.value, "; ".join(facts), advice or CONTENTION_ADVICE))
 
 
-def detect_frequent_aborts(server: ServerMetrics) -> Cause | None:
+def detect_frequent_aborts(server: ServerMetrics) -> BottleneckCause | None:
     """Detect frequent conflicts even when they do not dominate the latency."""
     kind, facts, advice = _describe_aborts(server)
     if kind is None:
         return None
     finding = Finding(
-        "conflicts", kind.value, "; ".join(facts), advice or CONTENTION_ADVICE, server.run.time_in("locks").ns
+        "conflicts",
+        kind.value,
+        "; ".join(facts),
+        advice or CONTENTION_ADVICE,
+        server.phase.time_in_components("locks").mean_ns,
     )
-    return Cause(finding)
+    return BottleneckCause(finding)
 
 
 def may_be_caused_by_slow_calls(server: ServerMetrics, operation: Breakdown) -> bool:
@@ -100,21 +109,23 @@ def may_be_caused_by_slow_calls(server: ServerMetrics, operation: Breakdown) -> 
 
     This is considered only for row locks and advisory locks, and not if another program holds them.
     """
-    kind = _main_lock_kind(server, operation)
+    kind = _most_awaited_lock_type(server, operation)
     return server.lock_holder_activity != Activity.FOREIGN and kind in (Activity.ROW_LOCK, Activity.ADVISORY_LOCK)
 
 
 def _is_lock_held_by_other_program(server: ServerMetrics, operation: Breakdown) -> bool:
     """Return whether the awaited lock must be held by another program, not by the benchmark's clients."""
-    kind = _main_lock_kind(server, operation)
-    is_foreign_kind = kind in (Activity.TABLE_LOCK, Activity.GLOBAL_LOCK) and not _locking_call(server, kind)
+    kind = _most_awaited_lock_type(server, operation)
+    is_foreign_kind = kind in (Activity.TABLE_LOCK, Activity.GLOBAL_LOCK) and not _find_statement_taking_lock(
+        server, kind
+    )
     return server.lock_holder_activity == Activity.FOREIGN or (not server.lock_holder_activity and is_foreign_kind)
 
 
-def _describe_aborts(server: ServerMetrics) -> tuple[_Conflict | None, list[str], str]:
+def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[str], str]:
     """Describe frequent transaction aborts as ``(conflict kind, evidence, advice)``. The kind is ``None`` if conflicts
     and deadlocks were rare."""
-    run, counters = server.run, server.counters
+    run, counters = server.phase, server.counters
     lost = [
         each
         for each in conflict_costs(run.summary)
@@ -127,12 +138,12 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_Conflict | None, list[str]
     others = ended - deadlocks if "deadlocks" in counters.growth else round(counters.of("serialization_failures"))
     if "serialization_failures" in counters.growth:
         deadlocks = ended - others
-    is_frequent = bool(lost) or failed >= max(MIN_SIGNIFICANT_EVENTS, run.operations / 10)
+    is_frequent = bool(lost) or failed >= max(MIN_SIGNIFICANT_EVENTS, run.operation_count / 10)
     if deadlocks >= max(1, others) and (
         is_frequent or _max_deadlock_wait_ns(server, deadlocks) >= NOTABLE_TIME_FRACTION * run.total_service_ns
     ):
         advice = "Let all transactions lock their rows in the same order"
-        return _Conflict.DEADLOCKS, [f"the server ended {format_count(deadlocks, 'deadlock')}", *facts], advice
+        return _ConflictType.DEADLOCKS, [f"the server ended {format_count(deadlocks, 'deadlock')}", *facts], advice
     if is_frequent and others:
         evidence = format_count(others, "serialization failure") + f" and {format_count(deadlocks, 'deadlock')}" * bool(
             deadlocks
@@ -140,16 +151,17 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_Conflict | None, list[str]
         advice = "Let transactions share fewer rows, use fewer clients, or a lower isolation level if that is safe"
         if counters.is_tidb:
             advice = "Let transactions share fewer rows, use fewer clients, or tidb_txn_mode=pessimistic"
-            return _Conflict.WRITE_CONFLICTS, [f"TiDB rejected {format_count(others, 'commit')}", *facts], advice
-        return _Conflict.SERIALIZATION_FAILURES, [f"the server reported {evidence}", *facts], advice
+            return _ConflictType.WRITE_CONFLICTS, [f"TiDB rejected {format_count(others, 'commit')}", *facts], advice
+        return _ConflictType.SERIALIZATION_FAILURES, [f"the server reported {evidence}", *facts], advice
     if is_frequent and not lost:
-        facts.append(f"{failed:,} of {format_count(run.operations, 'operation')} failed with a conflict")
+        facts.append(f"{failed:,} of {format_count(run.operation_count, 'operation')} failed with a conflict")
     repeated = counters.of("conflicts") * server.benchmark_traffic_fraction
-    if server.writes and repeated >= max(
-        MIN_SIGNIFICANT_EVENTS, NOTABLE_TIME_FRACTION * server.writes * server.records / run.operations
+    if server.write_operation_count and repeated >= max(
+        MIN_SIGNIFICANT_EVENTS,
+        NOTABLE_TIME_FRACTION * server.write_operation_count * server.accessed_record_count / run.operation_count,
     ):
-        facts.append(f"{format_count(server.writes, 'write')} met {repeated:,.0f} write conflicts")
-    return _Conflict.CONTENTION if facts else None, facts, ""
+        facts.append(f"{format_count(server.write_operation_count, 'write')} met {repeated:,.0f} write conflicts")
+    return _ConflictType.CONTENTION if facts else None, facts, ""
 
 
 def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
@@ -158,36 +170,36 @@ def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
     PostgreSQL detects a deadlock only after one second, so each deadlock may block every client for that long. Return 0
     if no operation took a second.
     """
-    summary = server.run.summary
+    summary = server.phase.summary
     longest_ns = max(series.service.max_ns for series in summary.series.values())
     return deadlocks * summary.clients * NS_PER_SECOND if longest_ns >= NS_PER_SECOND else 0.0
 
 
-def _main_lock_kind(server: ServerMetrics, operation: Breakdown) -> Activity:
+def _most_awaited_lock_type(server: ServerMetrics, operation: Breakdown) -> Activity:
     return max(
         LOCK_ACTIVITIES,
-        key=lambda kind: sum(server.activity_time_ns(call, kind) for call in server.calls_of(operation)),
+        key=lambda kind: sum(server.activity_time_ns(call, kind) for call in server.call_profiles_of(operation)),
     )
 
 
-def _locking_call(server: ServerMetrics, kind: Activity) -> CallProfile | None:
+def _find_statement_taking_lock(server: ServerMetrics, kind: Activity) -> CallProfile | None:
     """Return a benchmark statement that explicitly takes the given type of lock, such as ``LOCK TABLES``, or
     ``None``."""
-    return next((call for call in server.run.calls if call.takes_lock(kind)), None)
+    return next((call for call in server.phase.call_profiles if call.takes_lock(kind)), None)
 
 
 def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[str, str]:
     """Return the evidence and advice for an operation's lock waits."""
-    run, kind, holder = server.run, _main_lock_kind(server, operation), server.lock_holder_activity
+    run, kind, holder = server.phase, _most_awaited_lock_type(server, operation), server.lock_holder_activity
     time = run.latency_component(lambda each: each.of("lock_waits") if each is operation else 0.0)
-    clients, waiting = run.summary.clients, round(time.ns * run.operations / run.summary.elapsed_ns)
+    clients, waiting = run.summary.clients, round(time.mean_ns * run.operation_count / run.summary.elapsed_ns)
     evidence = f"{format_time_fraction(time)} is spent waiting for {_LOCK_LABELS[kind]}"
     if waiting >= max(2, NOTABLE_TIME_FRACTION * clients):
         evidence = f"{min(waiting, clients):,} of {clients:,} clients wait for {_LOCK_LABELS[kind]}"
     if holder == Activity.FOREIGN:
-        session = server.waits.foreign_session
+        session = server.sampled_waits.foreign_session
         return f"{evidence}, held by another program" + f" ({session})" * bool(session), "End its transaction"
-    if call := _locking_call(server, kind):
+    if call := _find_statement_taking_lock(server, kind):
         return f"{evidence}, which {call.name} of {call.operation} takes", _SELF_CONTENTION_ADVICE[kind]
     if not holder:
         evidence += ", which no statement of this run takes" * _is_lock_held_by_other_program(server, operation)
@@ -196,8 +208,10 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
     if LATENCY_PART_BY_ACTIVITY.get(holder) in ("log", "replicas", "store_writes"):
         evidence += " while they commit"
     counts = run.summary.calls.get(operation.operation)
-    rows = server.counters.of("changed_rows") / run.operations + (counts.keys_found / operation.count if counts else 0)
-    scanned = sum(server.counters.growth_by_name("scanned_rows").values()) / run.operations
+    rows = server.counters.of("changed_rows") / run.operation_count + (
+        counts.keys_found / operation.count if counts else 0
+    )
+    scanned = sum(server.counters.growth_by_name("scanned_rows").values()) / run.operation_count
     if kind is Activity.ROW_LOCK and max(rows, scanned / MIN_SIGNIFICANT_EVENTS) > _MAX_NORMAL_LOCKED_ROWS:
         return evidence, "Let a transaction read and lock fewer rows"
     if kind is Activity.TABLE_LOCK:
@@ -209,7 +223,7 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
 
 def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -> str:
     """Return evidence that the scenario computes or sleeps while holding locks, or an empty string."""
-    summary = server.run.summary
+    summary = server.phase.summary
     if (
         not summary.calls
         or _is_lock_held_by_other_program(server, operation)
@@ -217,7 +231,7 @@ def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -
     ):
         return ""
     name, counts = max(summary.calls.items(), key=lambda item: item[1].own_in_transactions_ns)
-    holder = next((each for each in server.run.breakdowns if each.operation == name), operation)
+    holder = next((each for each in server.phase.breakdowns if each.operation == name), operation)
     scenario_ns = counts.own_in_transactions_ns / holder.count
     if scenario_ns < max(_SLOW_SCENARIO_CODE_NS, (holder.service_ns - holder.of("lock_waits", "locks")) / 3):
         return ""

@@ -33,13 +33,13 @@ __all__ = [
     "PhaseMetrics",
     "StoreRequestStats",
     "ping_times_s",
-    "pool_size",
     "round_trip_ns",
-    "stalled_ns",
+    "sum_stall_latencies_ns",
+    "thread_pool_size",
 ]
 
 _MIN_STALL_NS = 100_000_000
-_MIN_OPERATION_FRACTION = 0.05
+_MIN_TIME_FRACTION_TO_DIAGNOSE = 0.05
 
 
 class LatencyComponent(NamedTuple):
@@ -49,16 +49,16 @@ class LatencyComponent(NamedTuple):
     service time which is lost.
     """
 
-    ns: float
-    fraction: float
-    operation: str
+    mean_ns: float
+    service_time_fraction: float
+    most_affected_operation: str
 
 
 class HostLoad(NamedTuple):
     """The CPU load of a machine that runs one or more TiKV stores. ``used_cores`` includes the load generator's CPU use
     if it runs on the same machine."""
 
-    stores: tuple[int, ...]
+    store_ids: tuple[int, ...]
     cores: float
     used_cores: float
 
@@ -69,7 +69,7 @@ class StoreRequestStats(NamedTuple):
 
     requests: float
     mean_ns: float
-    stalled_ns: float = 0.0
+    mean_stall_ns: float = 0.0
     latencies: CoarseCounts | None = None
 
 
@@ -91,7 +91,7 @@ def ping_times_s(stores: Sequence[Store]) -> list[float]:
     return [store.figures.get("round_trip_s", 0.0) for store in stores]
 
 
-def pool_size(store: Store, pool: str) -> int:
+def thread_pool_size(store: Store, pool: str) -> int:
     """Return the number of threads in one of a store's thread pools, or 0 if it is unknown."""
     size = store.config.get(THREAD_POOLS[pool].size_setting, "") if THREAD_POOLS[pool].size_setting else "1"
     return int(size) if size.isdecimal() else 0
@@ -108,35 +108,39 @@ class PhaseMetrics:
     summary: Summary
     breakdowns: Sequence[Breakdown]
     stores: Sequence[Store] = ()
-    keys: KeyMap | None = None
+    key_heatmap: KeyMap | None = None
     covers_all_shards: bool = True
     focus_operations: Collection[str] = ()
 
     @cached_property
-    def operations(self) -> int:
+    def operation_count(self) -> int:
         return sum(each.count for each in self.breakdowns)
 
     @cached_property
-    def service_ns(self) -> float:
+    def mean_service_ns(self) -> float:
         """The mean service time."""
-        return self.latency_component(lambda each: each.service_ns).ns
+        return self.latency_component(lambda each: each.service_ns).mean_ns
 
     @property
     def total_service_ns(self) -> float:
         """The service time of all operations together."""
-        return self.service_ns * self.operations
+        return self.mean_service_ns * self.operation_count
 
     @property
     def has_responses(self) -> bool:
         return self.summary.accounting.ok + self.summary.accounting.not_found > 0
 
     @property
-    def in_flight(self) -> float:
+    def mean_operations_in_flight(self) -> float:
         """The mean number of operations waiting for the database, by Little's law."""
-        return (self.service_ns - self.time_in("scenario").ns) * self.operations / self.summary.elapsed_ns
+        return (
+            (self.mean_service_ns - self.time_in_components("scenario").mean_ns)
+            * self.operation_count
+            / self.summary.elapsed_ns
+        )
 
     @cached_property
-    def calls(self) -> list[CallProfile]:
+    def call_profiles(self) -> list[CallProfile]:
         """The timings of all statements, sorted by descending total time."""
         return profile_calls(self.summary)
 
@@ -145,9 +149,9 @@ class PhaseMetrics:
         """The statements worth diagnosing: those sent by the ``focus_operations``, or else by operation types that take
         at least 5 % of the total time."""
         if self.focus_operations:
-            return [call for call in self.calls if call.operation in self.focus_operations]
-        min_ns = _MIN_OPERATION_FRACTION * self.service_ns * self.operations
-        return [call for call in self.calls if call.operation_ns >= min_ns]
+            return [call for call in self.call_profiles if call.operation in self.focus_operations]
+        min_ns = _MIN_TIME_FRACTION_TO_DIAGNOSE * self.mean_service_ns * self.operation_count
+        return [call for call in self.call_profiles if call.total_operation_ns >= min_ns]
 
     @property
     def round_trip_ns(self) -> float:
@@ -158,14 +162,14 @@ class PhaseMetrics:
 
         ``part`` selects the source: given an operation type's latency breakdown, it returns the nanoseconds to count.
         """
-        mean = sum(part(each) * each.count for each in self.breakdowns) / self.operations
-        frequent = [each for each in self.breakdowns if each.count >= self.operations / 100] or self.breakdowns
+        mean = sum(part(each) * each.count for each in self.breakdowns) / self.operation_count
+        frequent = [each for each in self.breakdowns if each.count >= self.operation_count / 100] or self.breakdowns
         relevant = [each for each in self.breakdowns if each.operation in self.focus_operations] or frequent
         return LatencyComponent(
             mean, *max((part(each) / max(1.0, each.service_ns), each.operation) for each in relevant)
         )
 
-    def time_in(self, *parts: str) -> LatencyComponent:
+    def time_in_components(self, *parts: str) -> LatencyComponent:
         return self.latency_component(lambda each: each.of(*parts))
 
     @cached_property
@@ -178,7 +182,10 @@ class PhaseMetrics:
         usual_ns = max(medians, default=0)
         served = {
             store: StoreRequestStats(
-                counts.total, counts.sum_ns / counts.total, stalled_ns(counts, usual_ns) / counts.total, counts
+                counts.total,
+                counts.sum_ns / counts.total,
+                sum_stall_latencies_ns(counts, usual_ns) / counts.total,
+                counts,
             )
             for store, total in totals.items()
             if (counts := total.service).total
@@ -189,13 +196,13 @@ class PhaseMetrics:
                 served[store.id] = StoreRequestStats(rate * self.summary.seconds, busy / rate * NS_PER_SECOND)
         return served
 
-    def share_of_requests(self, stores: Collection[int]) -> float:
+    def request_fraction_of_stores(self, stores: Collection[int]) -> float:
         served = self.requests_by_store
         return sum(served[each].requests for each in stores if each in served) / (
             sum(each.requests for each in served.values()) or 1
         )
 
-    def share_of_time(self, stores: Collection[int]) -> float:
+    def time_fraction_of_stores(self, stores: Collection[int]) -> float:
         """Return the fraction of total request time that was spent on these stores."""
         times = {store: each.requests * each.mean_ns for store, each in self.requests_by_store.items()}
         return sum(times.get(store, 0.0) for store in stores) / (sum(times.values()) or 1)
@@ -230,7 +237,7 @@ class PhaseMetrics:
         }
 
     @cached_property
-    def hosts(self) -> list[HostLoad]:
+    def host_loads(self) -> list[HostLoad]:
         """The machines of the stores, the busiest first."""
         groups = defaultdict(list)
         for store in self.stores:
@@ -254,7 +261,7 @@ class PhaseMetrics:
         return busy / (ticks or 1)
 
     @cached_property
-    def request_rates(self) -> tuple[float, float]:
+    def total_and_other_client_rates(self) -> tuple[float, float]:
         """The requests per second that the TiKV stores received: in total, and from programs other than this benchmark.
 
         The rate of other programs is a lower bound. Both rates are 0 if they cannot be determined.
@@ -283,7 +290,7 @@ def _request_count(served: StoreWindow | None) -> int:
     return 0 if served is None else served.service.total + served.failed
 
 
-def stalled_ns(counts: CoarseCounts, usual_ns: int) -> float:
+def sum_stall_latencies_ns(counts: CoarseCounts, usual_ns: int) -> float:
     """Estimate the total time lost in stalls, by summing the histogram's latencies above both 100 ms and ten times
     ``usual_ns``."""
     total, low = 0.0, max(_MIN_STALL_NS, 10 * usual_ns)

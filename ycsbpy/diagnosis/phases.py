@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
 
-__all__ = ["ScrapeResult", "StoreWatcher", "run_diagnosed"]
+__all__ = ["ScrapeResult", "StoreWatcher", "run_phase_with_diagnosis"]
 
 _SCRAPER_START_DELAY_S = 0.5
 """How long a phase must run before a subprocess is started to scrape TiKV's metrics. If the phase ends sooner, the main
@@ -41,12 +41,16 @@ process scrapes the stores once instead."""
 _SCRAPER_TIMEOUT_S = 5.0
 
 
-async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, request: PhaseRequest) -> Summary:
+async def run_phase_with_diagnosis(
+    run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, request: PhaseRequest
+) -> Summary:
     """Run a phase while scraping the TiKV stores, and return its summary with a diagnosis."""
     watcher = StoreWatcher(pd, tls)
     try:
         summary = await run(request.with_observer(watcher))
-        diagnosis = await asyncio.to_thread(watcher.diagnosis, summary, is_whole=request.plan.shard.is_unsharded)
+        diagnosis = await asyncio.to_thread(
+            watcher.build_diagnosis, summary, covers_all_shards=request.plan.shard.is_unsharded
+        )
     finally:
         watcher.close()
     return with_diagnosis(summary, diagnosis)
@@ -58,7 +62,7 @@ class ScrapeResult(NamedTuple):
 
     stores: Sequence[Store] = ()
     setup: Setup | None = None
-    problem: str = ""
+    error_message: str = ""
 
 
 class StoreWatcher(NullObserver):
@@ -85,27 +89,29 @@ class StoreWatcher(NullObserver):
         self._ended.set()
         self._begun.set()
 
-    def result(self, origin_s: float) -> ScrapeResult:
+    def finish_scraping(self, phase_start_s: float) -> ScrapeResult:
         """Read the TiKV stores' metrics a last time, and return all collected metrics. Timestamps in the result are
         relative to the start of the phase."""
-        self._origin_s = origin_s
+        self._origin_s = phase_start_s
         self.close()
         self._thread.join()
         try:
             data = (
                 json.loads(self._scraper_output)
                 if self._scraper_output
-                else scraper.Scraper(self._pd, self._tls).end(origin_s)
+                else scraper.Scraper(self._pd, self._tls).finish_scraping(phase_start_s)
             )
             stores = _without_secrets(stores_from_json(data))
             return ScrapeResult(stores, summarize_store_settings(stores, data["replicas"]), data["problem"])
         except Exception as error:  # noqa: BLE001  whatever a store has sent, the figures of the run must not be lost
-            return ScrapeResult(problem=_failure_message(error))
+            return ScrapeResult(error_message=_failure_message(error))
 
-    def diagnosis(self, summary: Summary, *, is_whole: bool) -> Diagnosis:
-        stores, setup, problem = self.result(summary.started_wall_ns / NS_PER_SECOND)
+    def build_diagnosis(self, summary: Summary, *, covers_all_shards: bool) -> Diagnosis:
+        stores, setup, problem = self.finish_scraping(summary.started_wall_ns / NS_PER_SECOND)
         try:
-            found = diagnose(summary, stores, self._keys.key_map(), is_whole=is_whole, problem=problem)
+            found = diagnose(
+                summary, stores, self._keys.build_heatmap(), covers_all_shards=covers_all_shards, problem=problem
+            )
         except Exception as error:  # noqa: BLE001  the same
             return Diagnosis(summary.throughput, gap=_failure_message(error))
         return replace(found, setup=setup)

@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["low_hit_rates"]
+__all__ = ["find_poorly_cached_statements"]
 
-_MIN_MISSES, _MIN_MISS_RATIO = 30, 0.1
+_MIN_MISSES_TO_REPORT, _MIN_MISS_RATIO_TO_REPORT = 30, 0.1
 _EXPECTED_MISSES_PER_PLAN = 2
 """The number of unavoidable plan cache misses for each plan on each connection.
 
@@ -27,7 +27,7 @@ plan.
 """
 
 
-def low_hit_rates(summary: Summary, counters: ServerCounters) -> tuple[LowHitRate, ...]:
+def find_poorly_cached_statements(summary: Summary, counters: ServerCounters) -> tuple[LowHitRate, ...]:
     """Return the statements with many avoidable misses in TiDB's plan cache, sorted by descending misses."""
     if summary.phase == "load" or not counters.is_tidb:
         return ()
@@ -45,7 +45,7 @@ def low_hit_rates(summary: Summary, counters: ServerCounters) -> tuple[LowHitRat
         needless = max(uncacheable, misses - _EXPECTED_MISSES_PER_PLAN * plans * summary.clients)
         if counters.ddl_jobs:  # each step of a schema change invalidates the plans
             needless = uncacheable
-        if needless >= max(_MIN_MISSES, _MIN_MISS_RATIO * executions):
+        if needless >= max(_MIN_MISSES_TO_REPORT, _MIN_MISS_RATIO_TO_REPORT * executions):
             reasons = [counters.why_uncacheable.get(words, "") for words in subjects if uncacheable >= needless / 2]
             found.append(LowHitRate(name, round(executions), round(1 - misses / executions, 4), max(["", *reasons])))
     return tuple(sorted(found, key=lambda low: (low.hit_rate - 1) * low.executions))

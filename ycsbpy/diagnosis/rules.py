@@ -12,9 +12,13 @@ from dataclasses import replace
 from statistics import fmean, median
 from typing import TYPE_CHECKING
 
-from ycsbpy.diagnosis.call_profiles import Cause
+from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.call_rules import detect_large_results, detect_many_round_trips, detect_slow_network
-from ycsbpy.diagnosis.client_waits import busiest_thread_load, is_builtin_scenario, scenario_thread_fraction
+from ycsbpy.diagnosis.client_waits import (
+    busiest_thread_load,
+    is_builtin_scenario,
+    thread_time_fraction_in_scenario_code,
+)
 from ycsbpy.diagnosis.common_findings import (
     CONTENTION_ADVICE,
     NOTABLE_TIME_FRACTION,
@@ -24,7 +28,7 @@ from ycsbpy.diagnosis.common_findings import (
     other_traffic_finding,
     slow_disk_finding,
 )
-from ycsbpy.diagnosis.phase_metrics import pool_size
+from ycsbpy.diagnosis.phase_metrics import thread_pool_size
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_SYNC_S, THREAD_POOLS
 from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, FEW_CLIENTS, SLOW_NETWORK, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE, ProblemKind, has_problem
@@ -41,8 +45,8 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
 
 __all__ = [
-    "RULES",
     "SATURATION_THRESHOLD",
+    "TIKV_DIAGNOSIS_RULES",
     "detect_client_cpu",
     "detect_too_few_clients",
     "find_overloaded_store",
@@ -57,7 +61,7 @@ _SMALL_LOAD_RECORDS = 1000
 """The record count of YCSB's sample workloads. Loads up to this size get no advice to add clients."""
 _NS_PER_MS = 1_000_000
 _MIB = 1 << 20
-_QUEUE_STAGES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
+_STORE_QUEUE_COMPONENTS = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 _CPU_STARVED_FRACTION = 0.6
 _BOTTLENECK_TIME_FRACTION = 0.4
 """The fraction of the mean service time above which a finding counts as the throughput limit. The diagnosis then does
@@ -73,7 +77,7 @@ _SYMPTOM_CAUSE_PAIRS = {
 least half as much latency."""
 
 
-def find_tikv_causes(run: PhaseMetrics) -> list[Cause]:
+def find_tikv_causes(run: PhaseMetrics) -> list[BottleneckCause]:
     """Apply all TiKV diagnosis rules, and return the most important causes."""
     if not run.has_responses:  # nothing can be tuned
         return []
@@ -83,19 +87,19 @@ def find_tikv_causes(run: PhaseMetrics) -> list[Cause]:
     causes = [rule(run, run.calls_to_diagnose) for rule in (detect_large_results, detect_many_round_trips)]
     if costliest.of("network") >= NOTABLE_TIME_FRACTION * costliest.service_ns:
         causes.append(detect_slow_network(run, costliest, run.round_trip_ns))
-    findings = [rule(run) for rule in RULES]
-    return top_causes([*filter(None, causes), *map(Cause, filter(None, findings))], run)
+    findings = [rule(run) for rule in TIKV_DIAGNOSIS_RULES]
+    return top_causes([*filter(None, causes), *map(BottleneckCause, filter(None, findings))], run)
 
 
-def top_causes(found: Sequence[Cause], run: PhaseMetrics) -> list[Cause]:
+def top_causes(found: Sequence[BottleneckCause], run: PhaseMetrics) -> list[BottleneckCause]:
     """Return up to three causes that are not mere symptoms, sorted by the time that they explain."""
-    causes = [one for one in found if not any(_is_symptom(one, other, run) for other in found)]
+    causes = [one for one in found if not any(_is_symptom_of(one, other, run) for other in found)]
     if has_outage(run.summary):
         causes = [cause for cause in causes if cause.finding.rule != "other_programs"]
     return sorted(causes, key=lambda cause: -cause.finding.explains_ns)[:3]
 
 
-def _is_symptom(one: Cause, other: Cause, run: PhaseMetrics) -> bool:
+def _is_symptom_of(one: BottleneckCause, other: BottleneckCause, run: PhaseMetrics) -> bool:
     rules = one.finding.rule, other.finding.rule
     if rules in _SYMPTOM_CAUSE_PAIRS and other.finding.explains_ns >= one.finding.explains_ns / 2:
         return True
@@ -109,7 +113,7 @@ def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> boo
     if finding.rule == "other_programs":  # how much time they cost is a guess, so any measured cause is preferred
         return other.rule != FEW_CLIENTS
     if finding.rule == FEW_CLIENTS:  # all clients are busy whenever something else is the limit
-        is_large = other.rule != SLOW_NETWORK and other.explains_ns >= _BOTTLENECK_TIME_FRACTION * run.service_ns
+        is_large = other.rule != SLOW_NETWORK and other.explains_ns >= _BOTTLENECK_TIME_FRACTION * run.mean_service_ns
         return other.rule in _NOT_FIXED_BY_MORE_CLIENTS or is_large
     if finding.rule == "slow_store":
         return other.stores == finding.stores and other.explains_ns >= finding.explains_ns / 2
@@ -125,40 +129,41 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
 
     Pass ``has_write_timings`` if the server's metrics break down the latency of writes, as TiKV's metrics do.
     """
-    summary, waited = run.summary, run.time_in("client")
+    summary, waited = run.summary, run.time_in_components("client")
     if (
         summary.phase == "load"
         and not summary.target
         and not summary.stopped_by
-        and run.operations * summary.batch - summary.short_batch <= _SMALL_LOAD_RECORDS
+        and run.operation_count * summary.batch - summary.short_batch <= _SMALL_LOAD_RECORDS
     ):
         return None
     missed = {verdict.objective.figure for verdict in summary.objectives if not verdict.met}
     if not summary.target and missed and "rate" not in missed:  # more clients make no operation faster
         return None
-    is_behind = waited.ns >= run.service_ns or has_problem(summary.problems, ProblemKind.TARGET_MISSED)
+    is_behind = waited.mean_ns >= run.mean_service_ns or has_problem(summary.problems, ProblemKind.TARGET_MISSED)
     if (summary.target and not is_behind) or any(
-        host.used_cores >= SATURATION_THRESHOLD * host.cores for host in run.hosts
+        host.used_cores >= SATURATION_THRESHOLD * host.cores for host in run.host_loads
     ):
         return None
-    has_capacity = True if run.hosts else None
-    if run.time_in(*_QUEUE_STAGES).ns > run.service_ns / 2:
+    has_capacity = True if run.host_loads else None
+    if run.time_in_components(*_STORE_QUEUE_COMPONENTS).mean_ns > run.mean_service_ns / 2:
         has_capacity = False
     finding = diagnose_too_few_clients(
         summary,
         len(run.requests_by_store),
         has_headroom=has_capacity,
-        has_write_metrics=has_write_timings or bool(run.hosts),
+        has_write_metrics=has_write_timings or bool(run.host_loads),
     )
-    return finding and replace(finding, explains_ns=waited.ns)
+    return finding and replace(finding, explains_ns=waited.mean_ns)
 
 
 def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
     """Detect a client thread that is saturated or starved of CPU, and so delays responses."""
     summary = run.summary
-    load, scenario_fraction = busiest_thread_load(summary), scenario_thread_fraction(summary)
+    load, scenario_fraction = busiest_thread_load(summary), thread_time_fraction_in_scenario_code(summary)
     is_starved = (
-        load.waiting >= _CPU_STARVED_FRACTION and run.time_in("core").ns >= NOTABLE_TIME_FRACTION * run.service_ns
+        load.waiting >= _CPU_STARVED_FRACTION
+        and run.time_in_components("core").mean_ns >= NOTABLE_TIME_FRACTION * run.mean_service_ns
     )
     if not (is_client_bound(summary) or (is_starved and not run.stores)):
         return None
@@ -174,17 +179,21 @@ def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
         title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
     elif has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON):
         evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'responses'} waiting"
-    return Finding("client_cpu", title, evidence, advice, run.time_in(*CLIENT_WAIT_PARTS).ns)
+    return Finding("client_cpu", title, evidence, advice, run.time_in_components(*CLIENT_WAIT_PARTS).mean_ns)
 
 
 def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
     """Detect slow timestamp requests. PD serves them from memory, so they should take no longer than a read."""
-    time = run.time_in("timestamps")
-    if time.ns < 2 * _NS_PER_MS or time.fraction < 2 * NOTABLE_TIME_FRACTION or is_client_bound(run.summary):
+    time = run.time_in_components("timestamps")
+    if (
+        time.mean_ns < 2 * _NS_PER_MS
+        or time.service_time_fraction < 2 * NOTABLE_TIME_FRACTION
+        or is_client_bound(run.summary)
+    ):
         return None
-    evidence = f"an operation waits {format_latency(time.ns)} for PD, {format_time_fraction(time)}"
+    evidence = f"an operation waits {format_latency(time.mean_ns)} for PD, {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader and the network to it"
-    return Finding("slow_timestamps", "Slow timestamps", evidence, advice, time.ns)
+    return Finding("slow_timestamps", "Slow timestamps", evidence, advice, time.mean_ns)
 
 
 def detect_other_traffic(run: PhaseMetrics) -> Finding | None:
@@ -192,8 +201,8 @@ def detect_other_traffic(run: PhaseMetrics) -> Finding | None:
 
     If they send 40 % of the requests, they are blamed for 40 % of the latency that depends on the stores' CPU.
     """
-    received, others = run.request_rates
-    return other_traffic_finding(others, received, "requests per second to the stores", _cpu_bound_ns(run))
+    received, others = run.total_and_other_client_rates
+    return other_traffic_finding(others, received, "requests per second to the stores", _cpu_bound_latency_ns(run))
 
 
 # ---- keys and their placement
@@ -207,28 +216,28 @@ def detect_conflicts(run: PhaseMetrics) -> Finding | None:
         for each in conflict_costs(run.summary)
         if not run.focus_operations or each.operation in run.focus_operations
     ]
-    time = run.time_in("latch", "locks")
-    if time.fraction < NOTABLE_TIME_FRACTION and failed < run.operations / 10 and not lost:
+    time = run.time_in_components("latch", "locks")
+    if time.service_time_fraction < NOTABLE_TIME_FRACTION and failed < run.operation_count / 10 and not lost:
         return None
     keys = _describe_hot_keys(run)
     title = "Conflicts on hot keys" if keys else "Conflicts and latches"
     evidence = (
         [f"latches, locks and retries take {format_time_fraction(time)}"]
-        if time.fraction >= NOTABLE_TIME_FRACTION
+        if time.service_time_fraction >= NOTABLE_TIME_FRACTION
         else []
     )
     if lost:
         title, evidence = "Contention", [lost[0].text, *evidence]
     elif met:
-        evidence.append(f"{run.operations:,} operations met {met:,} locks and conflicts")
-    wasted_ns = max(run.service_ns * failed, sum(each.wasted_ns for each in lost)) / run.operations
+        evidence.append(f"{run.operation_count:,} operations met {met:,} locks and conflicts")
+    wasted_ns = max(run.mean_service_ns * failed, sum(each.wasted_ns for each in lost)) / run.operation_count
     return Finding(
         "conflicts",
         title,
         "; ".join(filter(None, (*evidence, keys))),
         SPREAD_WRITES_ADVICE if keys else CONTENTION_ADVICE,
-        max(time.ns, min(wasted_ns, run.service_ns)),
-        tuple(store for store in run.requests_by_store if run.share_of_time([store]) > 0.5),
+        max(time.mean_ns, min(wasted_ns, run.mean_service_ns)),
+        tuple(store for store in run.requests_by_store if run.time_fraction_of_stores([store]) > 0.5),
     )
 
 
@@ -236,11 +245,11 @@ def detect_hot_keys(run: PhaseMetrics) -> Finding | None:
     """Detect queueing on a few keys that get most requests. Splitting Regions cannot spread a single key."""
     store, excess = find_overloaded_store(run)
     keys = _describe_hot_keys(run)
-    if not keys or not (store or run.in_flight >= max(8, SATURATION_THRESHOLD * run.summary.clients)):
+    if not keys or not (store or run.mean_operations_in_flight >= max(8, SATURATION_THRESHOLD * run.summary.clients)):
         return None
     stores = (store,) if store else ()
     advice = "One store serves each key: use more records or a flatter distribution"
-    return Finding("hot_keys", "Hot keys", keys, advice, _cpu_bound_ns(run) * (excess or 0.5), stores)
+    return Finding("hot_keys", "Hot keys", keys, advice, _cpu_bound_latency_ns(run) * (excess or 0.5), stores)
 
 
 def detect_uneven_load(run: PhaseMetrics) -> Finding | None:
@@ -248,10 +257,10 @@ def detect_uneven_load(run: PhaseMetrics) -> Finding | None:
     store, excess = find_overloaded_store(run)
     if not store or _describe_hot_keys(run):
         return None
-    share, ns = run.share_of_requests([store]), _cpu_bound_ns(run) * excess
+    share, ns = run.request_fraction_of_stores([store]), _cpu_bound_latency_ns(run) * excess
     gets = f"{format_stores(run, [store])} gets {share:.0%} of the requests"
     leaders = {each.id: each.leaders for each in run.stores}
-    regions = run.keys.hot_regions if run.keys else ()
+    regions = run.key_heatmap.hot_regions if run.key_heatmap else ()
     hottest, region = max(((part, region) for region, leader, part in regions if leader == store), default=(0.0, 0))
     if hottest < share / 2 and leaders.get(store, 0) > max(1, 1.5 * fmean(leaders.values() or [0]) + 0.5):
         evidence = f"{gets}, and leads {leaders[store]:,} of {sum(leaders.values()):,} Regions"
@@ -268,7 +277,7 @@ def detect_slow_store(run: PhaseMetrics) -> Finding | None:
     Uses the client's timings, because a frozen store cannot time its own pause.
     """
     excess, store = max(
-        ((_excess_time_fraction(run, store), store) for store in run.requests_by_store), default=(0.0, 0)
+        ((_time_fraction_lost_to_store(run, store), store) for store in run.requests_by_store), default=(0.0, 0)
     )
     if excess < 0.8 * NOTABLE_TIME_FRACTION:
         return None
@@ -276,10 +285,10 @@ def detect_slow_store(run: PhaseMetrics) -> Finding | None:
     evidence = f"{format_stores(run, [store])} takes {format_latency(served.mean_ns)} for a request"
     if usual:
         evidence += f", the others {format_latency(usual)}"
-    if served.latencies is not None and served.stalled_ns > NOTABLE_TIME_FRACTION * served.mean_ns:
+    if served.latencies is not None and served.mean_stall_ns > NOTABLE_TIME_FRACTION * served.mean_ns:
         evidence += f"; it stalls for up to {format_latency(served.latencies.max_ns)}"
     advice = "Check its machine for pauses, CPU limits, its disk and its network"
-    ns = excess * (run.service_ns - run.time_in("scenario", "timestamps").ns)
+    ns = excess * (run.mean_service_ns - run.time_in_components("scenario", "timestamps").mean_ns)
     return Finding("slow_store", "Slow store", evidence, advice, ns, (store,))
 
 
@@ -289,36 +298,41 @@ def detect_slow_store(run: PhaseMetrics) -> Finding | None:
 def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
     """Detect a machine whose CPU the stores saturate together, even if no single store looks busy."""
     hosts = _saturated_hosts(run)
-    stores = sorted(store for host in hosts for store in host.stores)
-    ns = _cpu_bound_ns(run) * run.share_of_time(stores)
-    if ns < NOTABLE_TIME_FRACTION * run.service_ns:
+    stores = sorted(store for host in hosts for store in host.store_ids)
+    ns = _cpu_bound_latency_ns(run) * run.time_fraction_of_stores(stores)
+    if ns < NOTABLE_TIME_FRACTION * run.mean_service_ns:
         return None
     evidence = f"{hosts[0].used_cores:.1f} of {hosts[0].cores:g} cores are busy on "
     evidence += f"{'the machine of ' * (len(hosts) == 1)}{format_stores(run, stores)}"
-    if queued := run.time_in(*_QUEUE_STAGES).ns:
+    if queued := run.time_in_components(*_STORE_QUEUE_COMPONENTS).mean_ns:
         evidence += f"; an operation waits {format_latency(queued)} for threads"
-    advice = "Give each store a machine of its own" if len(hosts[0].stores) > 1 else "Add cores or stores"
+    advice = "Give each store a machine of its own" if len(hosts[0].store_ids) > 1 else "Add cores or stores"
     return Finding(
-        "full_host", "Stores' CPU", evidence, advice, ns * _balanced_benchmark_load_fraction(run, stores), tuple(stores)
+        "full_host",
+        "Stores' CPU",
+        evidence,
+        advice,
+        ns * _load_fraction_without_skew_or_other_traffic(run, stores),
+        tuple(stores),
     )
 
 
-def detect_other_programs(run: PhaseMetrics) -> Finding | None:
+def detect_cpu_taken_by_other_programs(run: PhaseMetrics) -> Finding | None:
     """Detect that programs other than the stores and the client saturate the machine's CPU."""
     if (
         run.machine_cpu_fraction < 0.95
-        or not run.hosts
+        or not run.host_loads
         or _saturated_hosts(run)
-        or not _are_requests_queueing(run, run.hosts[0].cores)
+        or not _are_requests_queueing(run, run.host_loads[0].cores)
     ):
         return None
-    host = run.hosts[0]
+    host = run.host_loads[0]
     evidence = (
         f"the machine is {run.machine_cpu_fraction:.0%} busy, "
         f"and the stores and the client get only {host.used_cores:.1f} of its "
         f"{host.cores:g} cores"
     )
-    ns = _cpu_bound_ns(run) * (1 - host.used_cores / host.cores)
+    ns = _cpu_bound_latency_ns(run) * (1 - host.used_cores / host.cores)
     return Finding("other_programs", BUSY_MACHINE, evidence, "Stop the other programs", ns)
 
 
@@ -327,11 +341,11 @@ def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
     found = []
     for name, pool in THREAD_POOLS.items():
         full = [store for store in run.stores if _is_pool_saturated(run, store, name)]
-        stores, time = [store.id for store in full], run.time_in(*pool.stages)
-        share = run.share_of_time(stores)
-        if time.fraction * share < NOTABLE_TIME_FRACTION:
+        stores, time = [store.id for store in full], run.time_in_components(*pool.affected_latency_components)
+        share = run.time_fraction_of_stores(stores)
+        if time.service_time_fraction * share < NOTABLE_TIME_FRACTION:
             continue
-        used, size = max((store.rate(f"cpu.{name}"), pool_size(store, name)) for store in full)
+        used, size = max((store.rate(f"cpu.{name}"), thread_pool_size(store, name)) for store in full)
         threads = f" with {format_count(size, 'thread')}" if size else ""
         evidence = (
             f"it uses {used:.1f} cores{threads} on {format_stores(run, stores)}, "
@@ -344,7 +358,7 @@ def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
             advice = (
                 f"Its threads also wait for cores or the disk: look for other programs, or raise {pool.size_setting}"
             )
-        ns = time.ns * share * _balanced_benchmark_load_fraction(run, stores)
+        ns = time.mean_ns * share * _load_fraction_without_skew_or_other_traffic(run, stores)
         found.append(Finding("full_pool", f"Full {pool.title}", evidence, advice, ns, tuple(stores)))
     return max(found, key=lambda finding: finding.explains_ns, default=None)
 
@@ -356,8 +370,11 @@ def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
         for store in run.stores
         if store.rate("busiest.grpc") >= SATURATION_THRESHOLD and not _is_pool_saturated(run, store, "grpc")
     ]
-    stores, time = [store.id for store in full], run.time_in(*THREAD_POOLS["grpc"].stages)
-    if time.fraction * run.share_of_time(stores) < NOTABLE_TIME_FRACTION:
+    stores, time = (
+        [store.id for store in full],
+        run.time_in_components(*THREAD_POOLS["grpc"].affected_latency_components),
+    )
+    if time.service_time_fraction * run.time_fraction_of_stores(stores) < NOTABLE_TIME_FRACTION:
         return None
     worst = max(full, key=lambda store: store.rate("busiest.grpc"))
     evidence = (
@@ -365,8 +382,10 @@ def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
         f"busy on {format_stores(run, stores)}, while all of "
         f"them use {worst.rate('cpu.grpc'):.1f} cores"
     )
-    advice = f"One thread serves a whole connection: try -p tikv.conncount={max(16, 4 * pool_size(worst, 'grpc'))}"
-    ns = time.ns * run.share_of_time(stores)
+    advice = (
+        f"One thread serves a whole connection: try -p tikv.conncount={max(16, 4 * thread_pool_size(worst, 'grpc'))}"
+    )
+    ns = time.mean_ns * run.time_fraction_of_stores(stores)
     return Finding("one_stream", "Too few connections", evidence, advice, ns, tuple(stores))
 
 
@@ -391,7 +410,9 @@ def detect_slow_syncs(run: PhaseMetrics) -> Finding | None:
         sync_ns, where = 0.0 if timed else max(each.of("sync") for each in run.breakdowns), "for an operation"
     time = _sync_wait_time(run)
     # Without a free core, a thread also waits for one after each sync.
-    if sync_ns < SLOW_SYNC_S * 1e9 or time.fraction < NOTABLE_TIME_FRACTION * (2 if _saturated_hosts(run) else 1):
+    if sync_ns < SLOW_SYNC_S * 1e9 or time.service_time_fraction < NOTABLE_TIME_FRACTION * (
+        2 if _saturated_hosts(run) else 1
+    ):
         return None
     finding = slow_disk_finding("Raft log", sync_ns, where, time, "raft-engine.dir")
     return replace(finding, title=finding.title if len(slow) == 1 else "Slow disks", stores=tuple(stores))
@@ -408,7 +429,7 @@ def detect_cache_misses(run: PhaseMetrics) -> Finding | None:
             * each.of("read", "block_read", "read_queue")
         )
     )
-    if time.fraction < NOTABLE_TIME_FRACTION:
+    if time.service_time_fraction < NOTABLE_TIME_FRACTION:
         return None
     missed = misses / (misses + hits or 1)
     return cache_miss_finding("Block cache misses", "blocks", missed, time, "storage.block-cache.capacity")
@@ -424,7 +445,7 @@ def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
     )
     evidence = (
         [f"the stores hold writes back for {format_time_fraction(time)}"]
-        if time.fraction >= NOTABLE_TIME_FRACTION
+        if time.service_time_fraction >= NOTABLE_TIME_FRACTION
         else []
     )
     if growing:
@@ -439,10 +460,10 @@ def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
         return None
     advice = "Run longer to see the sustained throughput; faster disks or more rocksdb.max-background-jobs raise it"
     stores = tuple(store.id for store in growing)
-    return Finding("compaction_debt", "Compaction debt", "; ".join(evidence), advice, time.ns, stores)
+    return Finding("compaction_debt", "Compaction debt", "; ".join(evidence), advice, time.mean_ns, stores)
 
 
-RULES = (
+TIKV_DIAGNOSIS_RULES = (
     *(
         detect_conflicts,
         detect_hot_keys,
@@ -454,7 +475,7 @@ RULES = (
     ),
     *(
         detect_saturated_host,
-        detect_other_programs,
+        detect_cpu_taken_by_other_programs,
         detect_saturated_pool,
         detect_saturated_grpc_thread,
         detect_other_traffic,
@@ -474,39 +495,42 @@ def _sync_wait_time(run: PhaseMetrics) -> LatencyComponent:
     )
 
 
-def _cpu_bound_ns(run: PhaseMetrics) -> float:
+def _cpu_bound_latency_ns(run: PhaseMetrics) -> float:
     """Return the part of the mean service time that grows when the stores lack CPU."""
-    other_ns = run.time_in(
+    other_ns = run.time_in_components(
         "scenario", "timestamps", "locks", "retries", "latch", "throttle", "block_read", "network"
-    ).ns
-    return max(0.0, run.service_ns - other_ns - _sync_wait_time(run).ns)
+    ).mean_ns
+    return max(0.0, run.mean_service_ns - other_ns - _sync_wait_time(run).mean_ns)
 
 
-def _balanced_benchmark_load_fraction(run: PhaseMetrics, stores: Sequence[int]) -> float:
+def _load_fraction_without_skew_or_other_traffic(run: PhaseMetrics, stores: Sequence[int]) -> float:
     """Return the fraction of the given stores' load that would remain without other programs' traffic and without skew.
 
     CPU findings are scaled by this fraction, because other traffic and skew are reported as separate findings.
     """
-    (received, others), (busiest, excess) = run.request_rates, find_overloaded_store(run)
+    (received, others), (busiest, excess) = run.total_and_other_client_rates, find_overloaded_store(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)
 
 
 def _are_requests_queueing(run: PhaseMetrics, parallelism: float) -> bool:
     """Return whether requests queue for a resource with ``parallelism`` threads or cores. High utilisation is no proof,
     because a single client can keep a thread busy without queueing."""
-    return run.in_flight > 2 * parallelism or run.time_in(*_QUEUE_STAGES).fraction >= 2 * NOTABLE_TIME_FRACTION
+    return (
+        run.mean_operations_in_flight > 2 * parallelism
+        or run.time_in_components(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= 2 * NOTABLE_TIME_FRACTION
+    )
 
 
 def _saturated_hosts(run: PhaseMetrics) -> list[HostLoad]:
     return [
         host
-        for host in run.hosts
+        for host in run.host_loads
         if host.used_cores >= SATURATION_THRESHOLD * host.cores and _are_requests_queueing(run, host.cores)
     ]
 
 
 def _is_pool_saturated(run: PhaseMetrics, store: Store, pool: str) -> bool:
-    size = pool_size(store, pool)
+    size = thread_pool_size(store, pool)
     if size and store.rate(f"cpu.{pool}") >= SATURATION_THRESHOLD * size:
         return _are_requests_queueing(run, size)
     # By Little's law, the waiting time per second is the mean length of the queue.
@@ -523,38 +547,49 @@ def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
     0.0)`` if there is no such store.
     """
     busiest = max(run.requests_by_store, key=lambda store: run.requests_by_store[store].requests, default=0)
-    share, fair = run.share_of_requests([busiest]), 1 / max(len(run.stores), len(run.requests_by_store), 1)
+    share, fair = run.request_fraction_of_stores([busiest]), 1 / max(len(run.stores), len(run.requests_by_store), 1)
     if share < 1.75 * fair or (
         run.requests_by_store[busiest].latencies is None and not all(one.seconds for one in run.stores)
     ):
         return 0, 0.0
-    served, of_time = run.requests_by_store[busiest], run.share_of_time([busiest])
+    served, of_time = run.requests_by_store[busiest], run.time_fraction_of_stores([busiest])
     is_full = any(
         _is_pool_saturated(run, store, pool) for store in run.stores if store.id == busiest for pool in THREAD_POOLS
     )
-    is_slower = 0 < 1.5 * run.expected_latency_ns(busiest) < served.mean_ns - served.stalled_ns
+    is_slower = 0 < 1.5 * run.expected_latency_ns(busiest) < served.mean_ns - served.mean_stall_ns
     queues = (
         is_slower
-        or run.time_in(*_QUEUE_STAGES).fraction >= NOTABLE_TIME_FRACTION
+        or run.time_in_components(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= NOTABLE_TIME_FRACTION
         or _is_on_saturated_host(run, busiest)
     )
     excess = of_time * (1 - fair / share)
-    if not (is_full or (queues and run.in_flight * of_time >= 4)) or served.stalled_ns > served.mean_ns / 2:
+    if (
+        not (is_full or (queues and run.mean_operations_in_flight * of_time >= 4))
+        or served.mean_stall_ns > served.mean_ns / 2
+    ):
         return 0, 0.0
-    return (busiest, excess) if excess * _cpu_bound_ns(run) >= NOTABLE_TIME_FRACTION * run.service_ns else (0, 0.0)
+    return (
+        (busiest, excess)
+        if excess * _cpu_bound_latency_ns(run) >= NOTABLE_TIME_FRACTION * run.mean_service_ns
+        else (0, 0.0)
+    )
 
 
 def _is_on_saturated_host(run: PhaseMetrics, store: int) -> bool:
-    return any(store in host.stores for host in _saturated_hosts(run))
+    return any(store in host.store_ids for host in _saturated_hosts(run))
 
 
-def _excess_time_fraction(run: PhaseMetrics, store: int) -> float:
+def _time_fraction_lost_to_store(run: PhaseMetrics, store: int) -> float:
     """Return the fraction of total request time that is lost because this store is slower than the others."""
     served, usual = run.requests_by_store[store], run.expected_latency_ns(store)
-    stalls = median([each.stalled_ns for other, each in run.requests_by_store.items() if other != store] or [0.0])
-    excess = served.stalled_ns - stalls if served.stalled_ns > 4 * stalls else 0.0
+    stalls = median([each.mean_stall_ns for other, each in run.requests_by_store.items() if other != store] or [0.0])
+    excess = served.mean_stall_ns - stalls if served.mean_stall_ns > 4 * stalls else 0.0
     # On a full machine, the clients pile up at whichever store has a little more to do.
-    may_be_full = _is_on_saturated_host(run, store) if run.hosts else run.in_flight >= 16 * len(run.requests_by_store)
+    may_be_full = (
+        _is_on_saturated_host(run, store)
+        if run.host_loads
+        else run.mean_operations_in_flight >= 16 * len(run.requests_by_store)
+    )
     factor = 4 if may_be_full else 2
     is_often = served.latencies is None or served.latencies.value_at_percentile(90) > factor * usual
     if (
@@ -564,7 +599,7 @@ def _excess_time_fraction(run: PhaseMetrics, store: int) -> float:
         and (is_often or excess)
     ):
         excess = served.mean_ns - usual
-    return run.share_of_time([store]) * excess / max(1.0, served.mean_ns)
+    return run.time_fraction_of_stores([store]) * excess / max(1.0, served.mean_ns)
 
 
 def _disk_read_fraction(run: PhaseMetrics, stores: Sequence[Store]) -> float:
@@ -604,9 +639,9 @@ def _describe_hot_keys(run: PhaseMetrics) -> str:
 
     YCSB's usual skewed distributions do not qualify, because their top ten keys get at most 40 %.
     """
-    if run.keys is None or run.keys.samples < 50:
+    if run.key_heatmap is None or run.key_heatmap.samples < 50:
         return ""
-    hot = [(key, share) for key, share in run.keys.hot_keys if share >= 0.03]
+    hot = [(key, share) for key, share in run.key_heatmap.hot_keys if share >= 0.03]
     together = sum(share for _, share in hot)
     if together < 0.5 and not (hot and hot[0][1] >= 0.3):
         return ""

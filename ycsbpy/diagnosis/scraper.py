@@ -35,18 +35,18 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Scraper",
+    "fetch_status_page",
     "fetch_store_settings",
     "flatten_settings",
     "parse_store",
     "scrape_interval_s",
     "status_address",
-    "status_page",
 ]
 
-TIMEOUT_S = 5.0
+HTTP_TIMEOUT_S = 5.0
 FINAL_SCRAPE_WAIT_S = 0.5
 """How long to wait for the stores' metrics at the end of a phase. The wait is extended by 10 ms per store."""
-_STAGGER_S = 0.15
+_DELAY_BETWEEN_STORES_S = 0.15
 """The delay between scraping one store and the next. Staggering avoids bursts of network and CPU load on the client."""
 _STORE_LIST_INTERVAL_S = 10.0
 _MAX_RESPONSE_BYTES = 64 << 20
@@ -105,7 +105,7 @@ def fetch_store_settings(address: str, advertised: str, tls: TlsFiles | None, se
     return _status_client(status_address(address, advertised), tls, seconds).read_config()
 
 
-def status_page(address: str, path: str, tls: TlsFiles | None, seconds: float) -> str:
+def fetch_status_page(address: str, path: str, tls: TlsFiles | None, seconds: float) -> str:
     """Fetch a page from a node's HTTP status port. Return an empty string on failure."""
     try:
         return b"".join(_status_client(address, tls, seconds).get(path)).decode(errors="replace")
@@ -126,7 +126,7 @@ class _StoreStatusClient:
         self.store = store
         self.last_response_bytes = 0
         self.round_trip_s = 0.0
-        self.timeout_s = TIMEOUT_S
+        self.timeout_s = HTTP_TIMEOUT_S
         self.pending_since_s: float | None = None
         """When the oldest unanswered request was sent, or ``None`` if there is none."""
         self._address = address
@@ -157,9 +157,11 @@ class _StoreStatusClient:
             self._deltas.add(began_s + half_s, metrics, half_s)
             self._problem = "" if metrics else f"{self._address}: no metrics of TiKV"
 
-    def result(self, origin_s: float) -> Store:
+    def store_with_metrics(self, phase_start_s: float) -> Store:
         with self._lock:
-            store = self._deltas.apply_to(replace(self.store, config=self._config, problem=self._problem), origin_s)
+            store = self._deltas.attach_to_store(
+                replace(self.store, config=self._config, problem=self._problem), phase_start_s
+            )
         if store.figures and self.round_trip_s:
             return replace(store, figures={**store.figures, "round_trip_s": round(self.round_trip_s, 6)})
         return store
@@ -198,7 +200,7 @@ class Scraper:
         self._replicas, self._tls = 0, tls
         threading.Thread(target=self._poll_pd, args=(pd, tls), name="stores", daemon=True).start()
 
-    def begin(self) -> None:
+    def start_scraping(self) -> None:
         """Start reading the stores' metrics periodically.
 
         Call this after the benchmark has run for a while. An idle TiKV thread keeps measurements of earlier runs in a
@@ -206,7 +208,7 @@ class Scraper:
         """
         self._begun.set()
 
-    def end(self, origin_s: float) -> dict[str, Any]:
+    def finish_scraping(self, phase_start_s: float) -> dict[str, Any]:
         """Take the final scrape, and return the stores in the format of ``stores_to_json``.
 
         The extra key ``problem`` gives the reason if there are no stores. ``replicas`` is PD's number of voters per
@@ -221,16 +223,16 @@ class Scraper:
         for source, thread in sources:
             if now_s - (source.pending_since_s or now_s) < FINAL_SCRAPE_WAIT_S:
                 thread.join(max(0.0, until_s - time.monotonic()))
-        stores = [source.result(origin_s) for source, _ in sources]
+        stores = [source.store_with_metrics(phase_start_s) for source, _ in sources]
         return {**stores_to_json(stores), "problem": "" if stores else self._problem, "replicas": self._replicas}
 
     def _poll_pd(self, endpoints: Sequence[str], tls: TlsFiles | None) -> None:
         while True:
             try:
-                entries = PdHttp(endpoints, TIMEOUT_S, tls).get("/stores")["stores"]
+                entries = PdHttp(endpoints, HTTP_TIMEOUT_S, tls).get("/stores")["stores"]
                 self._update_store_list(entries, None if tls is None else ssl_context(tls))
                 with suppress(ClusterError):
-                    self._replicas = self._replicas or wanted_voters(PdHttp(endpoints, TIMEOUT_S, tls))
+                    self._replicas = self._replicas or wanted_voters(PdHttp(endpoints, HTTP_TIMEOUT_S, tls))
             except ClusterError as error:
                 self._problem = str(error)
             except (KeyError, TypeError, ValueError, AttributeError):
@@ -257,7 +259,7 @@ class Scraper:
         if source.read_config() and not self._ended.is_set():
             source.round_trip_s = round_trip_s(source.store.address, self._tls)
         self._begun.wait()
-        pause = index * _STAGGER_S * min(1.0, len(self._sources) / 10)
+        pause = index * _DELAY_BETWEEN_STORES_S * min(1.0, len(self._sources) / 10)
         size = 0  # scrape again early, because a busy store may miss the final scrape of a short run
         while not self._ended.wait(pause):
             source.scrape()
@@ -278,9 +280,9 @@ def _main() -> None:
     scraper = Scraper(pd, tls)
     for line in sys.stdin:
         if line.strip():
-            sys.stdout.write(json.dumps(scraper.end(float(line))))
+            sys.stdout.write(json.dumps(scraper.finish_scraping(float(line))))
             return
-        scraper.begin()
+        scraper.start_scraping()
 
 
 if __name__ == "__main__":

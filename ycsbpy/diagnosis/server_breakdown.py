@@ -11,8 +11,8 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.breakdown import stages_of_request
-from ycsbpy.diagnosis.client_waits import with_client_waits, with_latency_parts
+from ycsbpy.diagnosis.breakdown import stage_latencies_of_request
+from ycsbpy.diagnosis.client_waits import with_client_waits, with_latency_components
 from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.measure.call_counts import BEGINNINGS
@@ -27,38 +27,38 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.store_info import Store
 
-__all__ = ["server_breakdowns"]
+__all__ = ["compute_server_latency_breakdowns"]
 
 
-def server_breakdowns(server: ServerMetrics) -> tuple[Breakdown, ...]:
+def compute_server_latency_breakdowns(server: ServerMetrics) -> tuple[Breakdown, ...]:
     """Return a latency breakdown for each operation type, with the time in database calls split into server, network
     and client time."""
     times_work = any(name.startswith(("running_s", "command_s")) for name in server.counters.growth)
-    has_samples = server.waits.samples and not server.counters.is_tidb  # TiDB's samples show only locks
+    has_samples = server.sampled_waits.samples and not server.counters.is_tidb  # TiDB's samples show only locks
     unexplained_part = "unexplained" if has_samples or times_work else "server"
     return with_client_waits(
-        [_split_call_time(each, server, unexplained_part) for each in server.run.breakdowns],
-        server.run.summary,
+        [_split_call_time(each, server, unexplained_part) for each in server.phase.breakdowns],
+        server.phase.summary,
         unexplained_part,
     )
 
 
 def _split_call_time(breakdown: Breakdown, server: ServerMetrics, unexplained_part: str) -> Breakdown:
-    calls = [call for call in server.run.calls if call.operation == breakdown.operation]
+    calls = [call for call in server.phase.call_profiles if call.operation == breakdown.operation]
     parts: defaultdict[str, float] = defaultdict(float)
     for call in calls:
         for activity, ns in server.activity_times[call].items():
             parts[LATENCY_PART_BY_ACTIVITY[activity]] += ns / breakdown.count
     if server.counters.is_tidb:
-        _split_store_time(parts, server.run.stores)
+        _split_store_time(parts, server.phase.stores)
     left_ns = max(0.0, breakdown.of("rest") - sum(parts.values()))
     parts["network"] = min(left_ns, _estimate_round_trips(calls, server) * server.round_trip_ns)
     parts[unexplained_part] = left_ns - parts["network"]
     # An attempt that ended in a conflict counts entirely as conflict time.
-    lost = conflict_fraction(server.run.summary, breakdown.operation)
+    lost = conflict_fraction(server.phase.summary, breakdown.operation)
     lost_ns = lost * (breakdown.of("rest") - parts["lock_waits"])
     kept = {part: ns if part == "lock_waits" else ns * (1 - lost) for part, ns in parts.items()}
-    return with_latency_parts(breakdown, {**kept, "locks": breakdown.of("locks") + lost_ns, "rest": 0})
+    return with_latency_components(breakdown, {**kept, "locks": breakdown.of("locks") + lost_ns, "rest": 0})
 
 
 def _split_store_time(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:
@@ -73,7 +73,7 @@ def _split_store_time(parts: defaultdict[str, float], stores: Sequence[Store]) -
         seen_s = {kind: sum(store.figures.get(f"tidb.{kind}.sum", 0.0) for store in stores) for kind in kinds}
         whole_ns = parts[part]
         for kind in filter(seen_s.__getitem__, kinds):
-            stages = stages_of_request(kind, stores, (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES))
+            stages = stage_latencies_of_request(kind, stores, (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES))
             seen_ns = seen_s[kind] * NS_PER_SECOND / sum(store.count(f"tidb.{kind}") for store in stores)
             factor = whole_ns * seen_s[kind] / sum(seen_s.values()) / max(seen_ns, sum(stages.values()))
             for stage, ns in stages.items():
@@ -85,7 +85,7 @@ def _estimate_round_trips(calls: Sequence[CallProfile], server: ServerMetrics) -
     """Estimate the number of sequential round trips per operation."""
     if not calls:
         return 0.0
-    summary, first = server.run.summary, calls[0]
+    summary, first = server.phase.summary, calls[0]
     min_trips = 1.0
     max_trips = (
         server.counters.requests_per_record.get(first.operation.removeprefix("BATCH_"), math.inf) * summary.batch
@@ -93,12 +93,13 @@ def _estimate_round_trips(calls: Sequence[CallProfile], server: ServerMetrics) -
     if (counts := summary.calls.get(first.operation)) and summary.phase != "load":  # a load merges its calls
         commits = sum(call.counts.count for call in calls if call.is_commit)
         max_trips = (
-            min(sum(call.counts.count for call in calls), counts.calls + commits) / first.operations
+            min(sum(call.counts.count for call in calls), counts.calls + commits) / first.operation_count
         )  # pipelines
         if any(text.startswith(BEGINNINGS) for text in counts.statements):  # BEGIN and ROLLBACK are no calls of ``db``
-            max_trips = sum(each.count for each in counts.statements.values()) / first.operations
+            max_trips = sum(each.count for each in counts.statements.values()) / first.operation_count
         min_trips = min(
-            max_trips, sum(call.ns / call.mean_ns for call in calls if call.ns) / first.operations
+            max_trips,
+            sum(call.attributed_ns / call.mean_ns for call in calls if call.attributed_ns) / first.operation_count,
         )  # calls at once
     if server.round_trip_ns < SLOW_ROUND_TRIP_NS:
         return min_trips

@@ -54,7 +54,7 @@ class ServerMetrics:
     ``activity_times`` gives each statement's time in each server activity, such as running or waiting for a lock.
     """
 
-    run: PhaseMetrics
+    phase: PhaseMetrics
     counters: ServerCounters
     setup: Setup
     activity_times: ActivityTimesByCall = field(default_factory=dict)
@@ -63,33 +63,33 @@ class ServerMetrics:
     def has_write_timings(self) -> bool:
         """Whether the metrics show everything that a write waits for, including log syncs and replicas. Replica waits
         are visible only if sessions were sampled."""
-        if self.waits.samples:
+        if self.sampled_waits.samples:
             return True
         return self.setup.copies == 1 and (self.setup.syncs is False or "sync_s" in self.counters.growth)
 
     @cached_property
-    def records(self) -> int:
-        return self.run.operations * self.run.summary.batch - self.run.summary.short_batch
+    def accessed_record_count(self) -> int:
+        return self.phase.operation_count * self.phase.summary.batch - self.phase.summary.short_batch
 
     @cached_property
-    def writes(self) -> int:
-        return sum(each.count for each in self.run.breakdowns if _is_write(each))
+    def write_operation_count(self) -> int:
+        return sum(each.count for each in self.phase.breakdowns if _is_write(each))
 
     @cached_property
     def benchmark_traffic_fraction(self) -> float:
         """The fraction of the server's requests that came from the measured clients rather than from other programs or
         workers. 0 if unknown."""
         requests = self.counters.of("requests")
-        if self.run.covers_all_shards:
+        if self.phase.covers_all_shards:
             return 1 - self.count_from_other_clients("requests") / (requests or 1)
-        return min(1.0, self.run.operations / requests) if requests else 0.0
+        return min(1.0, self.phase.operation_count / requests) if requests else 0.0
 
     def count_from_other_clients(self, counter: str) -> float:
-        """Return a lower bound for the server's ``requests`` or ``writes`` that came from other clients."""
-        summary, counters = self.run.summary, self.counters
+        """Return a lower bound for the server's ``requests`` or ``write_operation_count`` that came from other clients."""
+        summary, counters = self.phase.summary, self.counters
         factors = counters.requests_per_record
         ours = 0.0
-        for each in self.run.breakdowns:
+        for each in self.phase.breakdowns:
             factor = factors.get(each.operation.removeprefix("BATCH_"), math.inf)
             if counter == "requests" or _is_write(each):
                 ours += each.count * summary.batch * factor
@@ -107,10 +107,10 @@ class ServerMetrics:
 
     @property
     def round_trip_ns(self) -> float:
-        return round_trip_ns(self.run.summary, [self.counters.round_trip_s])
+        return round_trip_ns(self.phase.summary, [self.counters.round_trip_s])
 
-    def calls_of(self, operation: Breakdown) -> list[CallProfile]:
-        return [call for call in self.run.calls if call.operation == operation.operation]
+    def call_profiles_of(self, operation: Breakdown) -> list[CallProfile]:
+        return [call for call in self.phase.call_profiles if call.operation == operation.operation]
 
     def activity_time_ns(self, call: CallProfile, *activities: str) -> float:
         """Return the total time that the server spent on a statement in the given activities, such as running or
@@ -129,12 +129,12 @@ class ServerMetrics:
     # ---- samples
 
     @cached_property
-    def waits(self) -> Waits:
+    def sampled_waits(self) -> Waits:
         """The wait events that were sampled from the benchmark's sessions on the server.
 
         Empty if the samples cannot be used, because they include sessions of other workers or programs.
         """
-        waits, run = self.counters.waits, self.run
+        waits, run = self.counters.waits, self.phase
         if waits is None or not run.covers_all_shards or self.has_session_name_collision:
             return Waits()
         return waits
@@ -146,29 +146,29 @@ class ServerMetrics:
         Sessions are sampled by that name, so the samples would be misleading. A collision is assumed if the server
         shows more sessions than the benchmark has, and over twice as much busy time.
         """
-        waits, run = self.counters.waits, self.run
+        waits, run = self.counters.waits, self.phase
         if (
             waits is None
             or not run.covers_all_shards
             or waits.sessions <= run.summary.clients + len(run.summary.load_generators)
         ):
             return False
-        return waits.seconds_in(*Activity) * NS_PER_SECOND > 2 * run.service_ns * run.operations
+        return waits.seconds_in(*Activity) * NS_PER_SECOND > 2 * run.mean_service_ns * run.operation_count
 
     @property
     def lock_holder_activity(self) -> str:
         """The state in which lock-holding sessions were most often sampled, such as running or syncing the log. Empty
         if there are too few samples."""
-        holders = self.waits.holders
+        holders = self.sampled_waits.holders
         return max(holders, key=holders.__getitem__) if sum(holders.values()) >= _MIN_LOCK_HOLDER_SAMPLES else ""
 
     @property
-    def commits(self) -> float:
+    def estimated_commit_count(self) -> float:
         """The estimated number of write transactions that the benchmark committed. The server's commit counter serves
         only as an upper bound, because it includes other programs."""
-        calls = self.run.summary.calls.values()
+        calls = self.phase.summary.calls.values()
         transactions = sum(each.transactions or each.calls for each in calls if each.bytes_written)
-        return max(1.0, min(self.counters.of("writes") or math.inf, transactions or self.writes))
+        return max(1.0, min(self.counters.of("writes") or math.inf, transactions or self.write_operation_count))
 
     # ---- the machine
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.diagnosis import call_rules, lock_rules, tidb_rules, wait_rules, work_rules
-from ycsbpy.diagnosis.call_profiles import Cause
+from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.client_waits import busiest_thread_load
 from ycsbpy.diagnosis.common_findings import NOTABLE_TIME_FRACTION, other_traffic_finding
 from ycsbpy.diagnosis.rules import detect_client_cpu, detect_too_few_clients
@@ -35,52 +35,58 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.server_info import ServerCounters
 
-    Rule = Callable[[ServerMetrics, Breakdown], Cause | None]
+    Rule = Callable[[ServerMetrics, Breakdown], BottleneckCause | None]
 
 __all__ = ["find_server_causes", "server_event_findings"]
 
-_MIN_OPERATION_FRACTION = 0.1
+_MIN_TIME_FRACTION_TO_DIAGNOSE = 0.1
 """The fraction of the total service time that an operation type must account for to be diagnosed."""
 
 
-def _detect_large_results(server: ServerMetrics, operation: Breakdown) -> Cause | None:
-    return call_rules.detect_large_results(server.run, server.calls_of(operation), server.counters.record_bytes)
+def _detect_large_results(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
+    return call_rules.detect_large_results(
+        server.phase, server.call_profiles_of(operation), server.counters.record_bytes
+    )
 
 
-def _detect_many_round_trips(server: ServerMetrics, operation: Breakdown) -> Cause | None:
-    return call_rules.detect_many_round_trips(server.run, server.calls_of(operation))
+def _detect_many_round_trips(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
+    return call_rules.detect_many_round_trips(server.phase, server.call_profiles_of(operation))
 
 
-def _detect_slow_network(server: ServerMetrics, operation: Breakdown) -> Cause | None:
-    return call_rules.detect_slow_network(server.run, operation, server.round_trip_ns)
+def _detect_slow_network(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
+    return call_rules.detect_slow_network(server.phase, operation, server.round_trip_ns)
 
 
-def _detect_client_cpu(server: ServerMetrics, _: Breakdown) -> Cause | None:
-    return None if (finding := detect_client_cpu(server.run)) is None else Cause(finding)
+def _detect_client_cpu(server: ServerMetrics, _: Breakdown) -> BottleneckCause | None:
+    return None if (finding := detect_client_cpu(server.phase)) is None else BottleneckCause(finding)
 
 
-_LOCK_PARTS = ("lock_waits", "locks")
-_CALL_RULES = (_detect_large_results, _detect_many_round_trips)
+_LOCK_LATENCY_COMPONENTS = ("lock_waits", "locks")
+_RESULT_SIZE_AND_ROUND_TRIP_RULES = (_detect_large_results, _detect_many_round_trips)
 _SERVER_WORK_RULES = (
     work_rules.detect_slow_command,
     work_rules.detect_wasteful_scans,
     wait_rules.detect_untimed_cache_misses,
     _detect_large_results,
 )
-_RULES_BY_LATENCY_PARTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
-    CLIENT_WAIT_PARTS: (work_rules.detect_slow_command, *_CALL_RULES, _detect_client_cpu),
+_RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
+    CLIENT_WAIT_PARTS: (work_rules.detect_slow_command, *_RESULT_SIZE_AND_ROUND_TRIP_RULES, _detect_client_cpu),
     ("network",): (_detect_many_round_trips, _detect_slow_network),
     ("running",): (*_SERVER_WORK_RULES, work_rules.detect_slow_statement, _detect_many_round_trips),
-    _LOCK_PARTS: (lock_rules.detect_conflicts,),
-    ("log",): (wait_rules.detect_slow_syncs, *_CALL_RULES),
-    ("replicas",): (wait_rules.detect_slow_replicas, *_CALL_RULES),
+    _LOCK_LATENCY_COMPONENTS: (lock_rules.detect_conflicts,),
+    ("log",): (wait_rules.detect_slow_syncs, *_RESULT_SIZE_AND_ROUND_TRIP_RULES),
+    ("replicas",): (wait_rules.detect_slow_replicas, *_RESULT_SIZE_AND_ROUND_TRIP_RULES),
     ("disk",): (work_rules.detect_wasteful_scans, wait_rules.report_cache_misses, work_rules.detect_slow_statement),
-    ("queues",): (work_rules.detect_slow_command, wait_rules.detect_latch_contention, *_CALL_RULES),
+    ("queues",): (
+        work_rules.detect_slow_command,
+        wait_rules.detect_latch_contention,
+        *_RESULT_SIZE_AND_ROUND_TRIP_RULES,
+    ),
     ("sleep",): (work_rules.report_sleep,),
     ("other_waits",): (_detect_large_results, work_rules.detect_slow_statement),
-    tidb_rules.CLUSTER_LATENCY_PARTS: (
+    tidb_rules.CLUSTER_LATENCY_COMPONENTS: (
         work_rules.detect_wasteful_scans,
-        tidb_rules.detect_old_versions,
+        tidb_rules.detect_old_mvcc_versions,
         _detect_large_results,
         tidb_rules.detect_cluster_bottleneck,
         _detect_many_round_trips,
@@ -95,23 +101,23 @@ _RULES_BY_LATENCY_PARTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
 tried in order until one returns a finding."""
 
 
-class _ComponentTime(NamedTuple):
+class _LatencyComponentTime(NamedTuple):
     """The total time that one operation type spent on one source of latency, such as locks or the network."""
 
-    ns: float
-    operation: Breakdown
-    parts: tuple[str, ...]
+    total_ns: float
+    breakdown: Breakdown
+    component_names: tuple[str, ...]
 
     @property
-    def is_large(self) -> bool:
+    def is_worth_diagnosing(self) -> bool:
         """Whether this source of latency accounts for a notable fraction of the operation's service time.
 
         Time in which the load generator waited for a CPU would make every other source look small. It is therefore
         excluded from the service time, but may reduce the service time by at most half.
         """
-        service_ns = self.operation.service_ns
-        return self.operation.of(*self.parts) >= NOTABLE_TIME_FRACTION * max(
-            service_ns / 2, service_ns - self.operation.of("core")
+        service_ns = self.breakdown.service_ns
+        return self.breakdown.of(*self.component_names) >= NOTABLE_TIME_FRACTION * max(
+            service_ns / 2, service_ns - self.breakdown.of("core")
         )
 
 
@@ -142,95 +148,125 @@ def server_event_findings(counters: ServerCounters) -> tuple[Finding, ...]:
     return tuple(found)
 
 
-def find_server_causes(server: ServerMetrics) -> list[Cause]:
+def find_server_causes(server: ServerMetrics) -> list[BottleneckCause]:
     """Apply the server diagnosis rules, and return the causes in order of importance."""
-    run = server.run
+    run = server.phase
     relevant = [each for each in run.breakdowns if each.operation in run.focus_operations] or [
         each
         for each in run.breakdowns
-        if each.service_ns * each.count >= min(_MIN_OPERATION_FRACTION, 1 / len(run.breakdowns)) * run.total_service_ns
+        if each.service_ns * each.count
+        >= min(_MIN_TIME_FRACTION_TO_DIAGNOSE, 1 / len(run.breakdowns)) * run.total_service_ns
     ]
-    components = [one for one in _component_times(relevant) if one.is_large]
+    components = [one for one in _latency_component_times(relevant) if one.is_worth_diagnosing]
     if not run.has_responses:  # nothing can be tuned, but a lock may be the reason
         return _explain_largest_component(
-            [one for one in components if one.parts == _LOCK_PARTS and one.operation.of("lock_waits")], server
+            [
+                one
+                for one in components
+                if one.component_names == _LOCK_LATENCY_COMPONENTS and one.breakdown.of("lock_waits")
+            ],
+            server,
         )[-1:]
     causes = _explain_largest_component(components, server)
     if not any(cause.finding.rule == "conflicts" for cause in causes):
         causes += filter(None, [lock_rules.detect_frequent_aborts(server)])
     if traffic := detect_other_traffic(server):
-        causes.append(Cause(traffic))
-    if not causes and components and components[0].parts == UNATTRIBUTED_PARTS:
+        causes.append(BottleneckCause(traffic))
+    if not causes and components and components[0].component_names == UNATTRIBUTED_PARTS:
         causes += filter(None, [_apply_rules(components[0], [work_rules.detect_unexplained_time], server)])
     if not causes or causes[0].finding.rule == SLOW_NETWORK:
         last = None if causes else detect_client_cpu(run) or detect_busy_machine(server)
         causes += map(
-            Cause, filter(None, [last or detect_too_few_clients(run, has_write_timings=server.has_write_timings)])
+            BottleneckCause,
+            filter(None, [last or detect_too_few_clients(run, has_write_timings=server.has_write_timings)]),
         )
     return causes
 
 
-def _component_times(operations: Iterable[Breakdown]) -> list[_ComponentTime]:
+def _latency_component_times(operations: Iterable[Breakdown]) -> list[_LatencyComponentTime]:
     """Return how much time each operation type spent on each source of latency, such as locks or the network, largest
     first."""
     components = (
-        _ComponentTime(each.of(*parts) * each.count, each, parts)
+        _LatencyComponentTime(each.of(*parts) * each.count, each, parts)
         for each in operations
-        for parts in _RULES_BY_LATENCY_PARTS
+        for parts in _RULES_BY_LATENCY_COMPONENTS
     )
-    return sorted(components, key=lambda component: -component.ns)
+    return sorted(components, key=lambda component: -component.total_ns)
 
 
-def _explain_largest_component(components: Sequence[_ComponentTime], server: ServerMetrics) -> list[Cause]:
+def _explain_largest_component(
+    components: Sequence[_LatencyComponentTime], server: ServerMetrics
+) -> list[BottleneckCause]:
     """Apply the diagnosis rules to the latency components, largest first, until a bottleneck is found. Return the
     causes.
 
     An overloaded load generator is reported, but does not end the search, because it may only be a symptom of a busy
     machine.
     """
-    causes: list[Cause] = []
+    causes: list[BottleneckCause] = []
     for component in components:
-        cause = _apply_rules(component, _RULES_BY_LATENCY_PARTS[component.parts], server)
+        cause = _apply_rules(component, _RULES_BY_LATENCY_COMPONENTS[component.component_names], server)
         if cause is not None and cause.finding.rule != "client_cpu":
-            found = [*_explain_long_held_locks(component, server), cause] if component.parts == _LOCK_PARTS else [cause]
-            is_largest_part = component.operation.of(*component.parts) >= component.operation.of(*CLIENT_WAIT_PARTS)
+            found = (
+                [*_explain_long_held_locks(component, server), cause]
+                if component.component_names == _LOCK_LATENCY_COMPONENTS
+                else [cause]
+            )
+            is_largest_part = component.breakdown.of(*component.component_names) >= component.breakdown.of(
+                *CLIENT_WAIT_PARTS
+            )
             return [*found, *causes] if is_largest_part else [*causes, *found]
         causes = causes or [*filter(None, [cause])]
     return causes
 
 
-def _apply_rules(component: _ComponentTime, rules: Sequence[Rule], server: ServerMetrics) -> Cause | None:
-    cause = next(filter(None, (rule(server, component.operation) for rule in rules)), None)
+def _apply_rules(
+    component: _LatencyComponentTime, rules: Sequence[Rule], server: ServerMetrics
+) -> BottleneckCause | None:
+    cause = next(filter(None, (rule(server, component.breakdown) for rule in rules)), None)
     if cause is None:
         return None
-    finding = replace(cause.finding, explains_ns=component.ns / server.run.operations)
-    return cause._replace(finding=finding, operation=component.operation.operation)
+    finding = replace(cause.finding, explains_ns=component.total_ns / server.phase.operation_count)
+    return cause._replace(finding=finding, operation=component.breakdown.operation)
 
 
-def _explain_long_held_locks(locks: _ComponentTime, server: ServerMetrics) -> list[Cause]:
+def _explain_long_held_locks(locks: _LatencyComponentTime, server: ServerMetrics) -> list[BottleneckCause]:
     """Find out why locks are held so long, by diagnosing what the lock holders spend most of their time on, apart from
     lock waits."""
     holder = server.lock_holder_activity
-    if not lock_rules.may_be_caused_by_slow_calls(server, locks.operation):
+    if not lock_rules.may_be_caused_by_slow_calls(server, locks.breakdown):
         return []
-    components = [component for component in _component_times(server.run.breakdowns) if component.parts != _LOCK_PARTS]
+    components = [
+        component
+        for component in _latency_component_times(server.phase.breakdowns)
+        if component.component_names != _LOCK_LATENCY_COMPONENTS
+    ]
     if holder in LATENCY_PART_BY_ACTIVITY:
         part = "tidb" if server.counters.is_tidb else LATENCY_PART_BY_ACTIVITY[holder]
-        components = [component for component in components if part in component.parts]
+        components = [component for component in components if part in component.component_names]
     else:
-        components = [component for component in components if component.operation is locks.operation]
+        components = [component for component in components if component.breakdown is locks.breakdown]
     largest = components[0]
-    if largest.parts in (CLIENT_WAIT_PARTS, UNATTRIBUTED_PARTS):  # on a busy machine, these hide the work of a server
+    if largest.component_names in (
+        CLIENT_WAIT_PARTS,
+        UNATTRIBUTED_PARTS,
+    ):  # on a busy machine, these hide the work of a server
         cause = _apply_rules(largest, [work_rules.detect_wasteful_scans], server)
     else:
-        cause = _apply_rules(largest._replace(ns=largest.ns + locks.ns), _RULES_BY_LATENCY_PARTS[largest.parts], server)
+        cause = _apply_rules(
+            largest._replace(total_ns=largest.total_ns + locks.total_ns),
+            _RULES_BY_LATENCY_COMPONENTS[largest.component_names],
+            server,
+        )
     return [] if cause is None else [cause]
 
 
 def detect_other_traffic(server: ServerMetrics) -> Finding | None:
     """Detect that the server receives many requests from other clients."""
-    counters, run = server.counters, server.run
-    in_server_ns = run.time_in("running", "queues", *UNATTRIBUTED_PARTS, *tidb_rules.CLUSTER_LATENCY_PARTS).ns
+    counters, run = server.counters, server.phase
+    in_server_ns = run.time_in_components(
+        "running", "queues", *UNATTRIBUTED_PARTS, *tidb_rules.CLUSTER_LATENCY_COMPONENTS
+    ).mean_ns
     for counter in ("requests", "writes") if run.covers_all_shards and counters.seconds else ():
         others, received = (
             server.count_from_other_clients(counter) / counters.seconds,
@@ -243,17 +279,26 @@ def detect_other_traffic(server: ServerMetrics) -> Finding | None:
 
 def detect_busy_machine(server: ServerMetrics) -> Finding | None:
     """Detect that the server and client share a saturated machine, so that more clients would not help."""
-    run = server.run
+    run = server.phase
     meets_target = run.summary.target and not has_problem(run.summary.problems, ProblemKind.TARGET_MISSED)
     if meets_target or not server.counters.servers or has_outage(run.summary):
         return None
     # A server thread that the client preempts is sampled as sending its result, which is among the other waits.
-    needs_cores_ns = run.time_in(
-        *CLIENT_WAIT_PARTS, "running", "queues", "other_waits", *UNATTRIBUTED_PARTS, *tidb_rules.CLUSTER_LATENCY_PARTS
-    ).ns
-    if not server.is_machine_saturated or run.in_flight <= 2 or needs_cores_ns < run.service_ns / 2:
+    needs_cores_ns = run.time_in_components(
+        *CLIENT_WAIT_PARTS,
+        "running",
+        "queues",
+        "other_waits",
+        *UNATTRIBUTED_PARTS,
+        *tidb_rules.CLUSTER_LATENCY_COMPONENTS,
+    ).mean_ns
+    if (
+        not server.is_machine_saturated
+        or run.mean_operations_in_flight <= 2
+        or needs_cores_ns < run.mean_service_ns / 2
+    ):
         return None
     evidence = f"the server shares this machine with the client, and it is {server.machine_cpu_fraction:.0%} busy"
-    if run.time_in("core").ns >= NOTABLE_TIME_FRACTION * run.service_ns:
+    if run.time_in_components("core").mean_ns >= NOTABLE_TIME_FRACTION * run.mean_service_ns:
         evidence += f"; the client waits for a core {busiest_thread_load(run.summary).waiting:.0%} of the time"
     return Finding("other_programs", BUSY_MACHINE, evidence, "Give the server a machine of its own")

@@ -24,11 +24,17 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.call_profiles import CallProfile
     from ycsbpy.diagnosis.server_metrics import ActivityTimesByCall, ServerMetrics
 
-__all__ = ["attribute_server_time", "call_of_command", "calls_matching", "is_driver_command", "mean_sync_ns"]
+__all__ = [
+    "attribute_server_time",
+    "calls_matching_fingerprint",
+    "find_call_sending_command",
+    "is_driver_command",
+    "mean_fsync_ns",
+]
 
 Key = TypeVar("Key")
 
-_MIN_SAMPLE_HITS = 5
+_MIN_SESSION_SAMPLES = 5
 """How often sessions must be sampled in one type of wait before time is attributed to that wait. Fewer samples could be
 chance."""
 _WRITE_ACTIVITIES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.REPLICA)
@@ -52,7 +58,7 @@ _ACTIVITY_BY_TIME_COUNTER = {
 
 def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
     """Return each statement's total time in each server activity, such as running or waiting for a lock."""
-    times_by_call: ActivityTimesByCall = {call: defaultdict(float) for call in server.run.calls}
+    times_by_call: ActivityTimesByCall = {call: defaultdict(float) for call in server.phase.call_profiles}
     _attribute_statement_timings(times_by_call, server)
     _attribute_sampled_waits(times_by_call, server)
     _attribute_redis_command_time(times_by_call, server)
@@ -64,7 +70,7 @@ def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
     if not any(times[Activity.SYNC] or times[Activity.LOG] for times in times_by_call.values()):
         _attribute_log_syncs(times_by_call, server)
     for call, times in times_by_call.items():
-        fitted = min(1.0, call.ns / (sum(times.values()) or 1))
+        fitted = min(1.0, call.attributed_ns / (sum(times.values()) or 1))
         times.update({activity: ns * fitted for activity, ns in times.items()})
     return times_by_call
 
@@ -79,42 +85,44 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
     executions = counters.growth_by_name("executions")
     for fingerprint in sorted(executions, key=lambda fingerprint: {"select": 1, "begin": 2}.get(fingerprint, 0)):
         times_s = {activity: counters.of(f"{activity}_s:{fingerprint}") for activity in LATENCY_PART_BY_ACTIVITY}
-        calls = calls_matching(server.run.calls, fingerprint)
-        left = {call: max(0.0, call.ns - sum(times_by_call[call].values())) for call in calls}
+        calls = calls_matching_fingerprint(server.phase.call_profiles, fingerprint)
+        left = {call: max(0.0, call.attributed_ns - sum(times_by_call[call].values())) for call in calls}
         benchmark_fraction = min(
-            1.0, sum(_max_executions(server, call, fingerprint) for call in calls) / executions[fingerprint]
+            1.0, sum(_max_statement_executions(server, call, fingerprint) for call in calls) / executions[fingerprint]
         )
         all_ns = min(sum(times_s.values()) * NS_PER_SECOND * benchmark_fraction, sum(left.values()))
-        for call, call_ns in _apportion(all_ns, left).items():
-            for activity, ns in _apportion(call_ns, times_s).items():
+        for call, call_ns in _split_by_weight(all_ns, left).items():
+            for activity, ns in _split_by_weight(call_ns, times_s).items():
                 times_by_call[call][activity] += ns
 
 
-def calls_matching(calls: Sequence[CallProfile], fingerprint: str) -> list[CallProfile]:
+def calls_matching_fingerprint(calls: Sequence[CallProfile], fingerprint: str) -> list[CallProfile]:
     """Return the benchmark calls that may correspond to a statement in the server's statistics. ``fingerprint`` is the
     statement's normalised text."""
     if fingerprint == "begin":
-        beginnings = [call for call in calls if call.text.startswith(BEGINNINGS)]
+        beginnings = [call for call in calls if call.statement.startswith(BEGINNINGS)]
         return beginnings or [call for call in calls if call.operation not in READING_KINDS]
-    if same := [call for call in calls if fingerprint in map(normalize_statement, call.texts)]:
+    if same := [call for call in calls if fingerprint in map(normalize_statement, call.grouped_statements)]:
         return same
-    unnamed = [call for call in calls if call.text in ("", OTHER_STATEMENTS) or call.text.startswith("db.")]
+    unnamed = [call for call in calls if call.statement in ("", OTHER_STATEMENTS) or call.statement.startswith("db.")]
     others = _WRITE_ONLY_CALLS if fingerprint.startswith("select") else _READ_ONLY_CALLS
-    return [call for call in unnamed if not (call.text or call.operation).endswith(others)]
+    return [call for call in unnamed if not (call.statement or call.operation).endswith(others)]
 
 
-def _max_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) -> float:
+def _max_statement_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) -> float:
     """Return an upper bound for how often ``call`` executed the statement with this fingerprint.
 
     If the server counted more executions, the rest came from other programs or workers.
     """
-    if len(call.texts) > 1:
-        statements = server.run.summary.calls[call.operation].statements
-        return sum(statements[text].count for text in call.texts if normalize_statement(text) == fingerprint)
-    if call.text and not call.text.startswith("db.") and fingerprint != "begin":
+    if len(call.grouped_statements) > 1:
+        statements = server.phase.summary.calls[call.operation].statements
+        return sum(
+            statements[text].count for text in call.grouped_statements if normalize_statement(text) == fingerprint
+        )
+    if call.statement and not call.statement.startswith("db.") and fingerprint != "begin":
         return call.counts.count
     per_record = server.counters.requests_per_record.get(call.operation.removeprefix("BATCH_"), math.inf)
-    return call.counts.count * server.run.summary.batch * per_record
+    return call.counts.count * server.phase.summary.batch * per_record
 
 
 def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
@@ -124,14 +132,16 @@ def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerM
     Time that ``times_by_call`` already contains is not counted twice.
     """
     sampled: ActivityTimesByCall = {call: defaultdict(float) for call in times_by_call}
-    waits = [wait for wait in server.waits.waits if wait.activity in LATENCY_PART_BY_ACTIVITY]
+    waits = [wait for wait in server.sampled_waits.waits if wait.activity in LATENCY_PART_BY_ACTIVITY]
     hits: Counter[str] = Counter()
     for wait in waits:
         hits[LATENCY_PART_BY_ACTIVITY[wait.activity]] += wait.hits
     for wait in waits:
-        if hits[LATENCY_PART_BY_ACTIVITY[wait.activity]] >= _MIN_SAMPLE_HITS:
-            calls = _candidate_calls(server.run.calls, wait.activity, wait.statement)
-            for call, ns in _apportion(wait.seconds * NS_PER_SECOND, {call: call.ns for call in calls}).items():
+        if hits[LATENCY_PART_BY_ACTIVITY[wait.activity]] >= _MIN_SESSION_SAMPLES:
+            calls = _calls_that_may_have_waited(server.phase.call_profiles, wait.activity, wait.statement)
+            for call, ns in _split_by_weight(
+                wait.seconds * NS_PER_SECOND, {call: call.attributed_ns for call in calls}
+            ).items():
                 sampled[call][wait.activity] += ns
     for call, times in times_by_call.items():
         missed = {activity: max(0.0, ns - times[activity]) for activity, ns in sampled[call].items()}
@@ -147,30 +157,34 @@ def _attribute_time_counter(
     ``ns`` is the counter's increase. Session sampling has usually attributed some of this time already, so only the
     difference is added. Sampling may have missed those waits, or mistaken them for running time.
     """
-    calls = _candidate_calls(server.run.calls, activity, "")
-    if ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(call.ns for call in calls):  # it is the time of other clients
+    calls = _calls_that_may_have_waited(server.phase.call_profiles, activity, "")
+    if ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(
+        call.attributed_ns for call in calls
+    ):  # it is the time of other clients
         return
     missed_ns = max(0.0, ns - sum(times_by_call[call][activity] for call in calls))
     unclear = {
-        call: max(0.0, call.ns - sum(times_by_call[call].values()) + times_by_call[call][Activity.RUNNING])
+        call: max(0.0, call.attributed_ns - sum(times_by_call[call].values()) + times_by_call[call][Activity.RUNNING])
         for call in calls
     }
-    for call, part_ns in _apportion(missed_ns, unclear).items():
+    for call, part_ns in _split_by_weight(missed_ns, unclear).items():
         _reassign_running_time(times_by_call[call], activity, part_ns, server)
 
 
 def _reassign_running_time(times: dict[str, float], activity: Activity, ns: float, server: ServerMetrics) -> None:
-    if (server.waits.samples or server.counters.is_tidb) and activity is not Activity.RUNNING:
+    if (server.sampled_waits.samples or server.counters.is_tidb) and activity is not Activity.RUNNING:
         times[Activity.RUNNING] = max(0.0, times[Activity.RUNNING] - ns)
     times[activity] += ns
 
 
-def mean_sync_ns(server: ServerMetrics) -> float:
+def mean_fsync_ns(server: ServerMetrics) -> float:
     """Return the mean duration of the server's log fsyncs, or 0 if there were too few for a reliable mean."""
     counters = server.counters
     count = counters.of("syncs")
-    if "syncs" not in counters.growth and server.run.covers_all_shards:
-        count = min(counters.of("most_syncs"), server.writes + server.count_from_other_clients("requests"))
+    if "syncs" not in counters.growth and server.phase.covers_all_shards:
+        count = min(
+            counters.of("most_syncs"), server.write_operation_count + server.count_from_other_clients("requests")
+        )
     return counters.of("sync_s") / count * NS_PER_SECOND if count >= MIN_SIGNIFICANT_EVENTS else 0.0
 
 
@@ -179,7 +193,7 @@ def _attribute_log_syncs(times_by_call: ActivityTimesByCall, server: ServerMetri
 
     A commit first waits for any fsync that is already in progress, and then for the fsync of its own log record.
     """
-    counters, sync_ns = server.counters, mean_sync_ns(server)
+    counters, sync_ns = server.counters, mean_fsync_ns(server)
     if not sync_ns or server.setup.syncs is False:
         return
     busy = min(1.0, counters.of("sync_s") / (counters.seconds * counters.servers or 1))
@@ -187,7 +201,9 @@ def _attribute_log_syncs(times_by_call: ActivityTimesByCall, server: ServerMetri
     for call, times in times_by_call.items():
         may_commit = call.is_commit or call.operation not in (*READING_KINDS, *with_commit)
         if may_commit and sync_ns <= MAX_SERVER_TO_CLIENT_TIME_RATIO * call.mean_ns:
-            _reassign_running_time(times, Activity.SYNC, min(call.ns, (1 + busy) * sync_ns * call.counts.count), server)
+            _reassign_running_time(
+                times, Activity.SYNC, min(call.attributed_ns, (1 + busy) * sync_ns * call.counts.count), server
+            )
 
 
 def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
@@ -195,22 +211,23 @@ def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: Se
 
     Redis is single-threaded, so each running command delays all other pending commands.
     """
-    run, counters = server.run, server.counters
-    rate, all_calls_ns = run.operations / run.summary.seconds, 0.0
+    run, counters = server.phase, server.counters
+    rate, all_calls_ns = run.operation_count / run.summary.seconds, 0.0
     for name, (count, seconds) in server.redis_command_stats.items():
-        if call := call_of_command(run.calls, name):
+        if call := find_call_sending_command(run.call_profiles, name):
             times_by_call[call][Activity.RUNNING] += seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
         elif is_driver_command(server, name):
-            for call, ns in _apportion(
-                seconds * NS_PER_SECOND * server.benchmark_traffic_fraction, {one: one.ns for one in times_by_call}
+            for call, ns in _split_by_weight(
+                seconds * NS_PER_SECOND * server.benchmark_traffic_fraction,
+                {one: one.attributed_ns for one in times_by_call},
             ).items():
                 times_by_call[call][Activity.RUNNING] += ns
-        present = min(run.summary.clients, run.in_flight + rate * seconds / count / 2)
+        present = min(run.summary.clients, run.mean_operations_in_flight + rate * seconds / count / 2)
         all_calls_ns += seconds * NS_PER_SECOND * max(1.0, present / max(1, counters.servers))
     if server.redis_command_stats and run.covers_all_shards:
-        left = {call: max(0.0, call.ns - times[Activity.RUNNING]) for call, times in times_by_call.items()}
+        left = {call: max(0.0, call.attributed_ns - times[Activity.RUNNING]) for call, times in times_by_call.items()}
         queued_ns = max(0.0, all_calls_ns - sum(times[Activity.RUNNING] for times in times_by_call.values()))
-        for call, ns in _apportion(min(queued_ns, sum(left.values())), left).items():
+        for call, ns in _split_by_weight(min(queued_ns, sum(left.values())), left).items():
             times_by_call[call][Activity.LATCH] += ns
 
 
@@ -220,24 +237,24 @@ def is_driver_command(server: ServerMetrics, command: str) -> bool:
     This is true for commands such as ``HSET`` and ``GET``, unless the workload is a scenario that sends its own
     commands.
     """
-    has_own_commands = any(counts.statements and not counts.key_calls for counts in server.run.summary.calls.values())
+    has_own_commands = any(counts.statements and not counts.key_calls for counts in server.phase.summary.calls.values())
     return not has_own_commands and _RECORD_COMMAND_PATTERN.fullmatch(command) is not None
 
 
-def call_of_command(calls: Sequence[CallProfile], name: str) -> CallProfile | None:
+def find_call_sending_command(calls: Sequence[CallProfile], name: str) -> CallProfile | None:
     """Return the scenario call that sends a Redis command, such as ``GET`` or ``XINFO STREAM``."""
     first_word = re.split(r"[ |]", name)[0]
-    return next((call for call in calls if call.text.upper().split(" ")[0] == first_word), None)
+    return next((call for call in calls if call.statement.upper().split(" ")[0] == first_word), None)
 
 
-def _candidate_calls(calls: Sequence[CallProfile], activity: str, statement: str) -> Sequence[CallProfile]:
+def _calls_that_may_have_waited(calls: Sequence[CallProfile], activity: str, statement: str) -> Sequence[CallProfile]:
     """Return the benchmark calls that may have caused a server wait, given the wait's activity and statement text."""
-    found = [call for call in calls if statement in call.texts]
+    found = [call for call in calls if statement in call.grouped_statements]
     if not found and activity in _WRITE_ACTIVITIES:
         found = [call for call in calls if call.operation not in READING_KINDS]
     return found or calls
 
 
-def _apportion(ns: float, weights: Mapping[Key, float]) -> dict[Key, float]:
+def _split_by_weight(ns: float, weights: Mapping[Key, float]) -> dict[Key, float]:
     whole = sum(weights.values()) or 1
     return {key: ns * weight / whole for key, weight in weights.items()}

@@ -51,14 +51,14 @@ class TikvThreadPool(NamedTuple):
     """The description of one TiKV thread pool, used to detect that the pool is saturated.
 
     Holds the display name, a pattern for the thread names, the TiKV setting for the pool size, and the latency
-    components that grow when the pool is busy. The store metric ``cpu.NAME`` is the pool's CPU time, and
+    components that grow when the pool is busy. The store metric ``cpu_s.NAME`` is the pool's CPU time, and
     ``busiest.NAME`` is the CPU time of its busiest thread.
     """
 
     title: str
     thread_name_pattern: str
     size_setting: str
-    stages: tuple[str, ...]
+    affected_latency_components: tuple[str, ...]
 
 
 THREAD_POOLS = {
@@ -93,7 +93,7 @@ _TIMER_BY_PROMETHEUS_NAME = {
     "tikv_raftstore_apply_duration_secs": "apply",
     "raft_engine_sync_log_duration_seconds": "sync",
 }
-_METRIC_NAMES = {
+_METRIC_BY_PROMETHEUS_NAME = {
     **{
         f"{metric}_{end}": f"{name}.{end}"
         for metric, name in _TIMER_BY_PROMETHEUS_NAME.items()
@@ -112,7 +112,7 @@ _METRIC_NAMES = {
     "tikv_engine_stall_micro_seconds": "stall_us",
     "tikv_engine_pending_compaction_bytes": "debt",
 }
-_GAUGES = ("cores", "started", "debt", "block_read_us")
+_GAUGE_METRICS = ("cores", "started", "debt", "block_read_us")
 _ROCKSDB_UPDATE_INTERVAL_S = 10.0
 _ROCKSDB_COUNTERS = ("cache_hits", "cache_misses", "stall_us")
 """The RocksDB counters, which TiKV updates only every ``_ROCKSDB_UPDATE_INTERVAL_S``."""
@@ -132,7 +132,7 @@ def _trie_regex(names: Iterable[str]) -> str:
     return f"(?:{'|'.join(first + (_trie_regex(rest) if any(rest) else '') for first, rest in rests.items())})"
 
 
-_METRIC_LINE_PATTERN = re.compile(rf"\n({_trie_regex(_METRIC_NAMES)})(\{{.*\}})? (?!0\n)(\S+)".encode())
+_METRIC_LINE_PATTERN = re.compile(rf"\n({_trie_regex(_METRIC_BY_PROMETHEUS_NAME)})(\{{.*\}})? (?!0\n)(\S+)".encode())
 _LABEL_PATTERN = re.compile(r'(\w+)="([^"]*)"')
 _MAX_LINE_BYTES = 1 << 16
 
@@ -148,7 +148,9 @@ def parse_metrics(chunks: Iterable[bytes]) -> dict[str, float]:
     metrics: dict[str, float] = defaultdict(float)
     for metric, labels, number in (*lines, *_METRIC_LINE_PATTERN.findall(rest)):
         try:
-            name = _metric_name(_METRIC_NAMES[metric.decode()], dict(_LABEL_PATTERN.findall(labels.decode())))
+            name = _metric_name(
+                _METRIC_BY_PROMETHEUS_NAME[metric.decode()], dict(_LABEL_PATTERN.findall(labels.decode()))
+            )
             value = float(number)
         except ValueError:
             continue
@@ -181,11 +183,11 @@ def _metric_name(name: str, labels: Mapping[str, str]) -> str:
 class _ScrapeTotals(NamedTuple):
     """A store's cumulative metrics at one scrape."""
 
-    at_s: float
-    seconds: float
-    cpu: float
-    syncs: float
-    sync_s: float
+    scraped_at_s: float
+    observed_s: float
+    cpu_s: float
+    fsync_count: float
+    total_fsync_s: float
     compaction_debt: float
 
 
@@ -211,7 +213,7 @@ class _RocksdbDeltas:
             for name, value in deltas.items():
                 self._deltas[name] += value
 
-    def scaled_to(self, seconds: float) -> dict[str, float]:
+    def extrapolate_to(self, seconds: float) -> dict[str, float]:
         """Extrapolate the accumulated increases of RocksDB's counters to a period of ``seconds``.
 
         TiKV publishes these counters every ten seconds, so the period that the increases cover must be estimated.
@@ -239,13 +241,13 @@ class MetricDeltas:
     def add(self, at_s: float, scraped: Mapping[str, float], uncertainty_s: float = 0.0) -> None:
         """Accumulate the increases since the previous scrape, unless the store restarted in between. The scrape was
         taken at ``at_s``, give or take ``uncertainty_s``."""
-        if self._totals and at_s - self._totals[-1].at_s < self.MIN_INTERVAL_S:
+        if self._totals and at_s - self._totals[-1].scraped_at_s < self.MIN_INTERVAL_S:
             return
         self._deltas["doubt_s"] = max(self._deltas["doubt_s"], uncertainty_s)
         last, self._last = self._last, scraped
         restarted = scraped.get("started") != last.get("started") or scraped.get("cpu", 0) < last.get("cpu", 0)
         if last and scraped and not restarted:
-            seconds = at_s - self._totals[-1].at_s
+            seconds = at_s - self._totals[-1].scraped_at_s
             deltas = {
                 name: value - last.get(name, 0.0) for name, value in scraped.items() if value > last.get(name, 0.0)
             }
@@ -254,32 +256,32 @@ class MetricDeltas:
             )
             self._seconds += seconds
             for name, value in deltas.items():
-                if name not in _GAUGES:
+                if name not in _GAUGE_METRICS:
                     self._deltas[name] += value
-        metrics = self._metrics()
+        metrics = self._aggregate_metrics()
         cpu, syncs, sync_s = (metrics.get(name, 0.0) for name in ("cpu", "sync.count", "sync.sum"))
         self._totals.add(_ScrapeTotals(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
 
-    def apply_to(self, store: Store, origin_s: float) -> Store:
+    def attach_to_store(self, store: Store, phase_start_s: float) -> Store:
         """Return a copy of ``store`` with the accumulated metrics. Timestamps are made relative to the start of the
         phase."""
         store = replace(store, cores=self._last.get("cores", 0.0))
         if not self._seconds:
             return store
-        metrics = self._metrics() | {
-            **self._rocksdb.scaled_to(self._seconds),
+        metrics = self._aggregate_metrics() | {
+            **self._rocksdb.extrapolate_to(self._seconds),
             "block_read_us": self._last.get("block_read_us", 0.0),
             "first_debt": self._totals[0].compaction_debt,
         }
         return replace(
             store,
-            begin_s=round(self._totals[0].at_s - origin_s, 3),
+            begin_s=round(self._totals[0].scraped_at_s - phase_start_s, 3),
             seconds=round(self._seconds, 3),
             figures={name: round(value, 6) for name, value in sorted(metrics.items()) if value},
-            points=tuple(_timeline_point(first, last, origin_s) for first, last in pairwise(self._totals)),
+            points=tuple(_timeline_point(first, last, phase_start_s) for first, last in pairwise(self._totals)),
         )
 
-    def _metrics(self) -> dict[str, float]:
+    def _aggregate_metrics(self) -> dict[str, float]:
         metrics: dict[str, float] = defaultdict(float)
         threads = 0.0
         for name, value in self._deltas.items():
@@ -298,11 +300,11 @@ class MetricDeltas:
         return dict(metrics)
 
 
-def _timeline_point(first: _ScrapeTotals, last: _ScrapeTotals, origin_s: float) -> StorePoint:
-    seconds, syncs = last.seconds - first.seconds, last.syncs - first.syncs
+def _timeline_point(first: _ScrapeTotals, last: _ScrapeTotals, phase_start_s: float) -> StorePoint:
+    seconds, syncs = last.observed_s - first.observed_s, last.fsync_count - first.fsync_count
     return StorePoint(
-        round((first.at_s + last.at_s) / 2 - origin_s, 1),
-        round(max(0.0, last.cpu - first.cpu) / seconds, 2) if seconds and last.cpu else None,
-        round((last.sync_s - first.sync_s) / syncs * 1e9) if syncs > 0 else None,
+        round((first.scraped_at_s + last.scraped_at_s) / 2 - phase_start_s, 1),
+        round(max(0.0, last.cpu_s - first.cpu_s) / seconds, 2) if seconds and last.cpu_s else None,
+        round((last.total_fsync_s - first.total_fsync_s) / syncs * 1e9) if syncs > 0 else None,
         last.compaction_debt,
     )

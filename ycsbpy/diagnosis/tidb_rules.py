@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis import rules
-from ycsbpy.diagnosis.call_profiles import Cause
+from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.common_findings import NOTABLE_TIME_FRACTION, format_possible_causes, format_time_fraction
 from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES
@@ -33,15 +33,15 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
 
 __all__ = [
-    "CLUSTER_LATENCY_PARTS",
+    "CLUSTER_LATENCY_COMPONENTS",
     "detect_cluster_bottleneck",
-    "detect_old_versions",
+    "detect_old_mvcc_versions",
     "detect_slow_timestamps",
     "report_backoff",
     "report_throttling",
 ]
 
-CLUSTER_LATENCY_PARTS = ("tidb", *TIDB_STORE_WAIT_PARTS, *IN_STORES)
+CLUSTER_LATENCY_COMPONENTS = ("tidb", *TIDB_STORE_WAIT_PARTS, *IN_STORES)
 """The names of the latency components that arise inside TiDB or TiKV.
 
 They are diagnosed as one group. TiDB does not time all of its TiKV requests, so some TiKV time appears as TiDB time.
@@ -59,21 +59,21 @@ On a busy machine, each hop between processes also waits for a core.
 _LOCKING_STATEMENT_PATTERN = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
 _MAX_SMALL_COMMIT_KEYS = 30
 _MIN_SKIPPED_VERSIONS = 3000
-_HOTSPOT_FRACTION = 0.8
+_MIN_HOTSPOT_LOAD_FRACTION = 0.8
 _SLOW_STATEMENT_FACTOR = 10
 """How many times longer a statement must take on TiDB than on other databases to be reported as slow. TiDB's statements
 are expected to be slower, because they read from TiKV over the network."""
 
 
 def _latency_component(server: ServerMetrics, operation: Breakdown, *parts: str) -> LatencyComponent:
-    return server.run.latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
+    return server.phase.latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
 def _latency_threshold_factor(server: ServerMetrics) -> int:
     return _BUSY_THRESHOLD_FACTOR if server.machine_cpu_fraction >= _BUSY_CPU_FRACTION else 1
 
 
-def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect that TiDB waits too long for transaction timestamps from PD.
 
     PD serves timestamps from memory, so a request should take about one network round trip. All queries except point
@@ -83,61 +83,61 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Cause
     counters, time = server.counters, _latency_component(server, operation, "timestamps")
     waited_s = counters.of("all_timestamps_s") or sum(counters.growth_by_name("timestamp_s").values())
     each_ns = waited_s * NS_PER_SECOND / (counters.of("all_timestamps") or counters.of("timestamps") or math.inf)
-    fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
+    fastest_ns = min(call.fastest_operation_ns for call in server.call_profiles_of(operation))
     may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
     if each_ns < _SLOW_TIMESTAMP_NS * _latency_threshold_factor(server) or (
-        time.fraction < NOTABLE_TIME_FRACTION / 2 and not may_be_hidden
+        time.service_time_fraction < NOTABLE_TIME_FRACTION / 2 and not may_be_hidden
     ):
         return None
     evidence = f"TiDB waits {format_latency(each_ns)} for a timestamp from PD"
-    if time.fraction >= NOTABLE_TIME_FRACTION / 2:
+    if time.service_time_fraction >= NOTABLE_TIME_FRACTION / 2:
         evidence += f", which explains {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader, the network to it, and whether TiDB lacks cores"
-    return Cause(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
+    return BottleneckCause(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
 
 
-def report_throttling(server: ServerMetrics, operation: Breakdown) -> Cause:
+def report_throttling(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report that TiDB throttles statements because their resource group has used up its request units."""
     evidence = (
         f"{format_time_fraction(_latency_component(server, operation, 'quota'))} is spent waiting for request units"
     )
     advice = "Raise RU_PER_SEC of the user's resource group, or read the result as what that group allows"
-    return Cause(Finding("resource_group", "Resource group", evidence, advice))
+    return BottleneckCause(Finding("resource_group", "Resource group", evidence, advice))
 
 
-def report_backoff(server: ServerMetrics, operation: Breakdown) -> Cause:
+def report_backoff(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report the time that TiDB spends backing off before it retries store requests."""
     evidence = (
         f"{format_time_fraction(_latency_component(server, operation, 'retries'))} "
         "is spent in TiDB's backoff between retries"
     )
     causes = "a store is down or busy", "Regions split or move", "reads meet the locks of long transactions"
-    return Cause(
+    return BottleneckCause(
         Finding(
             "retries", "Retries", evidence, format_possible_causes(*causes, test="See BACKOFF_TYPES in the slow log")
         )
     )
 
 
-def detect_old_versions(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def detect_old_mvcc_versions(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect reads that skip many deleted or old MVCC versions which garbage collection has not yet removed."""
-    call = max(server.calls_of(operation), key=lambda call: server.activity_time_ns(call, Activity.STORE_READ))
+    call = max(server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, Activity.STORE_READ))
     skipped = rows_per_call(server, call, "skipped_rows")
     if (
         skipped < _MIN_SKIPPED_VERSIONS
-        or server.activity_time_ns(call, Activity.STORE_READ) < NOTABLE_TIME_FRACTION * call.operation_ns
+        or server.activity_time_ns(call, Activity.STORE_READ) < NOTABLE_TIME_FRACTION * call.total_operation_ns
     ):
         return None
     evidence = f"the stores skip about {float(f'{skipped:.2g}'):,.0f} deleted or old versions for each call"
     advice = "Begin the range after the deleted rows, or lower tidb_gc_life_time"
-    return Cause(Finding("old_versions", "Old versions", evidence, advice), call)
+    return BottleneckCause(Finding("old_versions", "Old versions", evidence, advice), call)
 
 
-def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Return the most important bottleneck in the TiKV stores or the TiDB nodes."""
     if not server.counters.is_tidb:
         return None
-    run, found = server.run, [_detect_saturated_node(server)]
+    run, found = server.phase, [_detect_saturated_node(server)]
     if run.stores:
         tikv_rules = (
             rules.detect_cache_misses,
@@ -154,7 +154,7 @@ def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> Ca
         ]
     if not any(found) and not any(store.seconds for store in run.stores):
         found.append(_detect_slow_commits(server, operation))
-    causes = rules.top_causes([Cause(one) for one in found if one], run)
+    causes = rules.top_causes([BottleneckCause(one) for one in found if one], run)
     return (
         causes[0] if causes else detect_slow_timestamps(server, operation) or _detect_slow_statement(server, operation)
     )
@@ -167,31 +167,34 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     each_ns = sum(counters.growth_by_name("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
     is_small = counters.of("written_keys") <= _MAX_SMALL_COMMIT_KEYS * commits
     if (
-        time.fraction < NOTABLE_TIME_FRACTION
+        time.service_time_fraction < NOTABLE_TIME_FRACTION
         or not is_small
         or each_ns < _SLOW_COMMIT_NS * _latency_threshold_factor(server)
     ):
         return None
     evidence = f"a commit waits {format_latency(each_ns)} for them, which explains {format_time_fraction(time)}"
-    test = "The stores' metrics show which" if server.run.stores else "--pd shows which"
+    test = "The stores' metrics show which" if server.phase.stores else "--pd shows which"
     advice = format_possible_causes("slow disks", "one slow store", "a hot Region", "too little CPU", test=test)
-    return Finding(SLOW_STORES, "Slow stores", evidence, advice, time.ns)
+    return Finding(SLOW_STORES, "Slow stores", evidence, advice, time.mean_ns)
 
 
-def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     busy = (Activity.RUNNING, Activity.STORE_READ)
-    call = max(server.calls_of(operation), key=lambda call: server.activity_time_ns(call, *busy))
+    call = max(server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, *busy))
     ns = server.activity_time_ns(call, *busy)
-    if ns < NOTABLE_TIME_FRACTION * call.operation_ns or not is_slow_statement(
+    if ns < NOTABLE_TIME_FRACTION * call.total_operation_ns or not is_slow_statement(
         server, call, ns / _SLOW_STATEMENT_FACTOR
     ):
         return None
     evidence = f"{call.name} takes {format_latency(ns / call.counts.count)} in TiDB and its reads from the stores"
-    causes = ["a costly function, sort or join"] * bool(call.text) + ["too few cores in TiDB", "a slow store or PD"]
-    if _LOCKING_STATEMENT_PATTERN.search(call.text or call.operation):
+    causes = ["a costly function, sort or join"] * bool(call.statement) + [
+        "too few cores in TiDB",
+        "a slow store or PD",
+    ]
+    if _LOCKING_STATEMENT_PATTERN.search(call.statement or call.operation):
         causes.insert(0, "a lock whose holder does not commit")
-    test = "Its EXPLAIN ANALYZE shows which" if server.run.stores else "--pd shows more"
-    return Cause(
+    test = "Its EXPLAIN ANALYZE shows which" if server.phase.stores else "--pd shows more"
+    return BottleneckCause(
         Finding("slow_statement", "Slow statement", evidence, format_possible_causes(*causes, test=test)), call
     )
 
@@ -209,18 +212,24 @@ def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
     if len(full) < len(used):
         evidence += f", and {len(used) - len(full)} of the {len(used)} nodes have room"
         advice = "Spread the clients over all nodes, with a balancer or tidb.instances"
-    return Finding("full_tidb", "TiDB's CPU", evidence, advice, server.run.time_in(*CLUSTER_LATENCY_PARTS).ns)
+    return Finding(
+        "full_tidb",
+        "TiDB's CPU",
+        evidence,
+        advice,
+        server.phase.time_in_components(*CLUSTER_LATENCY_COMPONENTS).mean_ns,
+    )
 
 
 def _detect_slow_syncs(server: ServerMetrics) -> Finding | None:
-    finding = rules.detect_slow_syncs(server.run)
-    slowest_ns = max(store.mean_ns("sync") for store in server.run.stores)
+    finding = rules.detect_slow_syncs(server.phase)
+    slowest_ns = max(store.mean_ns("sync") for store in server.phase.stores)
     return finding if slowest_ns >= server.slow_sync_threshold_ns else None
 
 
 def _detect_slow_store(server: ServerMetrics) -> Finding | None:
     """Detect a store for which TiDB waits much longer than for the others."""
-    run, factor = server.run, max(2, _latency_threshold_factor(server))
+    run, factor = server.phase, max(2, _latency_threshold_factor(server))
     all_ns = sum(
         store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}")
         for store in run.stores
@@ -237,7 +246,7 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
         if (
             seen_ns > factor * usual_ns
             and share >= NOTABLE_TIME_FRACTION
-            and (worst is None or share * run.service_ns > worst.explains_ns)
+            and (worst is None or share * run.mean_service_ns > worst.explains_ns)
         ):
             evidence = (
                 f"TiDB waits {format_latency(seen_ns / count)} for a request to "
@@ -245,7 +254,7 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
                 f"wait {format_latency(usual_ns / count)} for the others"
             )
             advice = "Check its machine for pauses, CPU limits, its disk and its network"
-            worst = Finding("slow_store", "Slow store", evidence, advice, share * run.service_ns, (store.id,))
+            worst = Finding("slow_store", "Slow store", evidence, advice, share * run.mean_service_ns, (store.id,))
     return worst
 
 
@@ -273,19 +282,21 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
     Inserts with ascending keys all go to one Region, even if the table has many Regions. The queueing case is not
     reported if all stores run on one machine, where they share the same cores anyway.
     """
-    run, counters = server.run, server.counters
+    run, counters = server.phase, server.counters
     writes = {store.id: store.count("tidb.kv_prewrite") or store.count("kv_prewrite") for store in run.stores}
     store = max(writes, key=writes.__getitem__)
     share, what = writes[store] / (sum(writes.values()) or 1), "writes"
-    time = run.time_in(*CLUSTER_LATENCY_PARTS)
+    time = run.time_in_components(*CLUSTER_LATENCY_COMPONENTS)
     only_inserts = counters.of("inserts") >= max(
-        MIN_SIGNIFICANT_EVENTS, _HOTSPOT_FRACTION * counters.of("requests") * server.benchmark_traffic_fraction
+        MIN_SIGNIFICANT_EVENTS, _MIN_HOTSPOT_LOAD_FRACTION * counters.of("requests") * server.benchmark_traffic_fraction
     )
-    if not (only_inserts and len(writes) > 1 and share >= _HOTSPOT_FRACTION and run.in_flight >= 2):
+    if not (
+        only_inserts and len(writes) > 1 and share >= _MIN_HOTSPOT_LOAD_FRACTION and run.mean_operations_in_flight >= 2
+    ):
         store, _ = rules.find_overloaded_store(run)
         if not store or len({host_of(each.address) for each in run.stores}) == 1:
             return None
-        share, what = run.share_of_requests([store]), "requests"
+        share, what = run.request_fraction_of_stores([store]), "requests"
     evidence = f"{rules.format_stores(run, [store])} gets {share:.0%} of the {what}"
     advice = "Avoid ascending keys (insertorder=hashed, AUTO_RANDOM), also in indexes"
     leaders = counters.regions[-1].leaders if counters.regions else {}
@@ -293,6 +304,6 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
         evidence += (
             f", and leads {leaders.get(store, 0):,} of the tables' {format_count(sum(leaders.values()), 'Region')}"
         )
-    if leaders.get(store, 0) >= _HOTSPOT_FRACTION * sum(leaders.values()):
+    if leaders.get(store, 0) >= _MIN_HOTSPOT_LOAD_FRACTION * sum(leaders.values()):
         advice = "Split and scatter the table (load --pre-split, SPLIT TABLE), and avoid ascending keys"
-    return Finding("hot_region", "Hot Region", evidence, advice, time.ns * share * (1 - 1 / len(writes)), (store,))
+    return Finding("hot_region", "Hot Region", evidence, advice, time.mean_ns * share * (1 - 1 / len(writes)), (store,))

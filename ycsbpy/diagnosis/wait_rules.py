@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.call_profiles import Cause
+from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.common_findings import (
     NOTABLE_TIME_FRACTION,
     cache_miss_finding,
@@ -17,7 +17,7 @@ from ycsbpy.diagnosis.common_findings import (
     format_time_fraction,
     slow_disk_finding,
 )
-from ycsbpy.diagnosis.server_time import mean_sync_ns
+from ycsbpy.diagnosis.server_time import mean_fsync_ns
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import ACTIVITY_LABELS, LOCK_ACTIVITIES, Activity
 from ycsbpy.wording import format_count, format_latency
@@ -48,8 +48,8 @@ def _latency_component(server: ServerMetrics, operation: Breakdown, part: str) -
     If the sessions that held locks were mostly in this wait, the wait also caused the lock waits, so their time is
     added.
     """
-    parts = (part, "lock_waits") if server.waits.lock_holder_fraction(part) >= _MAJORITY_FRACTION else (part,)
-    return server.run.latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
+    parts = (part, "lock_waits") if server.sampled_waits.lock_holder_fraction(part) >= _MAJORITY_FRACTION else (part,)
+    return server.phase.latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
 def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
@@ -57,13 +57,13 @@ def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) 
 
     Return 0 if the machine's CPU is saturated and some operations were fast. The wait may then be due to a lack of CPU.
     """
-    fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
+    fastest_ns = min(call.fastest_operation_ns for call in server.call_profiles_of(operation))
     if server.is_machine_saturated and fastest_ns < server.slow_sync_threshold_ns:
         return 0.0
-    return server.run.time_in(part).ns * server.run.operations / server.commits
+    return server.phase.time_in_components(part).mean_ns * server.phase.operation_count / server.estimated_commit_count
 
 
-def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect that commits are delayed by slow fsyncs of the server's log.
 
     If the fsync duration is unknown, it is inferred from the commits' wait, assuming at most two fsyncs per commit.
@@ -71,11 +71,11 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Cause | No
     if server.setup.syncs is False:
         return None
     time, counters = _latency_component(server, operation, "log"), server.counters
-    sampled_ns = server.waits.seconds_in(Activity.SYNC) * NS_PER_SECOND
-    if sync_ns := mean_sync_ns(server) or (sampled_ns / counters.of("syncs") if counters.of("syncs") else 0.0):
+    sampled_ns = server.sampled_waits.seconds_in(Activity.SYNC) * NS_PER_SECOND
+    if sync_ns := mean_fsync_ns(server) or (sampled_ns / counters.of("syncs") if counters.of("syncs") else 0.0):
         finding = slow_disk_finding("log", sync_ns, "" if "syncs" in counters.growth else "or more", time)
         if sync_ns >= server.slow_sync_threshold_ns:
-            return Cause(finding)
+            return BottleneckCause(finding)
     wait_ns = _wait_per_commit_ns(server, operation, "log")
     if wait_ns < 2 * server.slow_sync_threshold_ns + 4 * sync_ns:
         return None
@@ -84,14 +84,14 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Cause | No
         advice = format_possible_causes(
             "a delay for group commits", "a second log", test="The log's own syncs are quick"
         )
-        return Cause(Finding("slow_commits", "Slow commits", evidence, advice))
+        return BottleneckCause(Finding("slow_commits", "Slow commits", evidence, advice))
     advice = format_possible_causes(
         "a slow disk under the log", "a delay for group commits", test="Time a sync on that disk"
     )
-    return Cause(Finding("slow_syncs", "Slow log", evidence, advice))
+    return BottleneckCause(Finding("slow_syncs", "Slow log", evidence, advice))
 
 
-def detect_slow_replicas(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def detect_slow_replicas(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect commits that wait long for synchronous replicas."""
     wait_ns = _wait_per_commit_ns(server, operation, "replicas")
     if wait_ns < 2 * server.slow_sync_threshold_ns:  # a replica has to receive the write, and to sync it
@@ -100,59 +100,67 @@ def detect_slow_replicas(server: ServerMetrics, operation: Breakdown) -> Cause |
     share = format_time_fraction(_latency_component(server, operation, "replicas"))
     evidence = f"a commit waits {format_latency(wait_ns)} for {whom}, which explains {share}"
     advice = "Check the replicas' disks and the network to them, or wait for fewer replicas"
-    return Cause(Finding("slow_replicas", "Slow replica", evidence, advice))
+    return BottleneckCause(Finding("slow_replicas", "Slow replica", evidence, advice))
 
 
-def report_cache_misses(server: ServerMetrics, operation: Breakdown) -> Cause:
+def report_cache_misses(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report the time that statements wait for pages to be read from disk."""
     time = _latency_component(server, operation, "disk")
-    return Cause(cache_miss_finding("Cache misses", "pages", _miss_ratio(server), time, server.counters.cache_setting))
+    return BottleneckCause(
+        cache_miss_finding("Cache misses", "pages", _cache_miss_ratio(server), time, server.counters.cache_setting)
+    )
 
 
-def detect_untimed_cache_misses(server: ServerMetrics, _: Breakdown) -> Cause | None:
+def detect_untimed_cache_misses(server: ServerMetrics, _: Breakdown) -> BottleneckCause | None:
     """Detect frequent buffer cache misses on a server that counts misses but does not time them.
 
     The threshold is one miss for every four records that the benchmark accessed.
     """
     counters = server.counters
-    if "miss_s" in counters.growth or not _miss_ratio(server):
+    if "miss_s" in counters.growth or not _cache_miss_ratio(server):
         return None
     if counters.of("untimed_misses") * server.benchmark_traffic_fraction < max(
-        _COLD_START_PAGES, NOTABLE_TIME_FRACTION * server.records
+        _COLD_START_PAGES, NOTABLE_TIME_FRACTION * server.accessed_record_count
     ):
         return None
-    return Cause(cache_miss_finding("Cache misses", "pages", _miss_ratio(server), None, counters.cache_setting))
+    return BottleneckCause(
+        cache_miss_finding("Cache misses", "pages", _cache_miss_ratio(server), None, counters.cache_setting)
+    )
 
 
-def _miss_ratio(server: ServerMetrics) -> float:
+def _cache_miss_ratio(server: ServerMetrics) -> float:
     """Return the server's cache miss ratio, or 0 if it is below 1 %."""
     misses = server.counters.of("misses")
     share = misses / max(1.0, misses, server.counters.of("pages"))
     return share if share >= 0.01 else 0.0
 
 
-def detect_latch_contention(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def detect_latch_contention(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect contention on the server's internal latches.
 
     Nothing is reported if the machine's CPU is saturated, because latches are then held longer only for lack of CPU.
     """
     time = _latency_component(server, operation, "queues")
-    if not server.waits.samples or time.fraction < _MAJORITY_FRACTION or server.is_machine_saturated:
+    if (
+        not server.sampled_waits.samples
+        or time.service_time_fraction < _MAJORITY_FRACTION
+        or server.is_machine_saturated
+    ):
         return None
     evidence = f"{format_time_fraction(time)} is spent waiting for {ACTIVITY_LABELS[Activity.LATCH]}"
-    return Cause(Finding("inner_locks", "Crowded server", evidence, "Use fewer clients"))
+    return BottleneckCause(Finding("inner_locks", "Crowded server", evidence, "Use fewer clients"))
 
 
-def detect_exhausted_pooler(server: ServerMetrics, _: Breakdown) -> Cause | None:
+def detect_exhausted_pooler(server: ServerMetrics, _: Breakdown) -> BottleneckCause | None:
     """Detect a connection pooler with far fewer server sessions than there are calls in flight."""
-    run, waits = server.run, server.waits
+    run, waits = server.phase, server.sampled_waits
     sessions = waits.sessions + 1  # the sample itself takes one
-    if not waits.has_pooler or not waits.samples or sessions > _MAJORITY_FRACTION * run.in_flight:
+    if not waits.has_pooler or not waits.samples or sessions > _MAJORITY_FRACTION * run.mean_operations_in_flight:
         return None
-    queued = min(run.summary.clients, round(run.in_flight)) - sessions
+    queued = min(run.summary.clients, round(run.mean_operations_in_flight)) - sessions
     evidence = f"about {queued:,} of {run.summary.clients:,} clients wait for its {format_count(sessions, 'session')}"
     advice = "Give it more sessions (default_pool_size) if the server has room, or use fewer clients"
     if waits.seconds_in(*LOCK_ACTIVITIES) >= NOTABLE_TIME_FRACTION * sessions * run.summary.seconds:
         evidence += ", which wait for locks"
         advice = "More sessions would only wait too; run without the pooler to see the locks"
-    return Cause(Finding("full_pooler", "Full pooler", evidence, advice))
+    return BottleneckCause(Finding("full_pooler", "Full pooler", evidence, advice))

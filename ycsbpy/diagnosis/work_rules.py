@@ -11,12 +11,12 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.call_profiles import Cause
+from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.call_rules import LARGE_RESULT_BYTES
 from ycsbpy.diagnosis.common_findings import NOTABLE_TIME_FRACTION, format_possible_causes
-from ycsbpy.diagnosis.phase_metrics import stalled_ns
+from ycsbpy.diagnosis.phase_metrics import sum_stall_latencies_ns
 from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
-from ycsbpy.diagnosis.server_time import call_of_command, calls_matching, is_driver_command
+from ycsbpy.diagnosis.server_time import calls_matching_fingerprint, find_call_sending_command, is_driver_command
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNATTRIBUTED_PARTS, UNEXPLAINED_TIME, Finding
 from ycsbpy.measure.stalls import has_outage, total_stall_ns
@@ -41,7 +41,7 @@ __all__ = [
     "rows_per_call",
 ]
 
-_WORK_ACTIVITIES = (
+_QUERY_EXECUTION_ACTIVITIES = (
     *(Activity.RUNNING, Activity.SCAN, Activity.DISK_READ, Activity.TEMPORARY_FILE, Activity.OTHER),
     Activity.STORE_READ,
 )
@@ -83,17 +83,20 @@ class _RowsRead(NamedTuple):
     """
 
     rows: float
-    scans: float | None
+    full_scan_count: float | None
     table: str = ""
 
 
 # ---- scans
 
 
-def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect a statement for which the server reads far more rows than the operation needs."""
     counters = server.counters
-    calls = sorted(server.calls_of(operation), key=lambda call: -server.activity_time_ns(call, *_WORK_ACTIVITIES))
+    calls = sorted(
+        server.call_profiles_of(operation),
+        key=lambda call: -server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
+    )
     calls = [
         call
         for call in calls
@@ -105,7 +108,7 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Cause 
     scanned = [_RowsRead(rows, counts.get(table, 0.0), table) for table, rows in rows_by_table.items()]
     for reads in (*sorted(scanned, reverse=True), _RowsRead(counters.of("indexed_rows"), None)):
         fitting = [
-            call for call in calls if server.run.covers_all_shards and _call_explains_rows_read(server, call, reads)
+            call for call in calls if server.phase.covers_all_shards and _call_explains_rows_read(server, call, reads)
         ]
         if call := next((call for call in fitting if _mentions_table(call, reads.table)), next(iter(fitting), None)):
             return _report_wasteful_reads(server, call, reads)
@@ -123,7 +126,7 @@ def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
         names = (
             name
             for name in (table, wildcard_table_name(table))
-            for call in server.run.calls
+            for call in server.phase.call_profiles
             if _mentions_table(call, name)
         )
         name = next(names, table) if table else ""
@@ -133,22 +136,22 @@ def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
 
 def rows_per_call(server: ServerMetrics, call: CallProfile, counter: str) -> float:
     """Return a statement's mean rows per execution, according to a server counter such as ``read_rows``."""
-    counters, calls = server.counters, server.run.calls
+    counters, calls = server.counters, server.phase.call_profiles
     ours = {
         fingerprint: rows
         for fingerprint, rows in counters.growth_by_name(counter).items()
-        if call in calls_matching(calls, fingerprint)
+        if call in calls_matching_fingerprint(calls, fingerprint)
     }
-    if len(call.texts) > 1:
+    if len(call.grouped_statements) > 1:
         return sum(ours.values()) / (
-            sum(counters.of(f"executions:{normalize_statement(text)}") for text in call.texts) or 1
+            sum(counters.of(f"executions:{normalize_statement(text)}") for text in call.grouped_statements) or 1
         )
     return max(
         (rows / (counters.of(f"executions:{fingerprint}") or 1) for fingerprint, rows in ours.items()), default=0.0
     )
 
 
-def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> Cause | None:
+def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> BottleneckCause | None:
     """Detect a wasteful scan from TiDB's per-statement row counts and plans."""
     rows = rows_per_call(server, call, "read_rows") * call.counts.count
     if rows < max(
@@ -159,7 +162,7 @@ def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> Cause | None:
     tables = [
         table
         for table in scanned
-        if scanned[table] >= _MAJORITY_FRACTION * rows and (_mentions_table(call, table) or not call.text)
+        if scanned[table] >= _MAJORITY_FRACTION * rows and (_mentions_table(call, table) or not call.statement)
     ]
     table = max(tables, key=scanned.__getitem__, default="")
     return _report_wasteful_reads(server, call, _RowsRead(rows, call.counts.count if table else None, table))
@@ -167,13 +170,16 @@ def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> Cause | None:
 
 def _time_excluding_waits_ns(server: ServerMetrics, *calls: CallProfile) -> float:
     """Return an upper bound for the time that the server worked on these calls: their total time minus known waits."""
-    return sum(call.ns - server.activity_time_ns(call, *(set(Activity) - set(_WORK_ACTIVITIES))) for call in calls)
+    return sum(
+        call.attributed_ns - server.activity_time_ns(call, *(set(Activity) - set(_QUERY_EXECUTION_ACTIVITIES)))
+        for call in calls
+    )
 
 
 def _mentions_table(call: CallProfile, table: str) -> bool:
     """Return whether a statement mentions a table. A truncated statement matches any table."""
-    is_named = re.search(rf"\b{re.escape(table)}(?![\w*])", call.text, re.IGNORECASE) is not None
-    return bool(table) and (is_named or call.text.endswith(TRUNCATION_SUFFIX))
+    is_named = re.search(rf"\b{re.escape(table)}(?![\w*])", call.statement, re.IGNORECASE) is not None
+    return bool(table) and (is_named or call.statement.endswith(TRUNCATION_SUFFIX))
 
 
 def _call_explains_rows_read(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> bool:
@@ -188,9 +194,11 @@ def _call_explains_rows_read(server: ServerMetrics, call: CallProfile, reads: _R
     if rows < max(_MIN_SCANNED_ROWS * count, _WASTEFUL_READ_RATIO * _rows_returned_or_changed(server, call)):
         return False
     # On a full machine, samples miss short statements. But the fastest operation has hardly waited for a core.
-    fastest_ns = call.fastest_operation_ns * call.time_fraction / call.calls_per_operation - server.round_trip_ns
+    fastest_ns = (
+        call.fastest_operation_ns * call.fraction_of_operation_time / call.calls_per_operation - server.round_trip_ns
+    )
     worked_ns = max(
-        server.activity_time_ns(call, *_WORK_ACTIVITIES) / count,
+        server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES) / count,
         fastest_ns if fastest_ns >= _SLOW_STATEMENT_NS / 5 else 0.0,
     )
     if worked_ns < rows / count * _MIN_SCAN_NS_PER_ROW or fastest_ns > rows / count * _MAX_SCAN_NS_PER_ROW:
@@ -200,8 +208,8 @@ def _call_explains_rows_read(server: ServerMetrics, call: CallProfile, reads: _R
     ):
         return False
     # MySQL counts the scans of queries only. Those of our samples are among them.
-    is_uncounted = not reads.table and not _READ_QUERY_PATTERN.match(call.text)
-    return reads.scans is None or reads.scans >= _MAJORITY_FRACTION * count or is_uncounted
+    is_uncounted = not reads.table and not _READ_QUERY_PATTERN.match(call.statement)
+    return reads.full_scan_count is None or reads.full_scan_count >= _MAJORITY_FRACTION * count or is_uncounted
 
 
 def _call_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: float, fastest_ns: float) -> bool:
@@ -211,11 +219,11 @@ def _call_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: flo
     fastest call, because the mean duration is inflated by waits for a CPU. For a clearly slow statement, it uses the
     mean.
     """
-    if not call.text and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
+    if not call.statement and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
         return False  # it uses the primary key of a table without triggers
-    working_ns = server.activity_time_ns(call, *_WORK_ACTIVITIES)
-    if _is_write(call) and server.waits.samples:  # the fastest write has also waited for locks and syncs
-        fastest_ns *= working_ns / (call.ns or 1)
+    working_ns = server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES)
+    if _is_write(call) and server.sampled_waits.samples:  # the fastest write has also waited for locks and syncs
+        fastest_ns *= working_ns / (call.attributed_ns or 1)
     ns = max(fastest_ns, working_ns / call.counts.count) if is_slow_statement(server, call, working_ns) else fastest_ns
     return ns >= rows * (_MIN_NS_PER_LOCKED_ROW if _is_write(call) else _MIN_INNODB_NS_PER_ROW)
 
@@ -223,7 +231,7 @@ def _call_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: flo
 def _reads_no_rows(server: ServerMetrics, call: CallProfile) -> bool:
     """Return whether a statement cannot have scanned rows, because it is a plain ``INSERT`` or a commit and no trigger
     is known."""
-    is_insert = _PLAIN_INSERT_PATTERN.match(call.text) if call.text else call.operation.endswith("INSERT")
+    is_insert = _PLAIN_INSERT_PATTERN.match(call.statement) if call.statement else call.operation.endswith("INSERT")
     return bool(is_insert or call.is_commit) and not _describe_triggers(server, call)
 
 
@@ -233,57 +241,63 @@ def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
     Normally the answer is all of them. But if a server-wide counter shows far more scans than the statement had calls,
     each call is assumed to have made one scan of average size.
     """
-    if reads.scans and not reads.table and reads.scans > 2 * call.counts.count + MIN_SIGNIFICANT_EVENTS**2:
-        return reads.rows * call.counts.count / reads.scans
+    if (
+        reads.full_scan_count
+        and not reads.table
+        and reads.full_scan_count > 2 * call.counts.count + MIN_SIGNIFICANT_EVENTS**2
+    ):
+        return reads.rows * call.counts.count / reads.full_scan_count
     return reads.rows
 
 
 def _rows_returned_or_changed(server: ServerMetrics, call: CallProfile) -> float:
     """Return an upper bound for the rows that a statement returned or changed: the total for its whole operation
     type."""
-    counts = server.run.summary.calls.get(call.operation)
+    counts = server.phase.summary.calls.get(call.operation)
     if counts is None:
-        return call.operations * server.run.summary.batch * (500 if call.operation == "SCAN" else 1)
+        return call.operation_count * server.phase.summary.batch * (500 if call.operation == "SCAN" else 1)
     return counts.keys_found + (server.counters.of("changed_rows") if counts.bytes_written else 0.0)
 
 
-def _report_wasteful_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> Cause:
+def _report_wasteful_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> BottleneckCause:
     rows = f"{float(f'{_estimate_rows_read(call, reads) / call.counts.count:.2g}'):,.0f}"
-    if reads.scans is None:
-        evidence = f"the server reads about {rows} rows by an index for each call{_describe_spills(server, call)}"
-        advice = format_possible_causes(
-            "a wide range", "an OFFSET", "an index for only a part of the condition", test=_explain_advice(call)
+    if reads.full_scan_count is None:
+        evidence = (
+            f"the server reads about {rows} rows by an index for each call{_describe_temp_file_spills(server, call)}"
         )
-        return Cause(Finding("wide_reads", "Many rows read", evidence, advice), call)
-    table = reads.table or _single_table(call)
+        advice = format_possible_causes(
+            "a wide range", "an OFFSET", "an index for only a part of the condition", test=_advice_to_run_explain(call)
+        )
+        return BottleneckCause(Finding("wide_reads", "Many rows read", evidence, advice), call)
+    table = reads.table or _sole_table_name(call)
     evidence = (
         f"the server scans about {rows} rows{f' of {table}' * bool(table)} "
-        f"for each call{_describe_spills(server, call)}"
+        f"for each call{_describe_temp_file_spills(server, call)}"
     )
-    if not call.text or (table and call.text != OTHER_STATEMENTS and not _mentions_table(call, table)):
+    if not call.statement or (table and call.statement != OTHER_STATEMENTS and not _mentions_table(call, table)):
         evidence += (
-            f", although {call.name} does not name that table" if call.text else _describe_triggers(server, call)
+            f", although {call.name} does not name that table" if call.statement else _describe_triggers(server, call)
         )
         foreign_key = f"a foreign key{f' in {table}' * bool(table)} without an index"
         causes = [foreign_key, "a trigger"] if _is_write(call) else ["a view"]
-        causes.append("a function" if call.text else "no index on the key")
+        causes.append("a function" if call.statement else "no index on the key")
         advice = format_possible_causes(
-            *causes, test=_CHECK_SCHEMA_ADVICE if _is_write(call) else _explain_advice(call)
+            *causes, test=_CHECK_SCHEMA_ADVICE if _is_write(call) else _advice_to_run_explain(call)
         )
-        return Cause(Finding("full_scan", "Full scan", evidence, advice), call)
-    return Cause(Finding("full_scan", "Full scan", evidence, _full_scan_advice(call)), call)
+        return BottleneckCause(Finding("full_scan", "Full scan", evidence, advice), call)
+    return BottleneckCause(Finding("full_scan", "Full scan", evidence, _full_scan_advice(call)), call)
 
 
-def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Cause | None:
+def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> BottleneckCause | None:
     """Detect a MongoDB command that scans a whole collection, from the query plans in ``$currentOp`` samples.
 
     This works without privileges. In contrast, the scan counters of ``serverStatus`` need a privilege, and cover only
     the primary.
     """
-    ns, counts = server.activity_time_ns(call, Activity.SCAN), server.run.summary.calls.get(call.operation)
+    ns, counts = server.activity_time_ns(call, Activity.SCAN), server.phase.summary.calls.get(call.operation)
     if ns < max(
         _SLOW_STATEMENT_NS / 5 * call.counts.count,
-        _MAJORITY_FRACTION * server.activity_time_ns(call, *_WORK_ACTIVITIES),
+        _MAJORITY_FRACTION * server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
     ):
         return None
     if server.counters.of("full_scans:") >= _MAJORITY_FRACTION * call.counts.count:  # the counters show no waste
@@ -292,39 +306,39 @@ def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Cause |
         counts is not None and _WASTEFUL_READ_RATIO * counts.keys_found >= _MIN_SCANNED_ROWS * call.counts.count
     ):  # it may need them all
         return None
-    evidence = f"the server scans the whole collection {_single_table(call)}".strip()
+    evidence = f"the server scans the whole collection {_sole_table_name(call)}".strip()
     evidence += f" for each call, which takes {format_latency(ns / call.counts.count)}"
-    return Cause(Finding("full_scan", "Full scan", evidence, _full_scan_advice(call)), call)
+    return BottleneckCause(Finding("full_scan", "Full scan", evidence, _full_scan_advice(call)), call)
 
 
-def _single_table(call: CallProfile) -> str:
+def _sole_table_name(call: CallProfile) -> str:
     """Return the table of a query or MongoDB command if there is exactly one, otherwise an empty string."""
     if call.is_mongodb_command:
-        return "" if _JOIN_PATTERN.search(call.text) else call.text.split()[1].removesuffix(":")
-    sources = set(_FROM_CLAUSE_PATTERN.findall(call.text))
+        return "" if _JOIN_PATTERN.search(call.statement) else call.statement.split()[1].removesuffix(":")
+    sources = set(_FROM_CLAUSE_PATTERN.findall(call.statement))
     table, comma = sources.pop() if len(sources) == 1 else ("", "")
     return "" if comma or _is_write(call) else table
 
 
 def _is_write(call: CallProfile) -> bool:
-    return not _READ_QUERY_PATTERN.match(call.text) and call.operation not in READING_KINDS
+    return not _READ_QUERY_PATTERN.match(call.statement) and call.operation not in READING_KINDS
 
 
 def _full_scan_advice(call: CallProfile) -> str:
     patterns = {"condition": _FILTER_PATTERN, "join": _JOIN_PATTERN, "order": _SORT_PATTERN}
-    parts = [name for name, pattern in patterns.items() if pattern.search(call.text)]
+    parts = [name for name, pattern in patterns.items() if pattern.search(call.statement)]
     if not parts and not _is_write(call):
         return "Let it read less, or keep its result in a table of its own"
     causes = [
         f"no index fits its {' or '.join(parts) or 'condition'}",
         "a function or cast keeps an index from being used",
     ]
-    may_have_triggers = _is_write(call) and not call.is_mongodb_command and call.text != OTHER_STATEMENTS
-    return format_possible_causes(*causes, *["a trigger"] * may_have_triggers, test=_explain_advice(call))
+    may_have_triggers = _is_write(call) and not call.is_mongodb_command and call.statement != OTHER_STATEMENTS
+    return format_possible_causes(*causes, *["a trigger"] * may_have_triggers, test=_advice_to_run_explain(call))
 
 
-def _explain_advice(call: CallProfile) -> str:
-    if not call.text:
+def _advice_to_run_explain(call: CallProfile) -> str:
+    if not call.statement:
         return _CHECK_SCHEMA_ADVICE
     return f"Its {'explain' if call.is_mongodb_command else 'EXPLAIN'} shows which"
 
@@ -333,7 +347,7 @@ def _describe_triggers(server: ServerMetrics, call: CallProfile) -> str:
     return ", and the table has triggers" if _is_write(call) and "triggers" in (server.setup.layout or "") else ""
 
 
-def _describe_spills(server: ServerMetrics, call: CallProfile) -> str:
+def _describe_temp_file_spills(server: ServerMetrics, call: CallProfile) -> str:
     megabytes = server.counters.of("temporary_bytes") / call.counts.count / 1e6
     return f", and writes {megabytes:.2g} MB of temporary files (work_mem)" if megabytes >= 0.5 else ""
 
@@ -347,13 +361,13 @@ def is_slow_statement(server: ServerMetrics, call: CallProfile, ns: float) -> bo
     Either of two signs is enough. Even the fastest operation that sent the statement was slow. Or the throughput was so
     low that each call must be expensive, even if the server had only one core.
     """
-    summary = server.run.summary
+    summary = server.phase.summary
     if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch
         return False
     count, elapsed_ns = call.counts.count * summary.batch, summary.elapsed_ns
     if ns < _SLOW_STATEMENT_NS * count:
         return False
-    fastest_ns = call.fastest_operation_ns * call.operations * ns / call.operation_ns
+    fastest_ns = call.fastest_operation_ns * call.operation_count * ns / call.total_operation_ns
     margin = 4 if server.is_machine_saturated else 1
     min_ns = _SLOW_STATEMENT_NS * count
     return fastest_ns >= min_ns * min(margin, max(1, ns / elapsed_ns / 4)) or min(ns, elapsed_ns) >= min_ns * max(
@@ -361,18 +375,18 @@ def is_slow_statement(server: ServerMetrics, call: CallProfile, ns: float) -> bo
     )
 
 
-def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect a statement that takes long to execute in the server. This is the fallback if no specific cause, such as a
     full scan, was found."""
-    call = max(server.calls_of(operation), key=lambda call: server.activity_time_ns(call, *_WORK_ACTIVITIES))
-    ns = server.activity_time_ns(call, *_WORK_ACTIVITIES)
+    call = max(
+        server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES)
+    )
+    ns = server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES)
     if server.redis_command_stats or not is_slow_statement(server, call, ns):
         return None
     each = format_latency(ns / call.counts.count)
-    evidence = (
-        f"the server works on {call.name} for {each}{_describe_spills(server, call)}{_describe_triggers(server, call)}"
-    )
-    causes, test = ["a costly function or expression", "a large sort or join"], _explain_advice(call)
+    evidence = f"the server works on {call.name} for {each}{_describe_temp_file_spills(server, call)}{_describe_triggers(server, call)}"
+    causes, test = ["a costly function or expression", "a large sort or join"], _advice_to_run_explain(call)
     if call.is_commit:
         causes, test = (
             ["a deferred trigger or constraint", "a wait that the server does not show"],
@@ -381,29 +395,29 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause 
     elif _is_write(call):
         causes, test = ["a constraint", "many indexes or rows to change", "a costly expression"], _CHECK_SCHEMA_ADVICE
         causes = causes if call.is_mongodb_command else ["a trigger", *causes]
-    if call.fastest_operation_ns < ns / call.operations / 4:
+    if call.fastest_operation_ns < ns / call.operation_count / 4:
         causes.append("too few cores in the server")
-    return Cause(
+    return BottleneckCause(
         Finding("slow_statement", "Slow statement", evidence, format_possible_causes(*causes, test=test)), call
     )
 
 
-def report_sleep(server: ServerMetrics, operation: Breakdown) -> Cause:
+def report_sleep(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report a statement that sleeps in the server, directly or in a trigger or function."""
-    call = max(server.calls_of(operation), key=lambda call: server.activity_time_ns(call, Activity.SLEEP))
+    call = max(server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, Activity.SLEEP))
     each_ns = server.activity_time_ns(call, Activity.SLEEP) / call.counts.count
     evidence = f"{call.name} sleeps in the server for {format_latency(each_ns)}"
     advice = "Remove the sleep, unless it is intended"
-    if "sleep" not in call.text.lower():
+    if "sleep" not in call.statement.lower():
         advice = "Look for the sleep in the triggers and functions that it runs"
-    return Cause(Finding("slow_statement", "Slow statement", evidence, advice), call)
+    return BottleneckCause(Finding("slow_statement", "Slow statement", evidence, advice), call)
 
 
-def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect slow calls that no measurement explains."""
-    summary, calls = server.run.summary, server.calls_of(operation)
-    call = max(calls, key=lambda call: call.ns - server.activity_time_ns(call, *Activity))
-    ns = min(call.ns, operation.of(*UNATTRIBUTED_PARTS) * operation.count)
+    summary, calls = server.phase.summary, server.call_profiles_of(operation)
+    call = max(calls, key=lambda call: call.attributed_ns - server.activity_time_ns(call, *Activity))
+    ns = min(call.attributed_ns, operation.of(*UNATTRIBUTED_PARTS) * operation.count)
     if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
         return None
     if stalls := _describe_stalls(server, operation):
@@ -411,7 +425,7 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Caus
         advice = format_possible_causes(
             *causes, test="Compare the times of the stalls (--report) with the server's log"
         )
-        return Cause(Finding(UNEXPLAINED_TIME, "Stalls", stalls, advice))
+        return BottleneckCause(Finding(UNEXPLAINED_TIME, "Stalls", stalls, advice))
     if not is_slow_statement(server, call, ns):
         return None
     causes = ["large requests or responses", "a proxy", "a server that pauses or lacks a core"]
@@ -421,16 +435,18 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Caus
         f"{call.name} takes {format_latency(ns / call.counts.count)} more than the round trip and all that was measured"
     )
     advice = format_possible_causes(*causes, test="Compare with --threads 1, and with a run on the server's machine")
-    return Cause(Finding(UNEXPLAINED_TIME, "Unexplained time", evidence, advice), call)
+    return BottleneckCause(Finding(UNEXPLAINED_TIME, "Unexplained time", evidence, advice), call)
 
 
 def _describe_stalls(server: ServerMetrics, operation: Breakdown) -> str:
     """Describe an operation type's stalls (extreme latency outliers) for a finding. Return an empty string if stalls
     account for little of its total time."""
-    series = server.run.summary.series.get(operation.operation)
+    series = server.phase.summary.series.get(operation.operation)
     if series is None:
         return ""
-    share = stalled_ns(series.service.coarse(), series.service.value_at_percentile(10)) / series.service.sum_ns
+    share = (
+        sum_stall_latencies_ns(series.service.coarse(), series.service.value_at_percentile(10)) / series.service.sum_ns
+    )
     text = (
         f"{operation.operation} stalls for up to {format_latency(series.service.max_ns)}, "
         f"which takes {share:.0%} of its time"
@@ -438,12 +454,12 @@ def _describe_stalls(server: ServerMetrics, operation: Breakdown) -> str:
     return text if share >= _MIN_STALL_FRACTION else ""
 
 
-def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect a slow Redis command from the server's command statistics.
 
     Client timings cannot identify it, because Redis runs one command at a time and all others wait.
     """
-    run, counters, commands = server.run, server.counters, server.redis_command_stats
+    run, counters, commands = server.phase, server.counters, server.redis_command_stats
     if counters.record_bytes >= LARGE_RESULT_BYTES:  # `detect_large_results` reports this
         return None
     slow = {name: seconds for name, (count, seconds) in commands.items() if seconds / count >= _SLOW_COMMAND_NS / 2e9}
@@ -453,9 +469,10 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Cause | 
     count, seconds = commands[name]
     mean_ns = seconds / count * NS_PER_SECOND
     load = min(1.0, seconds / (min(counters.seconds, run.summary.seconds) * counters.servers))
-    call = call_of_command(run.calls, name)
+    call = find_call_sending_command(run.call_profiles, name)
     is_own_time = (
-        call in server.calls_of(operation) and operation.of("running") >= NOTABLE_TIME_FRACTION * operation.service_ns
+        call in server.call_profiles_of(operation)
+        and operation.of("running") >= NOTABLE_TIME_FRACTION * operation.service_ns
     )
     if not (load >= _NOTABLE_REDIS_TIME_FRACTION or is_own_time) or (
         mean_ns < _SLOW_COMMAND_NS and load < _MAJORITY_FRACTION
@@ -468,7 +485,7 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Cause | 
     elif call is None:
         evidence = f"{name} takes Redis {format_latency(mean_ns)} each time, and fills {load:.0%} of its time"
         advice = "No operation of this run sends it; find the client or script that does with SLOWLOG GET"
-    return Cause(
+    return BottleneckCause(
         Finding("slow_command", "Slow command", evidence, advice),
         call,
         load if load >= _NOTABLE_REDIS_TIME_FRACTION else 0.0,

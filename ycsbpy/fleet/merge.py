@@ -17,7 +17,7 @@ from ycsbpy.config.properties import find_property
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.diagnosis.conclusion import diagnose_merged
+from ycsbpy.diagnosis.conclusion import diagnose_merged_shards
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.collector import truncated_time_series_warnings
 from ycsbpy.measure.objectives import Objective
@@ -158,7 +158,12 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
         "pd" in one.cluster for one in documents.values()
     )
     is_whole = not without and not has_problem(seen, ProblemKind.WORKER_LOST)
-    merged = replace(merged, diagnosis=diagnose_merged(merged, parts.values(), is_wanted=is_wanted, is_whole=is_whole))
+    merged = replace(
+        merged,
+        diagnosis=diagnose_merged_shards(
+            merged, parts.values(), is_diagnosis_enabled=is_wanted, covers_all_shards=is_whole
+        ),
+    )
     plan = _rebuild_plan(document, merged)
     merged = replace(merged, problems=tuple(seen))  # otherwise each shard's delay would be reported again
     # Keep the shard's message: only it has the time after which the shard gave up.

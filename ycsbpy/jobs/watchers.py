@@ -96,7 +96,7 @@ async def _start_watcher_and_run(watcher: Watcher, job: Job, request: PhaseReque
 
 
 def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tuple[LivenessProbe, ...]) -> Summary:
-    from ycsbpy.diagnosis.conclusion import diagnose_recorded
+    from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 
     counters = get_server_counters(recorded)
     if counters is not None:
@@ -106,5 +106,5 @@ def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tup
             size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
             counters = replace(counters, record_bytes=size)
         recorded = replace(recorded, _counters=replace(counters, probes=probes))
-    diagnosis = diagnose_recorded(summary, recorded, is_whole=job.settings.shard.is_unsharded)
+    diagnosis = diagnose_from_recorded_metrics(summary, recorded, covers_all_shards=job.settings.shard.is_unsharded)
     return with_diagnosis(replace(summary, diagnosis=None), diagnosis)

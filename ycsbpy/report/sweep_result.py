@@ -396,7 +396,7 @@ def _run_group_calls(row: Variant) -> RunGroupCalls:
     runs = [run_info_of(point) for point in row.points if point.figures]
     calls, _ = _total_calls(row)
     blocking = max((run.blocking_command for run in runs), default="")
-    return RunGroupCalls(f"with {row.name}", calls, sum(run.operations for run in runs), blocking)
+    return RunGroupCalls(f"with {row.name}", calls, sum(run.operation_count for run in runs), blocking)
 
 
 def _total_calls(row: Variant) -> tuple[CallCounts, float]:

@@ -10,7 +10,7 @@ from recordings import files, recorded
 from status_ports import status_ports
 
 from ycsbpy.config.tls import TlsFiles
-from ycsbpy.diagnosis.phases import run_diagnosed
+from ycsbpy.diagnosis.phases import run_phase_with_diagnosis
 from ycsbpy.measure.progress import Progress
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseRequest
@@ -33,7 +33,7 @@ def diagnosis_of(name, answers, config=b"{}", context=None, tls=None):
 
     with status_ports({"/metrics": metrics, "/config": lambda: config}, context=context) as address:
         order = PhaseRequest(PhasePlan(Phase.RUN, None), None, None, None)
-        return asyncio.run(run_diagnosed(phase, [address], tls, order)).diagnosis
+        return asyncio.run(run_phase_with_diagnosis(phase, [address], tls, order)).diagnosis
 
 
 def test_metrics_and_settings_are_read_with_tls_and_without_secrets(certificates):

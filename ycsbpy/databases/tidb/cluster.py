@@ -92,7 +92,7 @@ class ClusterWatcher(NullObserver):
             await self._sql.stop()
             if self._stores is not None and self._regions is not None:
                 self._scraped, self._metrics_after, _ = await asyncio.gather(
-                    asyncio.to_thread(self._stores.result, 0.0),
+                    asyncio.to_thread(self._stores.finish_scraping, 0.0),
                     asyncio.to_thread(read_node_metrics, [*self._metrics_before], self._create_pd_client()),
                     asyncio.to_thread(self._regions.finish_polling),
                 )
@@ -121,7 +121,7 @@ class ClusterWatcher(NullObserver):
         if (of_stores := self._scraped.setup) is not None:
             setup = replace(setup, syncs=of_stores.syncs or setup.syncs, copies=of_stores.copies)
             setup = replace(setup, replicas=of_stores.replicas)
-        gap = ", and ".join(filter(None, (found.gap, nodes.missing_data_reason, self._scraped.problem)))
+        gap = ", and ".join(filter(None, (found.gap, nodes.missing_data_reason, self._scraped.error_message)))
         return replace(summary, diagnosis=replace(found, stores=stores, setup=setup, gap=gap, _counters=counters))
 
     def _create_pd_client(self) -> PdHttp:

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.diagnosis.scraper import status_page
+from ycsbpy.diagnosis.scraper import fetch_status_page
 from ycsbpy.measure.store_info import host_of
 
 if TYPE_CHECKING:
@@ -82,7 +82,7 @@ def read_node_metrics(addresses: Sequence[str], pd: PdHttp) -> dict[str, NodeMet
 
     def read(address: str) -> NodeMetrics:
         is_ours = host_of(address) not in ("localhost", "0.0.0.0") or host_of(pd.address) == "localhost"  # noqa: S104
-        return parse_node_metrics(status_page(address, "/metrics", pd.tls, _METRICS_TIMEOUT_S)) if is_ours else {}
+        return parse_node_metrics(fetch_status_page(address, "/metrics", pd.tls, _METRICS_TIMEOUT_S)) if is_ours else {}
 
     with ThreadPoolExecutor(8) as threads:
         return dict(zip(addresses, threads.map(read, addresses), strict=True))

@@ -206,9 +206,9 @@ class TikvDatabase(Database):
         """
         job, pd, tls = running.job, self.tikv.pd, self.tikv.tls_files
         if not job.settings.shard.index and job.config.boolean("diagnosis"):
-            from ycsbpy.diagnosis.phases import run_diagnosed
+            from ycsbpy.diagnosis.phases import run_phase_with_diagnosis
 
-            running.job = replace(job, phase_runner=partial(run_diagnosed, job.phase_runner, pd, tls))
+            running.job = replace(job, phase_runner=partial(run_phase_with_diagnosis, job.phase_runner, pd, tls))
         async with super().record_events(running):
             if job.outputs.write_log or job.settings.start_at_ns is not None:
                 running.warnings += await asyncio.to_thread(clock_warnings, pd, tls)

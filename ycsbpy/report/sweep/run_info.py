@@ -40,7 +40,7 @@ class RunInfo:
     calls: CallCounts | None = None
     """The database call statistics, summed over all of a scenario's operations; ``None`` for other workloads."""
     seconds: float = 0.0
-    operations: int = 0
+    operation_count: int = 0
     hit_ratio: HitRatio = field(default_factory=HitRatio)
     blocking_command: str = ""
     server_settings: Setup | None = None
@@ -67,7 +67,7 @@ class RunInfo:
             properties=document.config,
             calls=sum(run.calls.values(), CallCounts()) if run.calls else None,
             seconds=run.seconds,
-            operations=run.accounting.done,
+            operation_count=run.accounting.done,
             hit_ratio=HitRatio.of(run),
             blocking_command=blocking_command(run),
             server_settings=get_server_settings(run),
