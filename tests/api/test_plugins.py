@@ -164,7 +164,9 @@ def test_the_hooks_of_a_database_are_called_in_the_order_of_the_steps(monkeypatc
         driver.events.append((intent.operations, intent.max_record_bytes))
 
     record = Capabilities(
-        check_job=lambda driver, _: driver.events.append("check"), check_server=check_server, watcher=Watcher
+        check_job=lambda driver, _: driver.events.append("check"),
+        check_server=check_server,
+        create_server_watcher=Watcher,
     )
     kind = plugin(ycsbpy.Driver, monkeypatch, _ycsbpy_capabilities=record)
     ycsbpy.load(database="mine", recordcount=4)

@@ -48,7 +48,7 @@ def test_the_limit_counts_a_group_once(tables, values, kept):
     tally = StatementTally()
     for table in range(tables):
         for value in range(values):
-            tally.counts_of(f"SELECT {value} FROM sbtest{table}")
+            tally.counter_for_statement(f"SELECT {value} FROM sbtest{table}")
     assert len(tally.keys() - {OTHER_STATEMENTS}) == kept
 
 

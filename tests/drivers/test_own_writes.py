@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from ycsbpy.drivers.memory_access import MemoryAccess, MemoryPairs
+from ycsbpy.drivers.memory_access import MemoryAccess, MemoryKeyValueStore
 from ycsbpy.drivers.write_overlay import WriteOverlay
 
 
@@ -24,7 +24,7 @@ def test_scans_answer_like_a_dictionary_while_others_write(seed, monkeypatch):
     dice, keys = random.Random(seed), [b"", b"\0", b"k000001\0", *map(key, range(40))]
 
     async def test():
-        access = MemoryAccess(MemoryPairs(), atomic=False)
+        access = MemoryAccess(MemoryKeyValueStore(), atomic=False)
         model = dict.fromkeys(dice.sample(keys, 35), b"stored")
         await access.put_many(model)
         transaction = access.begin()
@@ -63,7 +63,7 @@ class CountedValues(dict):
 @pytest.mark.parametrize("change", ["put", "delete behind the scan", "delete the first", "delete the second"])
 def test_the_work_of_a_scan_does_not_grow_with_the_transaction(change, reverse):
     async def work(size):
-        pairs, own, rows = MemoryPairs(), WriteOverlay(), []
+        pairs, own, rows = MemoryKeyValueStore(), WriteOverlay(), []
         own.values = CountedValues()
         for number in range(2 * size + 9):
             pairs.write(key(number), b"stored")

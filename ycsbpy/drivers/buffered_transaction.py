@@ -14,20 +14,20 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["BufferedTransaction", "checked_keys", "checked_pairs", "write_conflict"]
+__all__ = ["BufferedTransaction", "validate_and_sort_keys", "validate_and_sort_pairs", "write_conflict_error"]
 
 
-def checked_keys(keys: Iterable[bytes]) -> list[bytes]:
+def validate_and_sort_keys(keys: Iterable[bytes]) -> list[bytes]:
     """Return the distinct keys, sorted. Raises ``TypeError`` if a key is not ``bytes``."""
     return sorted({_require_bytes(key, "key") for key in keys})
 
 
-def checked_pairs(pairs: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
+def validate_and_sort_pairs(pairs: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
     """Return a copy sorted by key. Raises ``TypeError`` if a key or value is not ``bytes``."""
-    return {key: _require_bytes(pairs[key], "value") for key in checked_keys(pairs)}
+    return {key: _require_bytes(pairs[key], "value") for key in validate_and_sort_keys(pairs)}
 
 
-def write_conflict() -> AccessError:
+def write_conflict_error() -> AccessError:
     return AccessError(Outcome.FAILED, WRITE_CONFLICT, "another transaction has changed one of its keys")
 
 
@@ -75,7 +75,7 @@ class BufferedTransaction(Transaction):
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
         self._check_open()
-        wanted, known = checked_keys(keys), self._overlay.values
+        wanted, known = validate_and_sort_keys(keys), self._overlay.values
         if to_write and self._pessimistic and (unlocked := [key for key in wanted if key not in self._locked]):
             newest = await self._lock(unlocked)
             self._locked.update(unlocked)
@@ -97,13 +97,13 @@ class BufferedTransaction(Transaction):
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         if ttl:
             raise NotSupportedError("a transaction cannot give a time to live; leave out ttl")
-        self._buffer_writes(checked_pairs(pairs))
+        self._buffer_writes(validate_and_sort_pairs(pairs))
 
     async def delete(self, key: bytes) -> None:
         await self.delete_many([key])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        self._buffer_writes(dict.fromkeys(checked_keys(keys)))
+        self._buffer_writes(dict.fromkeys(validate_and_sort_keys(keys)))
 
     async def commit(self) -> None:
         self._check_open()

@@ -48,10 +48,10 @@ _DRIVER_FLAG_TYPES = {
 """The flags that a driver can declare as class attributes, each with its required type. An attribute of another type is
 ignored. ``object`` accepts any value, for compatibility with early plugins."""
 
-_TIKV_CATALOG = "ycsbpy.databases.tikv.catalog:TikvCatalog"
-_TIKV_DATABASE = "ycsbpy.databases.tikv.database:TikvDatabase"
+_TIKV_CATALOG_IMPORT_PATH = "ycsbpy.databases.tikv.catalog:TikvCatalog"
+_TIKV_DATABASE_IMPORT_PATH = "ycsbpy.databases.tikv.database:TikvDatabase"
 """The import path of the ``Database`` subclass for TiKV drivers, which is imported on first use."""
-_TIDB_DATABASE = "ycsbpy.databases.tidb.database:TidbDatabase"
+_TIDB_DATABASE_IMPORT_PATH = "ycsbpy.databases.tidb.database:TidbDatabase"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,7 +65,7 @@ class JobIntent:
     """The operation types that the job uses, such as ``READ``; batched operations have the same names. If the workload
     does not declare its operations, all types are included."""
     loads_records: bool
-    writes: bool
+    writes_data: bool
     drops_table: bool
     """Whether the table is dropped after the checks (``dropdata``)."""
     max_record_bytes: int
@@ -146,7 +146,7 @@ class Capabilities:
     """Returns the address that the driver would connect to, without secrets. The driver need not be open."""
     set_wait_notifier: Callable[[Any, Callable[[str], None]], None] | None = None
     """Registers a callback that notifies the user when ``open`` or a catalog search is slow."""
-    expiring_insert: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
+    get_insert_with_ttl: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
     """Returns an ``insert`` function that takes a time to live as its last argument, if the driver's settings allow
     one."""
     insert_overwrites: Callable[[Any, str], bool] | None = None
@@ -165,8 +165,8 @@ class Capabilities:
     wait_for_cancellations: Callable[[Any], Awaitable[Problem | None]] | None = None
     """Waits until the server has cancelled the statements that clients gave up on, as after a timeout. Returns a
     warning if some may still be running."""
-    watcher: Callable[[Any], Watcher] | None = None
-    native: Callable[[Any], EngineAdapter] | None = None
+    create_server_watcher: Callable[[Any], Watcher] | None = None
+    create_engine_adapter: Callable[[Any], EngineAdapter] | None = None
     may_be_tidb: bool = False
 
     def __set_name__(self, driver: type, _name: str) -> None:
@@ -182,12 +182,12 @@ class Capabilities:
         return self.has_server or self.needs_tikv
 
     @property
-    def database_class(self) -> str:
+    def database_class_path(self) -> str:
         """The import path of the ``Database`` subclass that finds and monitors a TiKV or TiDB cluster during a job. It
         is empty for other databases."""
         if self.needs_tikv:
-            return _TIKV_DATABASE
-        return _TIDB_DATABASE if self.may_be_tidb else ""
+            return _TIKV_DATABASE_IMPORT_PATH
+        return _TIDB_DATABASE_IMPORT_PATH if self.may_be_tidb else ""
 
 
 _DEFAULT_CAPABILITIES = Capabilities()
@@ -208,22 +208,24 @@ def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
     )
 
 
-def catalog_of(driver: DriverBase, config: Config, known: Callable[[], Sequence[str]] = tuple) -> Catalog | None:
+def catalog_of(
+    driver: DriverBase, config: Config, known_metadata_names: Callable[[], Sequence[str]] = tuple
+) -> Catalog | None:
     """Return the ``Catalog`` that manages an open driver's tables and metadata, or ``None``.
 
-    If the catalog cannot list a table's metadata entries, it calls ``known`` for the names to look up.
+    If the catalog cannot list a table's metadata entries, it calls ``known_metadata_names`` for the names to look up.
     """
     if overrides_method(driver, Driver, "catalog") and hasattr(own := driver.catalog(), "write_note"):
         return own
     if not driver.needs_tikv:
         return None
-    catalog: Catalog = pkgutil.resolve_name(_TIKV_CATALOG)(driver, config, known)
+    catalog: Catalog = pkgutil.resolve_name(_TIKV_CATALOG_IMPORT_PATH)(driver, config, known_metadata_names)
     return catalog
 
 
 def engine_adapter_of(driver: DriverBase) -> EngineAdapter | None:
     """Return the driver's adapter for the native engine, or ``None``."""
-    native = capabilities_of(driver).native
+    native = capabilities_of(driver).create_engine_adapter
     return None if native is None else native(driver)
 
 

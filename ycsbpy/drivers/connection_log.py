@@ -56,7 +56,7 @@ class ConnectionLog:
         for listener in self.listeners:
             listener()
 
-    def record_loss(self, server: str) -> None:
+    def record_lost_connection(self, server: str) -> None:
         self._lost[server] += 1
         self.notify_failover()
 
@@ -80,7 +80,7 @@ class ConnectionLog:
         self._excluded_servers.setdefault(server, reason)
         self.notify_failover()
 
-    def record_evictions(self, server: str, count: int, advice: str) -> None:
+    def record_statement_evictions(self, server: str, count: int, advice: str) -> None:
         """Record that prepared statements were evicted from a full cache."""
         if self.cache_warning is None:
             self._evicted_statements[server, advice] += count
@@ -122,19 +122,19 @@ class ConnectionLog:
             )
 
 
-_LOG: ContextVar[ConnectionLog | None] = ContextVar("connection log", default=None)
+_CURRENT_CONNECTION_LOG: ContextVar[ConnectionLog | None] = ContextVar("connection log", default=None)
 
 
 def connection_log() -> ConnectionLog:
     """Return the current context's connection log, or a throwaway log if there is none."""
-    return _LOG.get() or ConnectionLog()
+    return _CURRENT_CONNECTION_LOG.get() or ConnectionLog()
 
 
 @contextmanager
 def use_connection_log(log: ConnectionLog) -> Iterator[ConnectionLog]:
     """Make ``log`` the connection log within the ``with`` block and the tasks that it starts."""
-    token = _LOG.set(log)
+    token = _CURRENT_CONNECTION_LOG.set(log)
     try:
         yield log
     finally:
-        _LOG.reset(token)
+        _CURRENT_CONNECTION_LOG.reset(token)

@@ -28,9 +28,12 @@ def split_database(text: str) -> tuple[str, dict[str, str]]:
     for server in SERVERS:
         if server.url is not None and scheme in server.url.schemes:
             values = {
-                name: Placed(value, Origin.URL_SCHEME) for name, value in server.url.defaults.get(scheme, {}).items()
+                name: Placed(value, Origin.URL_SCHEME)
+                for name, value in server.url.defaults_by_scheme.get(scheme, {}).items()
             }
-            values |= {name: Placed(value, Origin.URL) for name, value in server.url.read(DatabaseUrl(text)).items()}
+            values |= {
+                name: Placed(value, Origin.URL) for name, value in server.url.parse_url(DatabaseUrl(text)).items()
+            }
             return server.name, {f"{server.name}.{name}": value for name, value in values.items()}
     raise UsageError(f"{scheme}:// is not the URL of a database{_scheme_hint(scheme)}")
 

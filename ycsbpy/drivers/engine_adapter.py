@@ -77,8 +77,8 @@ class SingleStatementOperation:
     send it instead of Python clients."""
 
     name: str
-    kind: int
-    generate: Callable[[Phase, int], SqlCall]
+    operation_type_id: int
+    generate_sql_call: Callable[[Phase, int], SqlCall]
     source_location: str
     """The source location of the statement, such as ``oltp.py:12``."""
     events_if_no_rows: Mapping[str, int]
@@ -138,7 +138,7 @@ class EngineAdapter(ABC):
         ``retries_inserts``, which only TiKV's ``Engine`` takes.
         """
 
-    def for_statements(self, work: SingleStatementOperation) -> EngineAdapter:
+    def create_statement_adapter(self, work: SingleStatementOperation) -> EngineAdapter:
         """Return an adapter that sends a scenario's statements instead of records. Only SQL servers support this."""
         raise NotImplementedError
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.memory_access import MemoryAccess, MemoryPairs, track_memory_use
+from ycsbpy.drivers.memory_access import MemoryAccess, MemoryKeyValueStore, track_memory_use
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome, Result, Row
@@ -31,7 +31,7 @@ _NOT_FOUND_RESULT = Result(Outcome.NOT_FOUND)
 class _Table:
     def __init__(self) -> None:
         self.rows: dict[bytes, dict[str, bytes]] = {}
-        self.pairs = MemoryPairs()
+        self.pairs = MemoryKeyValueStore()
         self.order: SortedKeys | None = None
 
     def put(self, key: bytes, row: dict[str, bytes]) -> None:
@@ -100,7 +100,7 @@ class MemoryTables:
         self._table(table).remove(key)
         return _OK_RESULT
 
-    def pairs(self, table: str) -> MemoryPairs:
+    def pairs(self, table: str) -> MemoryKeyValueStore:
         """Return a table's key-value store, which is separate from its YCSB records."""
         return self._table(table).pairs
 

@@ -21,20 +21,20 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["MemoryAccess", "MemoryPairs", "track_memory_use"]
+__all__ = ["MemoryAccess", "MemoryKeyValueStore", "track_memory_use"]
 
-_ABSENT = (None, math.inf)
+_MISSING_KEY_ENTRY = (None, math.inf)
 _VALUE_OVERHEAD_BYTES = 150
 """The approximate Python object overhead per stored value, in bytes."""
-_growth = MemoryGuard("the database memory")
+_memory_guard = MemoryGuard("the database memory")
 
 
 def track_memory_use(key_bytes: int, values: Collection[bytes]) -> None:
     """Account for values that are about to be stored, and abort the job if memory is nearly full."""
-    _growth.add(key_bytes + sum(map(len, values)) + _VALUE_OVERHEAD_BYTES * (1 + len(values)))
+    _memory_guard.add(key_bytes + sum(map(len, values)) + _VALUE_OVERHEAD_BYTES * (1 + len(values)))
 
 
-class MemoryPairs:
+class MemoryKeyValueStore:
     """The keys and values of one table."""
 
     def __init__(self) -> None:
@@ -44,7 +44,7 @@ class MemoryPairs:
         self.open_transactions: set[_Transaction] = set()
 
     def get(self, key: bytes) -> bytes | None:
-        value, expires = self._values.get(_require_bytes(key), _ABSENT)
+        value, expires = self._values.get(_require_bytes(key), _MISSING_KEY_ENTRY)
         return value if time.monotonic() < expires else None
 
     def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool) -> list[Pair]:
@@ -55,7 +55,7 @@ class MemoryPairs:
 
     def write(self, key: bytes, value: bytes | None, ttl: int | None = None) -> None:
         """Store a value, or delete the key if the value is ``None``."""
-        _growth.add(len(key) + len(value or b"") + _VALUE_OVERHEAD_BYTES)
+        _memory_guard.add(len(key) + len(value or b"") + _VALUE_OVERHEAD_BYTES)
         for transaction in self.open_transactions:
             transaction.save_snapshot_value(key, self.get(key))
         if value is not None:
@@ -69,7 +69,7 @@ class MemoryPairs:
 class MemoryAccess(AutoCommit):
     """The key-value API for one in-memory table. It supports transactions as well as TTLs and compare-and-swap."""
 
-    def __init__(self, pairs: MemoryPairs, *, atomic: bool) -> None:
+    def __init__(self, pairs: MemoryKeyValueStore, *, atomic: bool) -> None:
         super().__init__(0)
         self._pairs = pairs
         self._atomic = atomic
@@ -96,7 +96,7 @@ class MemoryAccess(AutoCommit):
 
 
 class _Transaction(Transaction):
-    def __init__(self, pairs: MemoryPairs, *, pessimistic: bool) -> None:
+    def __init__(self, pairs: MemoryKeyValueStore, *, pessimistic: bool) -> None:
         self._pairs = pairs
         self._pessimistic = pessimistic
         self._writes: dict[bytes, bytes | None] = {}
@@ -123,9 +123,9 @@ class _Transaction(Transaction):
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
-        return await self._overlay.scan(self._stored_pairs, start, end, count, reverse=reverse, keys_only=keys_only)
+        return await self._overlay.scan(self._scan_committed, start, end, count, reverse=reverse, keys_only=keys_only)
 
-    async def _stored_pairs(
+    async def _scan_committed(
         self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool
     ) -> list[Pair]:
         pairs = self._pairs.scan(start, end, count, reverse=reverse)

@@ -61,7 +61,9 @@ _YCSB_DUMMY_DATABASE = "basic"
 _TIKV_DRIVERS = {"raw": ("native", "tikv-client", "python"), "txn": ("native", "python")}
 """The drivers that ``tikv.driver=auto`` tries, fastest first. tikv-client is not tried for transactions: it always uses
 two-phase commit, and fails if another transaction holds a lock for long."""
-_DROPDATA = dataclasses.replace(PROPERTY_TABLE["dropdata"], meaning="Drop the table before a load.", ignored="")
+_DROPDATA_PROPERTY = dataclasses.replace(
+    PROPERTY_TABLE["dropdata"], meaning="Drop the table before a load.", ignored=""
+)
 """The definition of the ``dropdata`` property for databases other than TiKV. On TiKV the property is ignored, as in
 go-ycsb, because existing scripts may set it without intending a drop."""
 
@@ -141,7 +143,7 @@ def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Pr
     """Return the properties that have an effect only with this driver."""
     capabilities = capabilities_of(driver)
     declared = (driver if isinstance(driver, type) else type(driver)).properties
-    return [*declared, _DROPDATA] if capabilities.has_catalog and not capabilities.needs_tikv else [*declared]
+    return [*declared, _DROPDATA_PROPERTY] if capabilities.has_catalog and not capabilities.needs_tikv else [*declared]
 
 
 def login_files() -> list[tuple[str, Path | str]]:

@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = [
+    "COMPUTED_TEXT_PLACEHOLDER",
     "CURRENT_SCHEMA_GUARD",
-    "RUNTIME_PLACEHOLDER",
     "DatabaseObject",
     "DefinedObjects",
     "HookPermissions",
@@ -34,7 +34,7 @@ __all__ = [
     "ScriptRefusedError",
 ]
 
-RUNTIME_PLACEHOLDER = "__computed__"
+COMPUTED_TEXT_PLACEHOLDER = "__computed__"
 """The text that replaces a computed part, such as an f-string field, when SQL strings are extracted from a scenario's
 source code."""
 
@@ -79,7 +79,7 @@ class OwnedObjects(NamedTuple):
     """The tables in ``tables=`` that certainly belong to the scenario."""
     objects: Sequence[DatabaseObject]
     """The objects that the scenario owns in addition to ``tables=``."""
-    replaceable: Sequence[DatabaseObject]
+    replaceable_objects: Sequence[DatabaseObject]
     """The existing objects that the scenario's statements may replace, but that ``ycsbpy drop`` leaves alone."""
     created_by_before_run: Sequence[DatabaseObject] = ()
     """The objects that this call of ``before_run`` has created. They belong to the user."""
@@ -110,7 +110,7 @@ class HookPermissions:
     owned_objects: Sequence[DatabaseObject]
     """The objects besides its declared tables, such as views and functions, that the scenario is recorded to have
     created."""
-    replaceable: Sequence[DatabaseObject]
+    replaceable_objects: Sequence[DatabaseObject]
     """The objects that the scenario has created but does not own, such as those from ``before_run``. The scenario's
     statements may remove them, but ``ycsbpy drop`` leaves them alone."""
     notify: Callable[[str], None]
@@ -165,7 +165,7 @@ class SchemaGuard:
     async def owned_objects(self, *, has_failed: bool) -> OwnedObjects:
         """Return the tables and objects that the scenario owns after the hook has ended."""
         return OwnedObjects(
-            self.permissions.declared_tables, self.permissions.owned_objects, self.permissions.replaceable
+            self.permissions.declared_tables, self.permissions.owned_objects, self.permissions.replaceable_objects
         )
 
 
@@ -215,14 +215,14 @@ class ScenarioTableManager(ABC):
     the insert order affects the plans of range queries."""
 
     @abstractmethod
-    async def identities(self, names: Sequence[str]) -> dict[str, str]:
+    async def fetch_table_identities(self, names: Sequence[str]) -> dict[str, str]:
         """Return an identity string for each existing table, which distinguishes it from earlier tables with the same
         name.
 
         The string is empty if the database provides no identity. Raises ``UsageError`` for an invalid table name.
         """
 
-    async def verified_tables(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def tables_with_same_identity(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the tables that have not been dropped and recreated. ``recorded`` has each table's earlier identity,
         such as its OID, and ``present`` the current one."""
         return [name for name, identity in present.items() if recorded.get(name) == identity]
@@ -230,7 +230,7 @@ class ScenarioTableManager(ABC):
     def stable_identity(self, identity: str) -> str:
         """Return the part of a table's identity that survives ``ALTER`` and ``TRUNCATE``.
 
-        The identity is a string that distinguishes the table from others that had the same name. ``verified_tables``
+        The identity is a string that distinguishes the table from others that had the same name. ``tables_with_same_identity``
         accepts the returned part in its place.
         """
         return identity
@@ -240,7 +240,7 @@ class ScenarioTableManager(ABC):
         return set()
 
     def table_id_of(self, identity: str) -> str:
-        """Extract the server's internal table id from a string returned by ``identities``; empty if unknown. The id
+        """Extract the server's internal table id from a string returned by ``fetch_table_identities``; empty if unknown. The id
         survives a rename, and differs in a copy of the table."""
         return ""
 
@@ -254,7 +254,7 @@ class ScenarioTableManager(ABC):
 
         A schemaless database creates the tables here, or returns the strings that they will have.
         """
-        return await self.identities(names)
+        return await self.fetch_table_identities(names)
 
     def create_schema_guard(self, permissions: HookPermissions) -> SchemaGuard:
         return SchemaGuard(permissions)
@@ -306,7 +306,7 @@ class ScenarioTableManager(ABC):
         """
 
     @abstractmethod
-    async def drop_statement(self, names: Sequence[str]) -> str:
+    async def manual_drop_statement(self, names: Sequence[str]) -> str:
         """Return a statement with which the user can drop these tables manually. It is shown when ycsbpy refuses to
         drop them itself."""
 
@@ -338,7 +338,7 @@ class ScenarioTableManager(ABC):
     async def idempotency_predicate(self) -> Callable[[Any], bool]:
         """Return a predicate that tests whether a statement or command is idempotent."""
 
-    async def load_log(self, table: str) -> LoadLog | None:
+    async def read_load_log(self, table: str) -> LoadLog | None:
         """Return the log of committed batches from which a load of ``table`` resumes, or ``None`` if the database keeps
         no such log."""
         return None

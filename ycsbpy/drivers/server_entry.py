@@ -23,9 +23,9 @@ class UrlSyntax:
 
     schemes: tuple[str, ...]
     example: str
-    read: Callable[[DatabaseUrl], dict[str, str]]
+    parse_url: Callable[[DatabaseUrl], dict[str, str]]
     """Returns the properties that a URL sets, without their prefix. Raises ``UsageError``."""
-    defaults: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    defaults_by_scheme: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """Default property values that apply only with a particular URL scheme."""
 
 

@@ -81,7 +81,7 @@ class StatementTally(dict[str, StatementCounter]):
         """The scenario's source lines that sent each statement."""
         self._groups: set[str] = set()
 
-    def counts_of(self, text: str) -> StatementCounter:
+    def counter_for_statement(self, text: str) -> StatementCounter:
         name = sanitize_record_text(statement_name(text))
         if name not in self:
             if OTHER_STATEMENTS not in self:  # skip the cost of grouping once the limit is reached
@@ -180,7 +180,7 @@ class SessionFactory(ABC):
     @abstractmethod
     def session(self) -> Session: ...
 
-    def check_transaction(self, isolation: str) -> None:  # noqa: B027  optional
+    def check_isolation_supported(self, isolation: str) -> None:  # noqa: B027  optional
         """Raise ``NotSupportedError`` if the server does not support transactions with this ``isolation`` (see
         ``Session.begin``). This is called before a job writes anything."""
 
@@ -190,7 +190,7 @@ class SessionFactory(ABC):
         its statements separately."""
 
     @abstractmethod
-    def unmeasured(self, *, only_reads: bool) -> Self:
+    def copy_for_hooks(self, *, only_reads: bool) -> Self:
         """Return a copy of this factory for a scenario's schema hooks and checks. They may process whole tables, so the
         copy has a timeout of days.
 

@@ -33,7 +33,7 @@ class _ScanRange(NamedTuple):
     def is_empty(self) -> bool:
         return self.end is not None and self.start >= self.end
 
-    def keys_of(self, keys: SortedKeys) -> Iterator[bytes]:
+    def keys_in_range(self, keys: SortedKeys) -> Iterator[bytes]:
         if self.is_empty:
             return iter(())
         if self.reverse:
@@ -60,7 +60,7 @@ class _OverwrittenRanges:
         first, last = bisect_left(self._edges, start), bisect_right(self._edges, end)
         self._edges[first:last] = [edge for edge, index in ((start, first), (end, last)) if index % 2 == 0]
 
-    def skip_beginning(self, keys: _ScanRange) -> _ScanRange:
+    def skip_overwritten_start(self, keys: _ScanRange) -> _ScanRange:
         """Return the scan range without any leading part that is fully overwritten or deleted."""
         if not keys.reverse:
             if (index := bisect_right(self._edges, keys.start)) % 2:
@@ -73,8 +73,8 @@ class _OverwrittenRanges:
 class _SortedWrites(NamedTuple):
     """A transaction's written keys and deleted keys, as two sorted sets."""
 
-    present: SortedKeys
-    deleted: SortedKeys
+    written_keys: SortedKeys
+    deleted_keys: SortedKeys
 
 
 class WriteOverlay:
@@ -101,7 +101,7 @@ class WriteOverlay:
 
     async def scan(
         self,
-        stored: Callable[..., Awaitable[Pairs]],
+        scan_snapshot: Callable[..., Awaitable[Pairs]],
         start: bytes,
         end: bytes,
         count: int,
@@ -109,26 +109,28 @@ class WriteOverlay:
         reverse: bool,
         keys_only: bool,
     ) -> Pairs:
-        """Scan the snapshot with the function ``stored``, and merge in the transaction's writes. The other arguments
+        """Scan the snapshot with the function ``scan_snapshot``, and merge in the transaction's writes. The other arguments
         are those of ``KeyValueCalls.scan``."""
         if not self.values:
-            return await stored(start, end, count, reverse=reverse, keys_only=keys_only)
+            return await scan_snapshot(start, end, count, reverse=reverse, keys_only=keys_only)
         present, deleted = self._present_and_deleted_keys()
         found: Pairs = []
         rest, max_extra = _ScanRange(start, end or None, reverse), _MAX_EXTRA_SCAN_PAIRS
         while len(found) < count:
-            requested, wanted = self._overwritten.skip_beginning(rest), count - len(found)
-            limit = wanted + len(list(islice(requested.keys_of(deleted), max_extra)))
+            requested, wanted = self._overwritten.skip_overwritten_start(rest), count - len(found)
+            limit = wanted + len(list(islice(requested.keys_in_range(deleted), max_extra)))
             page: Pairs = []
             if not requested.is_empty:
-                page = await stored(requested.start, requested.end or b"", limit, reverse=reverse, keys_only=keys_only)
+                page = await scan_snapshot(
+                    requested.start, requested.end or b"", limit, reverse=reverse, keys_only=keys_only
+                )
                 self._record_overwritten(requested, page)
             is_last = len(page) < limit
             passed = rest
             if not is_last:
                 last_key, _ = page[-1]
                 passed, rest = rest.split_after(last_key)
-            own = ((key, b"" if keys_only else self.values[key] or b"") for key in passed.keys_of(present))
+            own = ((key, b"" if keys_only else self.values[key] or b"") for key in passed.keys_in_range(present))
             others = (pair for pair in page if pair[0] not in self.values)
             found += islice(merge(own, others, reverse=reverse), min(wanted, len(page) + len(self.values)))
             if is_last:
@@ -139,7 +141,9 @@ class WriteOverlay:
     def tighten_scan_end(self, start: bytes, end: bytes, count: int) -> bytes:
         """Return an earlier end key for a forward scan, if the transaction's own writes already supply ``count`` pairs
         before it. This speeds up client libraries that visit every buffered write in the range."""
-        keys = _ScanRange(start, end or None, reverse=False).keys_of(self._present_and_deleted_keys().present)
+        keys = _ScanRange(start, end or None, reverse=False).keys_in_range(
+            self._present_and_deleted_keys().written_keys
+        )
         return next(islice(keys, min(count, len(self.values)), None), end)
 
     def _present_and_deleted_keys(self) -> _SortedWrites:

@@ -1,7 +1,7 @@
 """The interface between jobs and a database: its driver, address, safety checks and monitoring.
 
 The base class ``Database`` represents a server that the user runs. A database whose clusters ycsbpy can discover, start
-or observe has a subclass, named by ``database_class`` in the driver's capabilities.
+or observe has a subclass, named by ``database_class_path`` in the driver's capabilities.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ def make_database(name: str, config: Config, driver: DriverBase | None = None) -
         choice = DriverChoice(driver.name, type(driver))
     else:
         raise DriverError(f"{type(driver).__name__} is neither a Driver nor a SyncDriver")
-    kind = capabilities_of(choice.driver_class if driver is None else driver).database_class
+    kind = capabilities_of(choice.driver_class if driver is None else driver).database_class_path
     made: Database = (pkgutil.resolve_name(kind) if kind else Database)(choice, config, driver)
     return made
 

@@ -105,7 +105,7 @@ def job_intent(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
         table=job.workload.table,
         operations=operations,
         loads_records=loads,
-        writes=loads or job.may_write,
+        writes_data=loads or job.may_write,
         drops_table=job.drops_table,
         max_record_bytes=settings.largest_record if settings else 0,
         warn=warn,

@@ -50,7 +50,7 @@ async def with_metrics_endpoint(observer: Observer, job: Job, notify: Notify) ->
 
 def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
     """Return the job with server monitoring around each measured phase. Only the first shard monitors the servers."""
-    new_watcher = database.capabilities.watcher
+    new_watcher = database.capabilities.create_server_watcher
     if new_watcher is None or job.settings.shard.index:
         return job
 

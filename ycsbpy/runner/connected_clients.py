@@ -107,7 +107,7 @@ async def _connect_engine(
     plan, workload, ahead = clients.plan, clients.workload, None
     if statements := workload._ycsbpy_single_statements(clients.driver, plan.phase):  # noqa: SLF001  ours
         await clients.stop.unless_requested(workload._ycsbpy_before_phase(clients.driver, plan.phase))  # noqa: SLF001
-        adapter = clients.adapter = adapter.for_statements(statements)
+        adapter = clients.adapter = adapter.create_statement_adapter(statements)
     if workload.native_source is None:
         from ycsbpy.runner.look_ahead import LookAhead
 

@@ -84,7 +84,7 @@ class LookAhead:
         self._generate: Callable[[Phase, int], Any] = self._generate_once
         is_trace = workload.key_order is not None  # a trace is read only once, and its keys are given
         if statements is not None:
-            self._generate = statements.generate
+            self._generate = statements.generate_sql_call
         elif plan.seconds is not None and plan.engine != "native" and not is_trace:
             self._generate = self._generate_until_first_insert
         self._order_dependent_inserts: list[Any] = []

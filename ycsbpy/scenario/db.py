@@ -82,7 +82,7 @@ class TableHandle:
         pessimistic = self.pessimistic if requested is True else requested == "pessimistic"
         if self.has_sessions:
             isolation = "" if requested is True else requested
-            self.access.check_transaction(isolation)
+            self.access.check_isolation_supported(isolation)
             mode: dict[str, object] = {"pessimistic": pessimistic, "isolation": isolation}
             if self.access.continues_after_errors and self.expected - {ROLLBACK}:
                 mode["is_expected"] = partial(match_expected_error, expected=self.expected)

@@ -38,7 +38,7 @@ def unmeasured_db(
         access = _ReadOnlyAccess(table.access) if only_reads else table.access
         yield db_type(replace(table, access=access), access)
         return
-    sessions = table.access.unmeasured(only_reads=only_reads)
+    sessions = table.access.copy_for_hooks(only_reads=only_reads)
     session = sessions.session()
     try:
         yield db_type(replace(table, access=sessions, seconds=sessions.seconds), session)

@@ -249,7 +249,7 @@ class ScenarioLoad(ScenarioWorkload):
         """Read the log of already committed batches, and choose the order in which to send the batches."""
         self._can_roll_back = not await scenario_tables.why_not_durable(self.tables)
         if not self.config.boolean("ignoremanifest"):
-            self._log = await scenario_tables.load_log(self.table)
+            self._log = await scenario_tables.read_load_log(self.table)
         has_key_ranges = self.scenario._traits.key_ranges is not None  # noqa: SLF001  hidden from users
         if has_key_ranges and scenario_tables.stores_in_key_order and self._log is not None and self._can_roll_back:
             keeps_shards = (

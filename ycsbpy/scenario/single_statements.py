@@ -52,8 +52,8 @@ def make_single_statement_operation(
         return None
     return SingleStatementOperation(
         name=step.name,
-        kind=kind,
-        generate=_StatementCapturingDb(function, source).generate_statement,
+        operation_type_id=kind,
+        generate_sql_call=_StatementCapturingDb(function, source).generate_statement,
         source_location=empty.locations.pop(),
         events_if_no_rows=empty.events,
         failure_if_no_rows=failure,

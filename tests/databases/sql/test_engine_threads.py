@@ -22,7 +22,7 @@ def threads(monkeypatch):
         monkeypatch.setattr(shared_limits, "usable_cores", lambda: usable or cores)
         name = next(iter(properties)).partition(".")[0]
         driver = driver_class(name).from_config(make_config(properties, extra=driver_properties(name)))
-        adapter = capabilities_of(driver).native(driver)
+        adapter = capabilities_of(driver).create_engine_adapter(driver)
         token = shared_limits.WORKERS_ON_HOST.set(workers)
         try:
             return adapter.default_thread_count(clients, is_closed_loop_run=is_closed_loop_run)

@@ -261,7 +261,7 @@ class Pool(ConnectionSource[C]):
         request rate, the outage might otherwise go unnoticed.
         """
         log, lost_server = connection_log(), self.connector.lost_server_label(connection)
-        log.record_loss(lost_server)
+        log.record_lost_connection(lost_server)
         self._unreplaced_losses.append(lost_server)
         server = self.connector.server_label_of(connection)
         if self._connections and all(
@@ -325,7 +325,7 @@ class SharedConnection(ConnectionSource[C]):
             self._current = None
             self.connector.abort(connection)
             if is_lost:
-                connection_log().record_loss(self.connector.server_label)
+                connection_log().record_lost_connection(self.connector.server_label)
 
     def close_after_failover(self, connection: C) -> None:
         if connection is self._current:

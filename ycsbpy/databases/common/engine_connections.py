@@ -195,7 +195,7 @@ class EngineConnections(NativeEngine):
             slot = self._slots[slot_id]
             slot.is_open = False
             if not slot.is_being_replaced:
-                self._log.record_loss(slot.server_label)
+                self._log.record_lost_connection(slot.server_label)
             self._server.on_connection_lost(slot.pool_id)
             self._schedule_reconnect(slot)
 

@@ -42,7 +42,7 @@ async def check_job_allowed(send: SendRequest, intent: JobIntent) -> None:
     """Raise ``UsageError`` if the job would write to a TiKV cluster's PD, or the user lacks a permission."""
     config, table = intent.config, intent.table
     key = record_key(table, config.text("keyprefix").encode(errors="surrogateescape") + b"0")
-    if intent.writes:
+    if intent.writes_data:
         await check_not_pd(send, force=config.boolean("force"))
         await check_writable(send, table, key)
     if await send_if_allowed(send, RangeRequest(key=key, keys_only=True)) is None:

@@ -59,8 +59,8 @@ class EtcdDriver(Driver):
         address=lambda driver: ",".join(member.address for member in driver.members.connectors),
         check_job=lambda driver, intent: driver.suggest_blind_updates(intent),
         check_server=lambda driver, intent: check_job_allowed(driver.request, intent),
-        watcher=lambda driver: MemberWatcher(driver.members, driver.request),
-        native=lambda driver: EtcdAdapter(driver.members, driver.config),
+        create_server_watcher=lambda driver: MemberWatcher(driver.members, driver.request),
+        create_engine_adapter=lambda driver: EtcdAdapter(driver.members, driver.config),
     )
     properties = PROPERTIES
 

@@ -15,7 +15,12 @@ from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
 from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, split_into_transactions
 from ycsbpy.databases.etcd.members import Channel
 from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommit, unsupported_call_error
-from ycsbpy.drivers.buffered_transaction import BufferedTransaction, checked_keys, checked_pairs, write_conflict
+from ycsbpy.drivers.buffered_transaction import (
+    BufferedTransaction,
+    validate_and_sort_keys,
+    validate_and_sort_pairs,
+    write_conflict_error,
+)
 from ycsbpy.drivers.leader_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.ops import Outcome, Result
@@ -160,7 +165,7 @@ class EtcdAccess(AutoCommit):
         return (await self.get_many([key])).get(key)
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
-        return (await self._table.read(checked_keys(keys), 0, may_be_stale=self._may_be_stale)).values
+        return (await self._table.read(validate_and_sort_keys(keys), 0, may_be_stale=self._may_be_stale)).values
 
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
@@ -171,12 +176,12 @@ class EtcdAccess(AutoCommit):
         return list(found.values.items())
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
-        values = checked_pairs(pairs)
+        values = validate_and_sort_pairs(pairs)
         lease = await self._lease_id_for(ttl)
         await self._write([self._table.build_put_or_delete(key, value, lease) for key, value in values.items()])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        await self._write([self._table.build_put_or_delete(key, None) for key in checked_keys(keys)])
+        await self._write([self._table.build_put_or_delete(key, None) for key in validate_and_sort_keys(keys)])
 
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
@@ -184,7 +189,7 @@ class EtcdAccess(AutoCommit):
         if not self._atomic:
             raise unsupported_call_error("atomic")
         table = self._table
-        checked_pairs({key: value})
+        validate_and_sort_pairs({key: value})
         condition = table.build_revision_condition(key, 0)
         if expected is not None:
             condition = Compare(key=table.prefix + key, target=Compare.VALUE, value=expected)
@@ -274,4 +279,4 @@ class _Transaction(BufferedTransaction):
             success=[self._table.build_put_or_delete(key, value) for key, value in self._writes.items()],
         )
         if not (await self._table.call(LOST_WRITE_OUTCOME if self._writes else LOST_READ_OUTCOME, request)).succeeded:
-            raise write_conflict()
+            raise write_conflict_error()

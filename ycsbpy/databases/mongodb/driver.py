@@ -76,8 +76,8 @@ class MongoDriver(Driver):
         check_job=lambda driver, intent: driver.check_job(intent),
         check_server=lambda driver, intent: driver.check_server(intent),
         wait_for_cancellations=lambda driver: driver.connector.cancellations.wait_for_cancellations(),
-        watcher=lambda driver: ServerWatcher(driver.read_stats, driver.ping),
-        native=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
+        create_server_watcher=lambda driver: ServerWatcher(driver.read_stats, driver.ping),
+        create_engine_adapter=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
         scenario_apis=frozenset({"command"}),
         scenario_tables=lambda driver: MongoTables(
             driver.catalog(), driver.databases.database_of(driver.config.text("table"))
@@ -141,7 +141,7 @@ class MongoDriver(Driver):
             checks.check_privileges(intent, database, privileges, self.databases.unused_database_warning())
         else:
             await self._catalog.check_access(table)
-        if intent.writes:
+        if intent.writes_data:
             await self._check_writes_possible(intent, database)
         if intent.drops_table:
             self._catalog.keep_layout_on_drop(table)

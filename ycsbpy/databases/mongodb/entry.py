@@ -25,7 +25,9 @@ MONGODB = ServerEntry(
     driver="ycsbpy.databases.mongodb.driver:MongoDriver",
     libraries=("pymongo",),
     pip_requirements=("pymongo>=4.13", "scramp>=1.4.5"),
-    url=UrlSyntax(schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", read=_properties_from_url),
+    url=UrlSyntax(
+        schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", parse_url=_properties_from_url
+    ),
     names_in_other_tools=("mongo", "mongodb-async", "documentdb", "ferretdb"),
     unsupported_property_hints={
         "writeconcern": "write it into the URL, as in mongodb://HOST/DATABASE?w=majority",

@@ -101,7 +101,7 @@ class MongoSessions(SessionFactory):
         other.statements = StatementTally()
         return other
 
-    def unmeasured(self, *, only_reads: bool) -> Self:
+    def copy_for_hooks(self, *, only_reads: bool) -> Self:
         other = self.for_operation_kind(0)
         other.calls, other.seconds = self.shared.unmeasured_calls, self.shared.unmeasured_calls.timeout_s
         other.database, other.only_reads = self._table_database.primary_handle, only_reads
@@ -113,7 +113,7 @@ class MongoSessions(SessionFactory):
         pool = self.shared.pool
         pool.size = max(pool.size, 2 * clients)  # an operation may use a transaction beside its own commands
 
-    def check_transaction(self, isolation: str) -> None:
+    def check_isolation_supported(self, isolation: str) -> None:
         check_isolation(isolation)
         servers = self.database.client.topology_description.server_descriptions().values()
         if any(server.server_type_name == "Standalone" for server in servers):
@@ -208,7 +208,11 @@ class _MongoSession(Session):
         If the server rejects the command, ``work`` must return the ``StatementError`` rather than raise it, so that the
         session stays in use. This method then raises the error.
         """
-        counts, began_ns, has_failed = self._sessions.statements.counts_of(command.text), monotonic_ns(), True
+        counts, began_ns, has_failed = (
+            self._sessions.statements.counter_for_statement(command.text),
+            monotonic_ns(),
+            True,
+        )
         try:
             response = await self._sessions.calls.run(self._connections, if_lost, work, command, counts)
             if isinstance(response, Result):

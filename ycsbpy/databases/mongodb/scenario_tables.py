@@ -43,7 +43,7 @@ class MongoTables(ScenarioTableManager):
     def __init__(self, catalog: MongoCatalog, table_database: TableDatabase) -> None:
         self._catalog, self._database = catalog, table_database.primary_handle
 
-    async def identities(self, names: Sequence[str]) -> dict[str, str]:
+    async def fetch_table_identities(self, names: Sequence[str]) -> dict[str, str]:
         """Return the UUID of each existing collection.
 
         A view has no UUID, so a hash of its definition is used. A time series uses the UUID of its buckets.
@@ -58,7 +58,7 @@ class MongoTables(ScenarioTableManager):
             if name in listed
         }
 
-    async def verified_tables(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def tables_with_same_identity(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the collections that the scenario is known to have created: their current identity (UUID) matches the
         one in the metadata.
 
@@ -86,11 +86,11 @@ class MongoTables(ScenarioTableManager):
         The UUIDs are stored to prove later that the scenario created these collections. MongoDB's implicit creation at
         the first insert would come too late for that.
         """
-        present = await self.identities(names)
+        present = await self.fetch_table_identities(names)
         for name in names:
             if name not in present:
                 await self._catalog.run_in_session(partial(self._database.command, {"create": name}))
-        return await self.identities(names)
+        return await self.fetch_table_identities(names)
 
     async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
         entries = await self._catalog.run_in_session(
@@ -117,7 +117,7 @@ class MongoTables(ScenarioTableManager):
         for name in names:
             await self._catalog.run_in_session(self._collection(name).drop, UNMEASURED_S)
 
-    async def drop_statement(self, names: Sequence[str]) -> str:
+    async def manual_drop_statement(self, names: Sequence[str]) -> str:
         database = f"db.getSiblingDB({json.dumps(self._database.name)})"
         return "; ".join(f"{database}.getCollection({json.dumps(name)}).drop()" for name in names)
 

@@ -530,7 +530,7 @@ class MysqlAdapter(SqlAdapter):
 class MysqlDriver(SqlDriver):
     _ycsbpy_capabilities = replace(
         SqlDriver._ycsbpy_capabilities,
-        native=MysqlAdapter,
+        create_engine_adapter=MysqlAdapter,
         skips_noop_updates=True,
         may_be_tidb=True,
         check_server=lambda driver, intent: driver.check_server(intent),

@@ -39,8 +39,8 @@ MYSQL = ServerEntry(
     url=UrlSyntax(
         schemes=("mysql", "tidb"),
         example="mysql://USER@HOST/DATABASE",
-        read=_read_mysql_url,
-        defaults={"tidb": {"port": "4000"}},  # the bare name tidb has 3306, as in go-ycsb
+        parse_url=_read_mysql_url,
+        defaults_by_scheme={"tidb": {"port": "4000"}},  # the bare name tidb has 3306, as in go-ycsb
     ),
     names_in_other_tools=("jdbc", "sql", "percona", "vitess"),
 )

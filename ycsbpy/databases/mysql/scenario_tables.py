@@ -21,10 +21,10 @@ class MysqlTables(SqlTables):
     stores_in_key_order = True
     _schema_objects_class = MysqlObjects
 
-    async def drop_statement(self, names: Sequence[str]) -> str:
+    async def manual_drop_statement(self, names: Sequence[str]) -> str:
         """Return SQL with which the user can drop the tables manually. The SQL disables foreign key checks, because
         MariaDB would otherwise refuse to drop a parent table that is listed before its child."""
-        statement = await super().drop_statement(names)
+        statement = await super().manual_drop_statement(names)
         if len(names) == 1:
             return statement
         return f"SET foreign_key_checks = 0; {statement}; SET foreign_key_checks = 1"

@@ -419,7 +419,7 @@ class PostgresAdapter(SqlAdapter):
 
 
 class PostgresDriver(SqlDriver):
-    _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, native=PostgresAdapter)
+    _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, create_engine_adapter=PostgresAdapter)
     name: ClassVar[str] = "pg"
     scenario_tables_class = "ycsbpy.databases.postgres.scenario_tables:PostgresTables"
     properties: ClassVar[Sequence[Property]] = PROPERTIES

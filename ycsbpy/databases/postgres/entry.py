@@ -37,7 +37,7 @@ POSTGRESQL = ServerEntry(
     libraries=("asyncpg",),
     pip_requirements=("asyncpg>=0.32", "scramp>=1.4.5", "asn1crypto>=1.5.1"),
     url=UrlSyntax(
-        schemes=("postgres", "postgresql"), example="postgres://USER@HOST/DATABASE", read=_read_postgresql_url
+        schemes=("postgres", "postgresql"), example="postgres://USER@HOST/DATABASE", parse_url=_read_postgresql_url
     ),
     names_in_other_tools=(
         "jdbc",

@@ -54,5 +54,5 @@ class PostgresTables(SqlTables):
     async def shadowed_table_names(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
         sql = f"SELECT name, to_regclass(name)::oid::text FROM {NAME_LIST_SQL}"
         theirs = {row[0]: row[1] for row in await query_as_client(clients, sql, self._names_as_json(names))}
-        ours = await self.identities(names)
+        ours = await self.fetch_table_identities(names)
         return [name for name in names if theirs[self._objects.quoted_name(name)] not in (None, ours.get(name))]

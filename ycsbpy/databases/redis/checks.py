@@ -47,7 +47,7 @@ async def check_job_allowed(router: Router, intent: JobIntent, info: Mapping[str
     config = intent.config
     if not intent.is_scenario:  # a scenario's commands and keys are unknown
         await _check_record_operations(router, intent)
-    if intent.writes and (master := master_address_of_replica(info)):
+    if intent.writes_data and (master := master_address_of_replica(info)):
         intent.warn(
             f"{router.masters()[0].connector.server_label} is a replica of {master}: "
             "what it accepts reaches no other server, "
@@ -146,7 +146,7 @@ async def _check_value_size(router: Router, intent: JobIntent) -> None:
     size = -(-record // count)
     if config.text("redis.datatype") == "string":
         size = record * 4 // 3 + count * (len(f"{config.text('fieldnameprefix')}{count}") + _JSON_FIELD_OVERHEAD_BYTES)
-    if not intent.writes or size < _MIN_BULK_LIMIT_BYTES:
+    if not intent.writes_data or size < _MIN_BULK_LIMIT_BYTES:
         return
     master = router.masters()[0]
     for setting, default in (("proto-max-bulk-len", 2**29), ("client-query-buffer-limit", 2**30)):

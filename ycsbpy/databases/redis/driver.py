@@ -218,8 +218,8 @@ class RedisDriver(Driver):
         scenario_apis=frozenset({"command"}),
         check_command=lambda _, arguments: check_command_or_pipeline(arguments),
         scenario_tables=lambda driver: RedisPrefixTables(driver.catalog()),
-        watcher=_watcher,
-        native=_engine_adapter,
+        create_server_watcher=_watcher,
+        create_engine_adapter=_engine_adapter,
     )
 
 

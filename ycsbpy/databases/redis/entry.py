@@ -26,7 +26,7 @@ REDIS = ServerEntry(
     driver="ycsbpy.databases.redis.driver:RedisDriver",
     libraries=("hiredis",),
     pip_requirements=("hiredis>=3.0",),
-    url=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", read=_properties_from_url),
+    url=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", parse_url=_properties_from_url),
     names_in_other_tools=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
     unsupported_property_hints={
         "host": "write redis.addr=HOST:PORT",

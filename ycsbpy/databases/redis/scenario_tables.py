@@ -37,7 +37,7 @@ class RedisPrefixTables(ScenarioTableManager):
     def __init__(self, catalog: RedisCatalog) -> None:
         self._catalog = catalog
 
-    async def identities(self, names: Sequence[str]) -> dict[str, str]:
+    async def fetch_table_identities(self, names: Sequence[str]) -> dict[str, str]:
         return {name: "" for name in names if not await self.are_empty([name])}
 
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
@@ -66,7 +66,7 @@ class RedisPrefixTables(ScenarioTableManager):
                     notified_s = monotonic()
                     notify(f"deleted {format_count(deleted, 'key')} so far, now with the prefix {printable(name)} …")
 
-    async def drop_statement(self, names: Sequence[str]) -> str:
+    async def manual_drop_statement(self, names: Sequence[str]) -> str:
         patterns = (json.dumps(re.sub(r"([][*?\\])", r"\\\1", name) + "*", ensure_ascii=False) for name in names)
         return f'(on each master) EVAL "{_UNLINK_ALL_SCRIPT}" 0 {" ".join(patterns)}'
 

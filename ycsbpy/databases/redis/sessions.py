@@ -122,7 +122,7 @@ class RedisSessions(SessionFactory):
             self, self.connection_sets[next(self._round_robin) % len(self.connection_sets)], is_exclusive=False
         )
 
-    def check_transaction(self, isolation: str) -> None:
+    def check_isolation_supported(self, isolation: str) -> None:
         raise NotSupportedError(NO_TRANSACTIONS_MESSAGE)
 
     def for_operation_kind(self, kind: int) -> Self:
@@ -130,7 +130,7 @@ class RedisSessions(SessionFactory):
         other.statements, other.command_cache, other.multi_exec_cache = StatementTally(), {}, {}
         return other
 
-    def unmeasured(self, *, only_reads: bool) -> Self:
+    def copy_for_hooks(self, *, only_reads: bool) -> Self:
         other = self.for_operation_kind(0)
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
         other.connection_sets, other.idle_connection_sets = [self._unmeasured_connections], []
@@ -161,7 +161,9 @@ class RedisSessions(SessionFactory):
             advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to be read-only"
             raise UsageError(f"{READ_ONLY_HOOK_MESSAGE}; {advice}")
         reads_key = info.only_reads and info.key_index > 0 and not info.is_script
-        command = _CommandType(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
+        command = _CommandType(
+            info, self.statements.counter_for_statement(info.name), int(not info.only_reads), reads_key
+        )
         if info.name in ("MULTI", "EXEC"):
             self.multi_exec_cache[args[0]] = command
         elif self.rename_check is not None:

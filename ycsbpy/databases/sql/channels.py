@@ -201,7 +201,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
         advice = "use fewer distinct statements: fewer tables, and $1 and $2 in place of any values"
         if self._dialect.max_prepared_statements is not None:
             advice = f"raise its max_prepared_stmt_count if the clients together need more, or {advice}"
-        connection_log().record_evictions(server, count, advice)
+        connection_log().record_statement_evictions(server, count, advice)
 
     def lost(self, error: str, detail: str, is_reversible: bool, /) -> StatementError:
         """Build the exception for a statement whose connection was lost or closed."""

@@ -77,7 +77,7 @@ class SqlDriver(Driver):
         scenario_apis=frozenset({"keys", "sql"}),
         scenario_tables=lambda driver: driver.scenario_tables(driver.catalog()),
         wait_for_cancellations=lambda driver: driver.dialect.cancellations.wait_for_cancellations(),
-        watcher=lambda driver: ServerWatcher(driver.read_stats_with_layout, driver.ping),
+        create_server_watcher=lambda driver: ServerWatcher(driver.read_stats_with_layout, driver.ping),
     )
 
     scenario_tables_class: ClassVar[str]

@@ -90,8 +90,8 @@ class SqlJobChecks:
         if is_new:
             await self._check_new_table(layout, operations)
             return
-        if operations or self.intent.writes:
-            self.catalog.check_columns(self.intent.table, writes=self.intent.writes)
+        if operations or self.intent.writes_data:
+            self.catalog.check_columns(self.intent.table, writes=self.intent.writes_data)
         await self._check_privileges(operations)
         if "INSERT" in operations:
             await self._check_inserts(layout)
@@ -124,7 +124,7 @@ class SqlJobChecks:
         if operations - {"INSERT"} and not (self.intent.loads_records or self.intent.verifies_data or has_no_records):
             advice = no_schema or "load it first, or name another with --table"
             raise RunError(f"no such table: {table}; {advice}")
-        if not self.intent.writes:
+        if not self.intent.writes_data:
             return
         self._check_table_width()
         if not await self.catalog.may_create_table(self.intent.table):

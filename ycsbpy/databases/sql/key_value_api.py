@@ -18,7 +18,12 @@ from typing import TYPE_CHECKING, TypeVar, cast
 
 from ycsbpy.databases.sql.key_value_table import fits_one_statement
 from ycsbpy.drivers.access import AccessError, AutoCommit, unsupported_call_error
-from ycsbpy.drivers.buffered_transaction import BufferedTransaction, checked_keys, checked_pairs, write_conflict
+from ycsbpy.drivers.buffered_transaction import (
+    BufferedTransaction,
+    validate_and_sort_keys,
+    validate_and_sort_pairs,
+    write_conflict_error,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
@@ -45,11 +50,11 @@ class SqlKeyValueApi(AutoCommit):
         return _OptimisticTransaction(self._session, self._table, pessimistic=False)
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        checked_keys([key])
+        validate_and_sort_keys([key])
         return await self._retry_on_conflict(lambda: self._table.get_value(self._session, key))
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
-        wanted = checked_keys(keys)
+        wanted = validate_and_sort_keys(keys)
         if not fits_one_statement(dict.fromkeys(wanted)):
             return await super().get_many(wanted)
         return dict(_to_key_value_pairs(await self._retry_on_conflict(lambda: self._table.read(self._session, wanted))))
@@ -64,14 +69,14 @@ class SqlKeyValueApi(AutoCommit):
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         _reject_ttl(ttl)
-        values = checked_pairs(pairs)
+        values = validate_and_sort_pairs(pairs)
         if fits_one_statement(values):
             await self._retry_on_conflict(lambda: self._table.put(self._session, values))
         else:
             await super().put_many(values)
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        deleted = checked_keys(keys)
+        deleted = validate_and_sort_keys(keys)
         if fits_one_statement(dict.fromkeys(deleted)):
             await self._retry_on_conflict(lambda: self._table.delete(self._session, deleted))
         else:
@@ -83,8 +88,8 @@ class SqlKeyValueApi(AutoCommit):
         _reject_ttl(ttl)
         if not self._atomic:
             raise unsupported_call_error("atomic")
-        checked_pairs({key: value})
-        checked_pairs({key: b"" if expected is None else expected})
+        validate_and_sort_pairs({key: value})
+        validate_and_sort_pairs({key: b"" if expected is None else expected})
 
         async def swap() -> tuple[bool, bytes | None]:
             if expected is None:
@@ -93,7 +98,7 @@ class SqlKeyValueApi(AutoCommit):
                 has_written = await self._table.replace_if_equal(self._session, key, expected, value)
             before = expected if has_written else await self.get(key)
             if before == expected and not has_written:
-                raise write_conflict()
+                raise write_conflict_error()
             return has_written, before
 
         return await self._retry_on_conflict(swap)
@@ -151,9 +156,9 @@ class _OptimisticTransaction(_SnapshotTransaction):
         present = {key: self._versions[key] for key in writes if self._versions[key] is not None}
         newest = await table.read(transaction, list(present), locks=True)
         if {row.key: row.version for row in newest} != present:
-            raise write_conflict()
+            raise write_conflict_error()
         if not await table.insert(transaction, {key: writes[key] for key in writes if key not in present}):
-            raise write_conflict()
+            raise write_conflict_error()
         await table.put(transaction, {key: writes[key] for key in present if writes[key] is not None})
         await table.delete(transaction, [key for key in writes if writes[key] is None])
         await transaction.commit()

@@ -46,7 +46,7 @@ class SqlAdapter(ServerAdapter):
     async def prepare(self) -> None:
         await self._driver.release_connections()
 
-    def for_statements(self, work: SingleStatementOperation) -> ServerAdapter:
+    def create_statement_adapter(self, work: SingleStatementOperation) -> ServerAdapter:
         from ycsbpy.databases.sql.native_statements import StatementAdapter
 
         pool = self._driver.access("").pool

@@ -90,7 +90,7 @@ class StatementAdapter(ServerAdapter):
     def create_phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
-        plan["recorded_as"] = [self._operation.kind for _ in plan["recorded_as"]]
+        plan["recorded_as"] = [self._operation.operation_type_id for _ in plan["recorded_as"]]
         return super().create_phase_engine(source, table, threads, **plan)
 
     def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
@@ -161,6 +161,6 @@ def _discover_sql_texts(operation: SingleStatementOperation) -> list[str]:
     texts: dict[str, None] = {}
     number = 0
     while number <= _SAMPLES_PER_STATEMENT * len(texts):
-        texts[str(operation.generate(Phase.RUN, number)[0])] = None
+        texts[str(operation.generate_sql_call(Phase.RUN, number)[0])] = None
         number += 1
     return list(texts)

@@ -124,7 +124,7 @@ class SqlSessionFactory(SessionFactory):
         other.first_session_change = ""
         return other
 
-    def unmeasured(self, *, only_reads: bool) -> Self:
+    def copy_for_hooks(self, *, only_reads: bool) -> Self:
         other = self.for_operation_kind(0)
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
         other.takes_scripts = not only_reads
@@ -221,7 +221,7 @@ class SqlSessionFactory(SessionFactory):
             self.mergeable_inserts.clear()
         if len(self.parameter_types) >= cache_size_for(text):
             self.parameter_types.clear()
-        counts = self.statements.counts_of(report_label or text)
+        counts = self.statements.counter_for_statement(report_label or text)
         if not is_key_value:
             if not self.first_session_change and changes_session(text, syntax):
                 self.first_session_change = text
@@ -377,7 +377,7 @@ class SqlTransaction(TransactionSender, SqlSession):
         sessions, syntax = self.sessions, self.sessions.dialect.syntax
         if _SHOW_WARNINGS_SQL not in sessions.known:
             parsed = parse(_SHOW_WARNINGS_SQL, syntax)._replace(id=0)  # MySQL cannot prepare it
-            counts = sessions.statements.counts_of(_SHOW_WARNINGS_SQL)
+            counts = sessions.statements.counter_for_statement(_SHOW_WARNINGS_SQL)
             sessions.known[_SHOW_WARNINGS_SQL] = SqlStatement(
                 **parsed._asdict(), plain_value=syntax.plain_value, counts=counts
             )

@@ -136,14 +136,14 @@ class TikvDatabase(Database):
         if job.may_write:
             guard.check_writes_are_safe(intent.table)
         await guard.check_raw_access_is_safe(intent.table, splits=job.pre_splits)
-        if intent.writes:
+        if intent.writes_data:
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
             await guard.check_ttl_supported(intent.table, by_workload=sets_ttl)
         if intent.loads_records:
             async with watch_disks(running, guard, self.tikv):
                 yield
             return
-        if intent.writes:
+        if intent.writes_data:
             await check_free_space(guard, self.tikv)
         yield
 

@@ -105,7 +105,7 @@ class TikvDriver(Driver):
         needs_tikv=True,
         address=lambda driver: ",".join(driver.settings.pd),
         set_wait_notifier=lambda driver, say: driver.reports_waits_to(say),
-        expiring_insert=_insert_method_with_ttl,
+        get_insert_with_ttl=_insert_method_with_ttl,
     )
     reads_from_followers: ClassVar[bool] = False
     package: ClassVar[str]

@@ -76,7 +76,7 @@ class _TikvEngineAdapter(EngineAdapter):
 
 class TikvNativeDriver(TikvPythonDriver):
     name: ClassVar[str] = "native"
-    _ycsbpy_capabilities = replace(TikvPythonDriver._ycsbpy_capabilities, native=_TikvEngineAdapter)
+    _ycsbpy_capabilities = replace(TikvPythonDriver._ycsbpy_capabilities, create_engine_adapter=_TikvEngineAdapter)
     reads_from_followers: ClassVar[bool] = True
 
     _caller: Caller | None = None

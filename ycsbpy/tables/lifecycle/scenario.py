@@ -108,7 +108,7 @@ class ScenarioLifecycle(DataLifecycle):
         kind = KeyValueScenarioCatalog if has_keys else ScenarioCatalog
         table.catalog = kind(inventory, ScenarioDropper(inventory, driver, has_keys=has_keys))
         if self._scenario.loads_in_blocks:
-            table.batch_log_reader = manager.load_log
+            table.batch_log_reader = manager.read_load_log
         return table
 
     async def detect_properties(self, table: Table, config: Config) -> Config:
@@ -130,7 +130,7 @@ class ScenarioLifecycle(DataLifecycle):
             or CREATED_OBJECTS_ENTRY in table.metadata
         ):
             return
-        if all(map(str.isidentifier, table.name.split(".", 1))) and await catalog.table_manager.identities(
+        if all(map(str.isidentifier, table.name.split(".", 1))) and await catalog.table_manager.fetch_table_identities(
             [table.name]
         ):
             reason = f"names only the scenario's metadata, so {table} would not be used"

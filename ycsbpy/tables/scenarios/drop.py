@@ -159,7 +159,7 @@ class ScenarioDropper:
         created = replace(
             created, objects=(*created.objects, *views)
         )  # like an index, such a view has no data of its own
-        tables = (await self._table_manager.identities(list(created.tables))).values() if kept else ()
+        tables = (await self._table_manager.fetch_table_identities(list(created.tables))).values() if kept else ()
         kept = {
             each: reason for each, reason in kept.items() if each.identity not in tables and each not in created.objects
         }
@@ -190,7 +190,7 @@ class ScenarioDropper:
     async def _drop_still_owned(self, ownership: Ownership, notify: Callable[[str], None]) -> None:
         """Drop the objects that the scenario still owns after ``before_drop``, which may have renamed tables."""
         manager, lasting = self._table_manager, self._table_manager.stable_identity
-        present = await manager.identities(ownership.owned_tables)
+        present = await manager.fetch_table_identities(ownership.owned_tables)
         tables = [name for name in present if lasting(present[name]) == lasting(ownership.existing_tables[name])]
         objects = await manager.verified_objects(ownership.created.objects)
         if self._can_validate_drop_hook(ownership):
@@ -230,7 +230,7 @@ class ScenarioDropper:
     async def _undeclared_tables(self, ownership: Ownership) -> dict[str, str]:
         """Return the tables that a load created but the scenario no longer declares, each with its current identity
         (such as an OID)."""
-        return await self._table_manager.identities(
+        return await self._table_manager.fetch_table_identities(
             [name for name in ownership.created.tables if name not in ownership.existing_tables]
         )
 
@@ -240,7 +240,7 @@ class ScenarioDropper:
         """Describe the objects that the drop leaves in place, with reasons. An index or trigger is omitted if its table
         is itself dropped or listed."""
         unnamed = await self._undeclared_tables(ownership)
-        proven = await self._table_manager.verified_tables(ownership.created.tables, unnamed)
+        proven = await self._table_manager.tables_with_same_identity(ownership.created.tables, unnamed)
         texts = [f"{text}, which tables= does not name any more" for text in self._format_by_kind(proven, [])]
         parents = {*ownership.owned_tables, *(each.name for each in (*ownership.created.objects, *kept))}
         for reason in KeepReason:
@@ -270,7 +270,7 @@ class ScenarioDropper:
         gone = []
         with suppress(ClusterError):
             present, left = (
-                await self._table_manager.identities(ownership.owned_tables),
+                await self._table_manager.fetch_table_identities(ownership.owned_tables),
                 await self._table_manager.verified_objects(ownership.created.objects),
             )
             gone += [name for name in ownership.owned_tables if name not in present]

@@ -141,16 +141,21 @@ class ObjectInventory:
             created = infer_created_objects(manifest, self.scenario)
         elif created.hook_checksums is None:
             created, disowned = await split_legacy_objects(created, self.table_manager, self.scenario)
-        present = await self.table_manager.identities(list(dict.fromkeys([*self.table_names, *created.planned_tables])))
+        present = await self.table_manager.fetch_table_identities(
+            list(dict.fromkeys([*self.table_names, *created.planned_tables]))
+        )
         if self.scenario._tables_function is not None:  # noqa: SLF001  a load with other parameters has other names
-            others = await self.table_manager.identities(
+            others = await self.table_manager.fetch_table_identities(
                 [name for name in created.tables if name not in self.table_names]
             )
-            present |= {name: others[name] for name in await self.table_manager.verified_tables(created.tables, others)}
+            present |= {
+                name: others[name]
+                for name in await self.table_manager.tables_with_same_identity(created.tables, others)
+            }
         unnamed = {each.identity for each in created.objects}  # tables= may name them only now
         recorded = {**{name: identity for name, identity in present.items() if identity in unnamed}, **created.tables}
         missing = [name for name in self.table_names if name not in present and recorded.get(name) != ""]
-        owned_tables = await self.table_manager.verified_tables(recorded, present)
+        owned_tables = await self.table_manager.tables_with_same_identity(recorded, present)
         return Ownership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
 
     async def verify_objects(self, state: Ownership) -> tuple[CreatedObjects, KeptObjects]:
@@ -202,7 +207,7 @@ class ObjectInventory:
 
         This keeps a scenario from taking over a user's table that was renamed to one of the scenario's table names.
         """
-        present = await self.table_manager.identities(names) if unowned_table_ids else {}
+        present = await self.table_manager.fetch_table_identities(names) if unowned_table_ids else {}
         return [
             name for name in names if self.table_manager.table_id_of(present.get(name, "")) not in unowned_table_ids
         ]
@@ -219,7 +224,7 @@ class ObjectInventory:
     async def claim_new_tables(self) -> None:
         """Record the declared tables that have appeared during this run as the scenario's, so that a later drop may
         delete them."""
-        names = list(await self.table_manager.identities(sorted(self.absent_tables)))
+        names = list(await self.table_manager.fetch_table_identities(sorted(self.absent_tables)))
         if appeared := await self.table_manager.take_ownership(
             await self.without_renamed_user_tables(names, self._table_ids_before_run)
         ):
@@ -252,7 +257,7 @@ class ObjectInventory:
         else:
             way = (
                 "delete them with: "
-                f"{printable(await self.table_manager.drop_statement(list(state.existing_tables)), 1 << 20)}"
+                f"{printable(await self.table_manager.manual_drop_statement(list(state.existing_tables)), 1 << 20)}"
             )
         return UsageError(f"{await self.explain_unowned(state)}, {consequence}; if nobody needs the data, {way}")
 
@@ -266,7 +271,7 @@ class ObjectInventory:
             ).items():
                 created = CreatedObjects.parse(text, other)
                 if created is not None and len(
-                    await self.table_manager.verified_tables(created.tables, foreign)
+                    await self.table_manager.tables_with_same_identity(created.tables, foreign)
                 ) == len(foreign):
                     return printable(other)
         return ""

@@ -338,12 +338,12 @@ class _SchemaHookCall:
 
     async def _with_altered_tables(self, created_objects: CreatedObjects, names: Sequence[str]) -> CreatedObjects:
         manager, before = self._table_manager, self._ownership_before
-        self._inventory.absent_tables -= (await manager.identities(sorted(self._inventory.absent_tables))).keys() - set(
-            names
-        )
+        self._inventory.absent_tables -= (
+            await manager.fetch_table_identities(sorted(self._inventory.absent_tables))
+        ).keys() - set(names)
         owned = created_objects.tables.keys() - before.unowned_tables
-        present = await manager.identities([name for name in names if name in owned])
-        same = await manager.verified_tables(created_objects.tables, present)
+        present = await manager.fetch_table_identities([name for name in names if name in owned])
+        same = await manager.tables_with_same_identity(created_objects.tables, present)
         present |= await manager.take_ownership([name for name in present if name not in same])
         # A name that has lost its table gets its exact identity back, which a copy of that table does not match.
         return replace(
@@ -358,9 +358,11 @@ class _SchemaHookCall:
     def _updated_kept_objects(self, owned_objects: OwnedObjects) -> KeptObjects:
         reasons = {each.reference: reason for each, reason in self._kept_objects.items()}
         kept = {
-            each: reason for each, reason in self._kept_objects.items() if each not in self._permissions.replaceable
+            each: reason
+            for each, reason in self._kept_objects.items()
+            if each not in self._permissions.replaceable_objects
         }
-        kept |= {each: reasons.get(each.reference, KeepReason.DOUBTFUL) for each in owned_objects.replaceable}
+        kept |= {each: reasons.get(each.reference, KeepReason.DOUBTFUL) for each in owned_objects.replaceable_objects}
         kept |= dict.fromkeys(owned_objects.created_by_before_run, KeepReason.BEFORE_RUN)
         if self._guard.may_still_be_running:
             kept |= self._planned_objects

@@ -38,7 +38,7 @@ def losing(server, table, monkeypatch):
     async def end_with_loss(keeper, summary):
         with monkeypatch.context() as patched:
             patched.setattr(keeper.failover_watch, "_position", lambda: 210)
-            connection_log().record_loss("the server")
+            connection_log().record_lost_connection("the server")
         await asyncio.to_thread(lose, server, table, HOLE)
         monkeypatch.setattr(Checkpointer, "end", end)
         await end(keeper, summary)

@@ -60,7 +60,7 @@ def has_failed(summary):
 
 
 def lose_connection():
-    connection_log().record_loss("the server")
+    connection_log().record_lost_connection("the server")
 
 
 def fail():

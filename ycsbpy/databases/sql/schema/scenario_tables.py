@@ -49,10 +49,10 @@ class SqlTables(ScenarioTableManager):
         self._objects = self._schema_objects_class(dialect, catalog)
         self._rows = self._objects.fetch_text_rows
 
-    async def identities(self, names: Sequence[str]) -> dict[str, str]:
+    async def fetch_table_identities(self, names: Sequence[str]) -> dict[str, str]:
         return {name: table.identity for name, table in (await self._objects.fetch_tables(names)).items()}
 
-    async def verified_tables(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def tables_with_same_identity(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         return await self._objects.keys_with_same_identity(recorded, present)
 
     def stable_identity(self, identity: str) -> str:
@@ -69,7 +69,7 @@ class SqlTables(ScenarioTableManager):
 
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
         await self._objects.add_ownership_markers((await self._objects.fetch_tables(names)).values())
-        return await self.identities(names)
+        return await self.fetch_table_identities(names)
 
     def create_schema_guard(self, permissions: HookPermissions) -> SchemaGuard:
         return ScriptGuard(permissions, self._objects)
@@ -147,7 +147,7 @@ class SqlTables(ScenarioTableManager):
             )
         await self._objects.drop(to_drop, all_or_nothing=all_or_nothing)
 
-    async def drop_statement(self, names: Sequence[str]) -> str:
+    async def manual_drop_statement(self, names: Sequence[str]) -> str:
         return "; ".join(map(build_drop_sql, group_for_drop((await self._objects.fetch_tables(names)).values())))
 
     async def analyze(self, names: Sequence[str], clients: int, notify: Callable[[str], None]) -> None:
@@ -167,7 +167,7 @@ class SqlTables(ScenarioTableManager):
         await self._catalog.run_long_statement(f"DROP TABLE IF EXISTS {name}")
         await self._catalog.refresh_layout(table)
 
-    async def load_log(self, table: str) -> LoadLog:
+    async def read_load_log(self, table: str) -> LoadLog:
         return await (await BatchLog.for_table(self._dialect, self._catalog, table)).read()
 
     async def idempotency_predicate(self) -> Callable[[Any], bool]:

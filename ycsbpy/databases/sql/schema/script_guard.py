@@ -20,7 +20,7 @@ from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, DESTRU
 from ycsbpy.databases.sql.schema.source_analysis import parse_source_strings
 from ycsbpy.databases.sql.statements.scripts import tokens_of
 from ycsbpy.drivers.scenario_tables import (
-    RUNTIME_PLACEHOLDER,
+    COMPUTED_TEXT_PLACEHOLDER,
     OwnedObjects,
     SchemaGuard,
     SchemaHook,
@@ -129,7 +129,7 @@ class ScriptGuard(SchemaGuard):
         writes = [reference for each in statements for reference in self._written_tables(each)]
         if only_removals:
             writes = [each for each in writes if each.action.action_kind in DESTRUCTIVE_ACTIONS]
-        if any(each.action.name == RUNTIME_PLACEHOLDER for each in writes):
+        if any(each.action.name == COMPUTED_TEXT_PLACEHOLDER for each in writes):
             writes += [
                 ObjectReference(ObjectAction(ActionKind.WRITES, "table", text), self._session_state.search_path)
                 for text in texts
@@ -144,7 +144,7 @@ class ScriptGuard(SchemaGuard):
         self._owned_before = [*await objects.verified_objects(permissions.owned_objects), *tables.values()]
         self._ownership_tracker = OwnershipTracker(objects, self._session_state.database, permissions.unowned_table_ids)
         self._ownership_tracker.assign_owner(
-            await objects.verified_objects(permissions.replaceable), Owner.USER_REPLACEABLE
+            await objects.verified_objects(permissions.replaceable_objects), Owner.USER_REPLACEABLE
         )
         self._ownership_tracker.assign_owner(self._owned_before, Owner.SCENARIO)
 

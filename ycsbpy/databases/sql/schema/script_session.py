@@ -107,7 +107,7 @@ class ScriptSession(SqlSession):
             order=(),
             returns_changed=False,
             plain_value=self.sessions.dialect.syntax.plain_value,
-            counts=self.sessions.statements.counts_of("a script"),
+            counts=self.sessions.statements.counter_for_statement("a script"),
         )
         try:
             return await _send_and_record_outcome(

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.sql.schema.actions import ActionKind, object_family
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
-from ycsbpy.drivers.scenario_tables import RUNTIME_PLACEHOLDER, DefinedObjects
+from ycsbpy.drivers.scenario_tables import COMPUTED_TEXT_PLACEHOLDER, DefinedObjects
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionSta
     """Parse the string literals of a scenario's source code as SQL, to find the objects that they affect. A string that
     is not SQL affects none."""
     for template in texts:
-        text = _FORMAT_FIELD_PATTERN.sub(RUNTIME_PLACEHOLDER, template)
+        text = _FORMAT_FIELD_PATTERN.sub(COMPUTED_TEXT_PLACEHOLDER, template)
         with suppress(UsageError):  # such as a quote without an end
             yield from map(
                 ScriptAnalyzer(syntax, state, {}).analyze, split_script(text, syntax) or [ScriptStatement(text, 1)]
@@ -53,7 +53,9 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
         return DefinedObjects()
 
     def is_named(found: DatabaseObject, action: ObjectAction) -> bool:
-        is_all_computed = RUNTIME_PLACEHOLDER in action.name and not action.name.replace(RUNTIME_PLACEHOLDER, "")
+        is_all_computed = COMPUTED_TEXT_PLACEHOLDER in action.name and not action.name.replace(
+            COMPUTED_TEXT_PLACEHOLDER, ""
+        )
         if is_all_computed and action.action_kind is not ActionKind.RENAMES_TO and found.name not in texts:
             return False
         if object_family(found.kind) != action.object_family or (
@@ -83,7 +85,10 @@ def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
     """
     created = set()
     for action, following in pairwise(actions):
-        if action.action_kind in (ActionKind.CREATES, ActionKind.RENAMES_TO) and RUNTIME_PLACEHOLDER not in action.name:
+        if (
+            action.action_kind in (ActionKind.CREATES, ActionKind.RENAMES_TO)
+            and COMPUTED_TEXT_PLACEHOLDER not in action.name
+        ):
             created.add((action.schema, action.name))
         if following.action_kind is ActionKind.RENAMES_TO and (action.schema, action.name) not in created:
             return [each for each in actions if each.action_kind is ActionKind.RENAMES_TO]
@@ -93,5 +98,5 @@ def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
 def _matches_name_template(written: str, name: str) -> bool:
     return (
         not written
-        or re.fullmatch(re.escape(written).replace(RUNTIME_PLACEHOLDER, ".*"), name, re.IGNORECASE) is not None
+        or re.fullmatch(re.escape(written).replace(COMPUTED_TEXT_PLACEHOLDER, ".*"), name, re.IGNORECASE) is not None
     )
