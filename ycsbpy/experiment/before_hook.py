@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["run_before_hook"]
 
-_STDERR = 2
+_STDERR_FD = 2
 _SHELL = "/bin/sh"
 
 
@@ -62,7 +62,7 @@ def _start_shell_command(
             [_SHELL, "-c", f'read -r _ && exec {_SHELL} -c "$0" </dev/null', line],
             env=os.environ | variables,
             stdin=subprocess.PIPE,
-            stdout=_STDERR,
+            stdout=_STDERR_FD,
             start_new_session=True,
         )
     except (OSError, ValueError) as error:

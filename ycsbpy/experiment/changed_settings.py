@@ -42,11 +42,11 @@ def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan
         return ""
     before, now = upgrade_legacy_settings(document.everything), case.config.everything()
     if document.database != case.database:
-        return _format_change("the database", document.database, case.database)
+        return _format_setting_change("the database", document.database, case.database)
     if plan.options.capacity != (document.command == "capacity"):
         return f"it was made {'without' if plan.options.capacity else 'with'} --capacity"
     if before.get("workload") != now["workload"]:
-        return _format_change("workload", before.get("workload", ""), now["workload"])
+        return _format_setting_change("workload", before.get("workload", ""), now["workload"])
     if before.get(CHECKSUM_PROPERTY) != now.get(CHECKSUM_PROPERTY):
         return "the scenario's file has changed"
     return _describe_changed_properties(document, checksum, case, plan)
@@ -54,7 +54,7 @@ def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan
 
 def _describe_changed_properties(document: Document, checksum: str, case: SweepCase, plan: SweepPlan) -> str:
     before, now = upgrade_legacy_settings(document.everything), case.config.everything()
-    names = dict.fromkeys([*case.settings, *document.config, "operationcount"])
+    names = dict.fromkeys([*case.non_default_settings, *document.config, "operationcount"])
     differing = [name for name in names if before.get(name, "") != now.get(name, "")]
     if before.get("label") == case.name and not now["label"]:
         differing = [name for name in differing if name != "label"]
@@ -66,7 +66,10 @@ def _describe_changed_properties(document: Document, checksum: str, case: SweepC
             if plan.checksum(earlier) == checksum:
                 certain = [name]
     if certain:
-        texts = [_format_change(name, before.get(name, ""), now.get(name, "")) for name in certain[:_MAX_VALUES_SHOWN]]
+        texts = [
+            _format_setting_change(name, before.get(name, ""), now.get(name, ""))
+            for name in certain[:_MAX_VALUES_SHOWN]
+        ]
         if rest := certain[_MAX_VALUES_SHOWN:]:
             texts.append(f"also {printable(', '.join(rest))}")
         return "; ".join(texts)
@@ -86,6 +89,6 @@ def _may_be_set_by_sweep(name: str, document: Document, case: SweepCase) -> bool
     return name in {*manifest.properties, *manifest.load_properties} and not is_explicit(case.config, name)
 
 
-def _format_change(name: str, before: str, now: str) -> str:
+def _format_setting_change(name: str, before: str, now: str) -> str:
     before, now = (printable(text, _MAX_VALUE_CHARS) or "unset" for text in (before, now))
     return f"{printable(name)} was {before} and is {now} now"

@@ -40,13 +40,13 @@ class SweepClusters:
         Raises ``UsageError`` if a variant would harm its cluster. Raises ``ClusterError`` if no cluster responds,
         unless ``may_be_down`` is set.
         """
-        self._has_tikv = any(not case.server for case in cases)
+        self._has_tikv = any(not case.server_identity for case in cases)
         case_by_cluster, errors = {_cluster_key(case): case for case in cases}, []
         for key, case in case_by_cluster.items():
             database = make_database(case.database, case.config)
             try:
                 await self._stack.enter_async_context(database.find_or_start(self._notify))
-                if case.server and case.can_manage_tables:  # only checks that the server responds
+                if case.server_identity and case.can_manage_tables:  # only checks that the server responds
                     await asyncio.to_thread(is_table_empty, case.database, case.config)
             except ClusterError as error:
                 if not database.has_address:
@@ -68,7 +68,7 @@ class SweepClusters:
         """Return a variant's configuration, with its cluster's address filled in."""
         database = self._databases.get(_cluster_key(case))
         config = case.config if database is None else database.with_address(case.config)
-        if case.server and self._has_tikv and config.rank("tikv.pd") > Rank.FILE:
+        if case.server_identity and self._has_tikv and config.rank("tikv.pd") > Rank.FILE:
             as_in_file = replace(config.settings["tikv.pd"], rank=Rank.FILE)  # avoids a warning: TiKV variants use it
             return replace(config, settings={**config.settings, "tikv.pd": as_in_file})
         return config
@@ -79,4 +79,4 @@ class SweepClusters:
 
 
 def _cluster_key(case: SweepCase) -> tuple[object, ...]:
-    return (*case.server, *map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf")))
+    return (*case.server_identity, *map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf")))

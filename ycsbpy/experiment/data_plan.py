@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan, SweepRun
     from ycsbpy.report.sweep.state import SweepState
 
-__all__ = ["DataPlan", "config_for_load", "without_read_only"]
+__all__ = ["DataPlan", "config_for_load", "disable_read_only_settings"]
 
 _TIKV_LOCATION_PROPERTIES = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
 _LOAD_PROPERTY_PREFIXES = ("presplit", "giveupafter", "core_workload_insertion")
@@ -53,7 +53,7 @@ class DataPlan:
         self._plan, self._reload, self._state = plan, plan.options.reload, state
         records = {case: _dataset_settings(case.config) for case in plan.cases}
         self._all_need_same_records = all(each == records[plan.cases[0]] for each in records.values())
-        self.table_key = {case: checksum(records[case], _table_location(case)) for case in plan.cases}
+        self.table_key = {case: checksum(records[case], _table_location_settings(case)) for case in plan.cases}
         """For each variant, a hash of its record settings and table location. Variants with equal hashes share a
         table."""
         self.dataset_key = {
@@ -62,7 +62,7 @@ class DataPlan:
         }
         first: dict[object, SweepCase] = {}
         self._representative_case = {
-            case: first.setdefault((self.dataset_key[case], self.table_key[case], *case.env_values), case)
+            case: first.setdefault((self.dataset_key[case], self.table_key[case], *case.before_hook_env_values), case)
             for case in records
         }
         """Maps each variant to a representative: the first variant that needs the same records on the same server."""
@@ -72,7 +72,7 @@ class DataPlan:
         """The size properties of the user's existing tables, by variant group. Servers without data are loaded to
         match."""
 
-    def inspect_servers(self, config_of: Callable[[SweepCase], Config]) -> None:
+    def find_and_check_existing_data(self, config_of: Callable[[SweepCase], Config]) -> None:
         """Look for tables that the user has already loaded on the sweep's servers.
 
         Raises ``UsageError`` if those tables would make the comparison unfair, for example because their sizes differ.
@@ -88,7 +88,7 @@ class DataPlan:
             self._existing.clear()
         for case in (case for found in self._existing.values() for case in found):
             self._check_equal_table_sizes(case)
-            self._check_servers_reload_alike(case)
+            self._check_all_or_no_servers_reload(case)
             self._check_can_load(case, self.inherit_table_properties(case, config_of(case)))
 
     def refresh_existing_data(self, case: SweepCase, config: Config) -> None:
@@ -98,14 +98,14 @@ class DataPlan:
         """
         if self._plan.options.before or self._representative_case[case] not in self._existing[self.dataset_key[case]]:
             self._find_existing_data(case, config)
-            self._check_servers_reload_alike(case)
+            self._check_all_or_no_servers_reload(case)
 
     def inherit_table_properties(self, case: SweepCase, config: Config) -> Config:
         """Return ``config`` with unset properties, such as ``recordcount``, taken from the user's existing tables.
 
         If the variant's server has no such tables, those of another compared server are used.
         """
-        values = self._existing_data(case).properties
+        values = self._existing_data(case).dataset_properties
         for name, text in (self._size_properties.get(self.dataset_key[case], {}) if values is None else values).items():
             config = config.with_value(name, text, Origin.USER_TABLES)
         return config
@@ -117,7 +117,7 @@ class DataPlan:
         Tables with fixed names are the exception, because the sweep cannot load a second copy.
         """
         found = self._existing_data(case)
-        if case.has_external_tables or (found.has_needed_records and found.has_fixed_names):
+        if case.has_external_tables or (found.has_needed_records and found.has_hardcoded_table_names):
             return True
         all_fit = found.has_needed_records and all(
             each.has_needed_records for each in self._existing[self.dataset_key[case]].values()
@@ -158,7 +158,7 @@ class DataPlan:
                 ready = {
                     key: other
                     for key, other in ready.items()
-                    if not (case.may_share_table_names(other) and other.address == case.address)
+                    if not (case.may_share_table_names(other) and other.database_address == case.database_address)
                 }
                 ready[self.table_key[case]] = case
             if case.needs_reload_after(reload):
@@ -170,8 +170,8 @@ class DataPlan:
         self._existing[self.dataset_key[case]][self._representative_case[case]] = found._replace(
             has_needed_records=found.has_needed_records and self._all_need_same_records
         )
-        if found.properties is not None:
-            self._size_properties.setdefault(self.dataset_key[case], found.properties)
+        if found.dataset_properties is not None:
+            self._size_properties.setdefault(self.dataset_key[case], found.dataset_properties)
 
     def _existing_data(self, case: SweepCase) -> ExistingData:
         return self._existing[self.dataset_key[case]].get(self._representative_case[case], ExistingData())
@@ -179,31 +179,31 @@ class DataPlan:
     def _check_equal_table_sizes(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if the user's tables on this server differ in size from those on the first server."""
         found = self._existing[self.dataset_key[case]]
-        pair = next(each for each in (*found, case) if found[each].properties is not None or each is case), case
+        pair = next(each for each in (*found, case) if found[each].dataset_properties is not None or each is case), case
         settings = [self.inherit_table_properties(each, each.config).everything() for each in pair]
-        taken = {name for each in pair for name in found[each].properties or ()}
+        taken = {name for each in pair for name in found[each].dataset_properties or ()}
         taken -= PROPERTY_TABLE.keys() - DATA_SIZE_PROPERTIES
         if isinstance(case.config, ScenarioConfig):  # for loads by earlier releases, the result has a warning instead
             taken -= case.config.legacy_table_properties().keys()
         if names := [name for name in differing_settings(settings) if name in taken]:
             sizes = [variant_name({name: values[name] for name in names}) for values in settings]
-            first, second = _distinguishing_names(*pair)
+            first, second = _name_variants_by_differences(*pair)
             remedy = "load them alike, or run ycsbpy drop on one of them"
-            if case.has_external_tables or not found[case].has_fixed_names:
+            if case.has_external_tables or not found[case].has_hardcoded_table_names:
                 remedy = f"load them alike, or set {' and '.join(names)} with -p"
             raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
 
-    def _check_servers_reload_alike(self, case: SweepCase) -> None:
+    def _check_all_or_no_servers_reload(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if only some of the compared servers would get freshly loaded tables between runs.
 
         The sweep cannot reload the user's own tables, so they would keep the changes of every run.
         """
         found = self._existing[self.dataset_key[case]]
-        kept = [server for server, data in found.items() if data.has_needed_records and data.has_fixed_names]
+        kept = [server for server, data in found.items() if data.has_needed_records and data.has_hardcoded_table_names]
         fresh = [server for server in found if server not in kept]
         group = (each for each in self.dataset_key if self.dataset_key[each] == self.dataset_key[case])
         if kept and fresh and (self._reload == "always" or any(each.may_change_row_count for each in group)):
-            first, second = _distinguishing_names(kept[0], fresh[0])
+            first, second = _name_variants_by_differences(kept[0], fresh[0])
             raise UsageError(
                 f"your tables on {first} would keep the changes of all runs, but {second} would get fresh ones; run "
                 "ycsbpy drop with this scenario on the former, or load all servers anew"
@@ -216,7 +216,7 @@ class DataPlan:
         tables which the sweep may not reload.
         """
         if self._existing_data(case).has_needed_records or case.has_external_tables:
-            if self._existing_data(case).has_fixed_names:
+            if self._existing_data(case).has_hardcoded_table_names:
                 self._check_no_needed_rows_deleted(case)
             return
         if not self._state.tables:
@@ -229,7 +229,7 @@ class DataPlan:
 
         The missing rows would make the later runs faster.
         """
-        cases = [run.case for run in self._plan.runs if run.case.address == case.address]
+        cases = [run.case for run in self._plan.runs if run.case.database_address == case.database_address]
         earlier = [each for each in cases if case.may_share_table_names(each)][:-1]
         names = [name for each in earlier for name in each.row_deleting_operations]
         if names and self._reload != "never" and not self._plan.options.before:
@@ -246,7 +246,7 @@ def _count_load_records(config: Config) -> int:
     return config.optional_integer("insertcount") or config.integer("recordcount") - config.integer("insertstart")
 
 
-def without_read_only(config: Config) -> Config:
+def disable_read_only_settings(config: Config) -> Config:
     """Turn off read-only session settings, so that the sweep can load and drop its tables."""
     for name in _MYSQL_READ_ONLY_PROPERTIES & config.settings.keys():
         config = config.with_value(name, "0", "the sweep")
@@ -260,7 +260,7 @@ def config_for_load(config: Config) -> Config:
     run_properties = (
         name for name, entry in config.properties.items() if entry.section in (Section.RUN, Section.MEASUREMENT)
     )
-    config = without_read_only(config).without(
+    config = disable_read_only_settings(config).without(
         *(name for name in run_properties if not name.startswith(_LOAD_PROPERTY_PREFIXES))
     )
     return config.with_value("threadcount", _LOAD_THREAD_COUNT, "the sweep").with_value(
@@ -268,14 +268,14 @@ def config_for_load(config: Config) -> Config:
     )
 
 
-def _distinguishing_names(*cases: SweepCase) -> list[str]:
+def _name_variants_by_differences(*cases: SweepCase) -> list[str]:
     """Name variants by the values in which they differ."""
     names = differing_settings([case.masked_values for case in cases])
     return [variant_name({name: case.masked_values[name] for name in names}) for case in cases]
 
 
-def _table_location(case: SweepCase) -> list[object]:
-    return [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.table_settings]
+def _table_location_settings(case: SweepCase) -> list[object]:
+    return [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.table_selecting_settings]
 
 
 def _dataset_settings(config: Config) -> tuple[Manifest, object, object]:

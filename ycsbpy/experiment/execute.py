@@ -87,7 +87,7 @@ class _SweepRunner:
         self._plan, self._options, self._folder = plan, plan.options, folder
         self._stop, self._notify, self._observer = stop, notify, observer
         self._clusters = SweepClusters(stack, notify)
-        self._tables = SweepTables(plan, folder, self._load, self._notify_indented)
+        self._tables = SweepTables(plan, folder, self._run_load_locally, self._notify_indented)
         self._groups_without_script_error = {_script_error_group_key(case) for case in plan.cases}
         """The groups of variants whose scenario has had no script error so far."""
         self._has_report = len(folder.remaining_runs) < len(plan.runs)
@@ -105,7 +105,7 @@ class _SweepRunner:
                 else ""
             )
             self._notify(f"[{total - len(left) + done + 1}/{total}] {run.case.name}{rest}")
-            await self._run(run)
+            await self._run_and_save_report(run)
             is_needed = any(index > done and key[case] == key[run.case] for case, index in last_use.items())
             if not is_needed and not self._stop.reason:
                 await self._drop_table(run.case)
@@ -116,14 +116,14 @@ class _SweepRunner:
     async def _check_servers_and_data(self) -> None:
         await check_scheduler(self._options.workers)
         await self._clusters.locate_and_check(self._plan.cases, may_be_down=bool(self._options.before))
-        await asyncio.to_thread(self._tables.data_plan.inspect_servers, self._clusters.config_with_address)
+        await asyncio.to_thread(self._tables.data_plan.find_and_check_existing_data, self._clusters.config_with_address)
         for line in self._tables.data_plan.describe_loads(self._folder.remaining_runs):
             self._notify(line)
         with suppress(ClusterError):  # remaining tables are listed at the end of the sweep
             await self._tables.drop_legacy_tables(self._clusters.config_with_address)
         self._folder.save()
 
-    async def _run(self, run: SweepRun) -> None:
+    async def _run_and_save_report(self, run: SweepRun) -> None:
         """Execute one run, and save its report or its failure. An interrupted run saves nothing, so it runs again
         later."""
         try:
@@ -140,9 +140,11 @@ class _SweepRunner:
                     "label": "it needs --before",
                 }
             document = replace(document, environment=environment)
-            write_with_fallback(str(self._folder.path / run.file), lambda path: write_document(document, path))
+            write_with_fallback(
+                str(self._folder.path / run.report_file_name), lambda path: write_document(document, path)
+            )
             self._has_report = True
-            self._notify_indented(_format_outcome(document))
+            self._notify_indented(_format_run_outcome(document))
 
     def _record_failure(self, run: SweepRun, error: YcsbpyError) -> None:
         exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
@@ -150,7 +152,7 @@ class _SweepRunner:
         if isinstance(error, ScriptError):
             failure = make_problem(ProblemKind.FAILED, error.problems[0].text, exit_code, cause=ProblemCause.MISTAKE)
             self._groups_without_script_error.discard(_script_error_group_key(run.case))
-        self._folder.state.failures[run.file] = failure
+        self._folder.state.failures[run.report_file_name] = failure
         self._folder.save()
         if self._groups_without_script_error or self._has_report:  # otherwise the sweep ends with this failure
             self._notify_indented(f"✗ {failure}")
@@ -161,7 +163,7 @@ class _SweepRunner:
             pd = ",".join(config.items("tikv.pd"))
             await self._stop.unless_requested(run_before_hook(options.before, run, pd, options.before_timeout))
         if not self._stop.reason and case.can_manage_tables:
-            config = await self._tables.prepare(case, config)
+            config = await self._tables.prepare_table(case, config)
         elif not make_database(case.database, config).capabilities.keeps_data:  # each run loads its own data
             config = self._tables.data_plan.inherit_table_properties(case, config)
         if self._stop.reason:
@@ -175,7 +177,7 @@ class _SweepRunner:
             raise ScriptError(script_errors)
         return document
 
-    async def _load(self, job: Job) -> Document:
+    async def _run_load_locally(self, job: Job) -> Document:
         """Run a load on this machine. ``--workers`` is ignored, because the number of workers may not suit a load."""
         return await self._run_job(job, make_worker_executor(None if self._options.workers is None else "1"))
 
@@ -223,7 +225,7 @@ def _masked_command_line(plan: SweepPlan) -> list[str]:
     return mask_command_line(shown, secret)
 
 
-def _format_outcome(document: Document) -> str:
+def _format_run_outcome(document: Document) -> str:
     if document.exit_code:
         return f"✗ {document.headlines[0]}"
     return describe_capacity(document.capacity)[0] if document.capacity else document.phases[-1].glance().text()

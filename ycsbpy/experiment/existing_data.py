@@ -20,20 +20,20 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.state import SweepState
     from ycsbpy.tables.table import Table
 
-__all__ = ["ExistingData", "check_table_names_unused", "find_existing_data", "has_table"]
+__all__ = ["ExistingData", "check_table_names_unused", "find_existing_data", "has_table_metadata"]
 
 
 class ExistingData(NamedTuple):
     """Describes the tables that the user loaded before the sweep, and whether a variant can run on them."""
 
-    properties: dict[str, str] | None = None
+    dataset_properties: dict[str, str] | None = None
     """The properties that describe the existing data, such as ``recordcount``; ``None`` if unknown.
 
     They come from the tables' manifest, or from measuring the tables' size.
     """
     has_needed_records: bool = False
     """Whether the tables have the records that the variant needs."""
-    has_fixed_names: bool = False
+    has_hardcoded_table_names: bool = False
     """Whether the scenario hard-codes the table names, so that the sweep cannot load a second copy."""
 
 
@@ -44,7 +44,7 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Ex
         return ExistingData(
             _changed_properties(config, fetch_table_config(database, config)),
             has_needed_records=True,
-            has_fixed_names=True,
+            has_hardcoded_table_names=True,
         )
     stored, properties = fetch_manifest(database, config), None
     if stored is not None and stored.applies_to(config):
@@ -56,16 +56,18 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Ex
             and _may_use_tables_without_manifest(case, config, state)
             and not is_table_empty(database, config)
         )
-        if fits and case.table_names:
+        if fits and case.hardcoded_table_names:
             properties = _changed_properties(config, fetch_table_config(database, config))
-    return ExistingData(properties, fits, bool(case.table_names) or _has_loaded_undeclared_tables(case, config))
+    return ExistingData(
+        properties, fits, bool(case.hardcoded_table_names) or _has_loaded_undeclared_tables(case, config)
+    )
 
 
 def check_table_names_unused(case: SweepCase, config: Config) -> None:
     """Raise ``UsageError`` if a scenario's tables already exist, because the sweep cannot load them under other
     names."""
     existing = "the tables" if _has_loaded_undeclared_tables(case, config) else ""
-    if case.table_names:
+    if case.hardcoded_table_names:
         existing = query_table(
             case.database, config, None, lambda _, table: lifecycle_for(config).loaded_tables_text(table), ""
         )
@@ -100,10 +102,10 @@ def _may_use_tables_without_manifest(case: SweepCase, config: Config, state: Swe
 
     It may if the user has chosen these tables, and no sweep created them.
     """
-    if not case.table_names:
+    if not case.hardcoded_table_names:
         return config.was_set("table") or config.boolean("ignoremanifest")
     if config.boolean("ignoremanifest"):
-        return not any(has_table(case, config, state.table_name(table)) for table in state.tables.values())
+        return not any(has_table_metadata(case, config, state.table_name(table)) for table in state.tables.values())
 
     async def have_no_owner(driver: DriverBase, table: Table) -> bool:
         if (own_tables := capabilities_of(driver).scenario_tables) is None:
@@ -112,13 +114,13 @@ def _may_use_tables_without_manifest(case: SweepCase, config: Config, state: Swe
         with suppress(ClusterError):  # a backup may lack the metadata table
             metadata = await own_tables(driver).metadata_of_other_tables(table.name, CREATED_OBJECTS_ENTRY)
         parsed = (CreatedObjects.parse(text, name) for name, text in metadata.items())
-        return not any(entry and case.table_names & entry.tables.keys() for entry in parsed)
+        return not any(entry and case.hardcoded_table_names & entry.tables.keys() for entry in parsed)
 
     can_find_size = isinstance(config, ScenarioConfig) and config.can_detect_table_size
     return can_find_size and query_table(case.database, config, None, have_no_owner, False)
 
 
-def has_table(case: SweepCase, config: Config, name: str) -> bool:
+def has_table_metadata(case: SweepCase, config: Config, name: str) -> bool:
     """Whether the variant's server has metadata for the named sweep table."""
     return bool(query_table(case.database, config, None, lambda _, table: table.catalog.notes(name), None))
 

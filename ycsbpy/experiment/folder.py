@@ -43,11 +43,11 @@ class SweepFolder:
             files = {file.name for file in path.iterdir()} if path.exists() else set()
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
         case_checksums = {case: plan.checksum(case) for case in plan.cases}
-        checksums = {run.file: case_checksums[run.case] for run in plan.runs}
+        checksums = {run.report_file_name: case_checksums[run.case] for run in plan.runs}
         legacy = {case: legacy_checksums(plan, case) for case in plan.cases}
         for run in plan.runs:
-            if state.checksums.get(run.file) in legacy[run.case]:
-                state.checksums[run.file] = checksums[run.file]
+            if state.checksums.get(run.report_file_name) in legacy[run.case]:
+                state.checksums[run.report_file_name] = checksums[run.report_file_name]
         self.has_same_variants = state.checksums.items() <= checksums.items()
         """Whether the current plan includes every run that was ever planned in this folder."""
         advice = _restart_advice(state, plan)
@@ -60,19 +60,25 @@ class SweepFolder:
                     path / found[0], f"--vary was {printable(before)} and is {printable(now)} now", advice
                 )
         for run in plan.runs:
-            if run.file in files and (stored := state.checksums.get(run.file, "")) != checksums[run.file]:
+            if (
+                run.report_file_name in files
+                and (stored := state.checksums.get(run.report_file_name, "")) != checksums[run.report_file_name]
+            ):
                 raise _settings_changed_error(
-                    path / run.file, describe_changed_settings(path / run.file, stored, run.case, plan), advice
+                    path / run.report_file_name,
+                    describe_changed_settings(path / run.report_file_name, stored, run.case, plan),
+                    advice,
                 )
         if STATE_FILE not in files and (found := sorted(files & {CSV_FILE, PAGE_FILE})):
             raise _settings_changed_error(path / found[0], f"the folder has no {STATE_FILE}", advice)
         numbers = range(1, plan.options.repeat + 1)
         state.variants = tuple(
-            PlannedVariant(case.masked_values, tuple(SweepRun(case, n).file for n in numbers)) for case in plan.cases
+            PlannedVariant(case.masked_values, tuple(SweepRun(case, n).report_file_name for n in numbers))
+            for case in plan.cases
         )
         state.checksums |= checksums
         state.failures = {}
-        self.remaining_runs = [run for run in plan.runs if run.file not in files]
+        self.remaining_runs = [run for run in plan.runs if run.report_file_name not in files]
 
     def save(self) -> None:
         """Write the sweep's state file. Raises ``RunError``."""
@@ -97,7 +103,7 @@ def _settings_changed_error(file: Path, difference: str, advice: str) -> UsageEr
 
 def _check_no_file_collisions(path: Path, plan: SweepPlan) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in input_files(case.config)))
-    names = (CSV_FILE, PAGE_FILE, *(run.file for run in plan.runs))
+    names = (CSV_FILE, PAGE_FILE, *(run.report_file_name for run in plan.runs))
     outputs = [
         *files_with_role(SWEEP_STATE_ROLE, path / STATE_FILE),
         *files_with_role("a result of the sweep", *(path / name for name in names)),

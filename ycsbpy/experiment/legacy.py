@@ -15,7 +15,7 @@ from ycsbpy.tables.metadata.manifest import is_explicit
 if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan
 
-__all__ = ["default_folder", "legacy_checksums"]
+__all__ = ["default_output_folder", "legacy_checksums"]
 
 _BATCH_SIZES_IN_0_5 = {"scenario tpcb": "10000"}
 
@@ -30,7 +30,7 @@ def legacy_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
     ]
 
 
-def default_folder(plan: SweepPlan) -> Path:
+def default_output_folder(plan: SweepPlan) -> Path:
     """Return the folder for a sweep without ``--out``, reusing one that an earlier release created."""
     current = Path(plan.folder_name)
     by_release = zip(*(legacy_checksums(plan, case) for case in plan.cases), strict=True)
@@ -46,7 +46,7 @@ def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
     """
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_6:
         return plan.checksum(case)
-    return plan.checksum_from_settings(case, case.settings, case.scenario_identity.legacy_checksum_0_6)
+    return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_0_6)
 
 
 def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
@@ -65,7 +65,7 @@ def _checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     """Return a variant's settings checksum as version 0.4 computed it, from that version's built-in scenario files."""
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_4:
         return plan.checksum(case)
-    return plan.checksum_from_settings(case, case.settings, case.scenario_identity.legacy_checksum_0_4)
+    return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_0_4)
 
 
 def _checksum_release_b6362a7(plan: SweepPlan, case: SweepCase) -> str:
@@ -78,5 +78,5 @@ def _checksum_release_b6362a7(plan: SweepPlan, case: SweepCase) -> str:
         scenario_checksum = case.scenario_identity.checksum
     elif isinstance(config, ScenarioConfig) and isinstance(config.source, Script):
         scenario_checksum = replace(config.source, modules_checksum="").checksum
-    settings = {name: legacy_mask_property_value(name, text) for name, text in case.settings.items()}
+    settings = {name: legacy_mask_property_value(name, text) for name, text in case.non_default_settings.items()}
     return plan.checksum_from_settings(replace(case, secret_fingerprints=()), settings, scenario_checksum)

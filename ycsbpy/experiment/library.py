@@ -13,7 +13,7 @@ from ycsbpy.config import Placed
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
 from ycsbpy.experiment.execute import run_sweep
-from ycsbpy.experiment.plan import SweepOptions, SweepPlan, parse_vary
+from ycsbpy.experiment.plan import SweepOptions, SweepPlan, parse_vary_option
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import load_config_with_scenario
@@ -88,5 +88,5 @@ def sweep(
 
 def _as_value_list(name: str, values: object) -> Sequence[object]:
     if isinstance(values, str):
-        return parse_vary(f"{name}={values}")[1]
+        return parse_vary_option(f"{name}={values}")[1]
     return list(values) if isinstance(values, Iterable) else [values]

@@ -42,7 +42,16 @@ from ycsbpy.wording import format_count, format_seconds
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator
 
-__all__ = ["RELOAD_MODES", "Before", "SweepCase", "SweepOptions", "SweepPlan", "SweepRun", "checksum", "parse_vary"]
+__all__ = [
+    "RELOAD_MODES",
+    "Before",
+    "SweepCase",
+    "SweepOptions",
+    "SweepPlan",
+    "SweepRun",
+    "checksum",
+    "parse_vary_option",
+]
 
 Before = str | Callable[[dict[str, str]], object]
 ConfigFactory = Callable[[str, Sequence[Any], Mapping[str, str]], Config]
@@ -52,7 +61,17 @@ RELOAD_MODES = ("changed", "always", "never")
 _SUITE_WORKLOADS = ("a", "b", "c", "f", "d", "e")
 """The order of the YCSB workloads in ``--suite``. Those that insert come last, so that the others share a table."""
 _DATABASE_VARIABLE, _FILE_VARIABLE, _ENV_PREFIX = "database", "file", "env."
-_ADDRESS_SUFFIXES = (".host", ".hostaddr", ".port", ".socket", ".url", ".db", ".addr", ".instances", ".endpoints")
+_ADDRESS_PROPERTY_SUFFIXES = (
+    ".host",
+    ".hostaddr",
+    ".port",
+    ".socket",
+    ".url",
+    ".db",
+    ".addr",
+    ".instances",
+    ".endpoints",
+)
 _MYSQL_SESSION_PREFIX = "mysql.session."
 _CONNECTION_SETTING_PATTERN = re.compile(
     r"(mysql|pg|redis|etcd|mongodb)\.(session\.|options|prepare|force_index|pool_size|serializable_reads|ssl|\w*timeout)"
@@ -68,7 +87,7 @@ _LAYOUT_SETTING_PATTERN = re.compile(
 )
 """Settings that may decide where or how a load stores its rows."""
 _SIZE_PRESERVING_OPERATIONS = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
-_VARIABLE_ALIASES = {
+_VARIED_SETTING_ALIASES = {
     "db": _DATABASE_VARIABLE,
     "threads": "threadcount",
     "pd": "tikv.pd",
@@ -140,7 +159,7 @@ class SweepCase:
         return find_builtin_identity(self.config.source) if isinstance(self.config, ScenarioConfig) else None
 
     @property
-    def settings(self) -> dict[str, str]:
+    def non_default_settings(self) -> dict[str, str]:
         """The settings that differ from their defaults.
 
         A built-in scenario's preset ``batch.size`` is excluded, because it only affects the unmeasured load.
@@ -149,7 +168,7 @@ class SweepCase:
         return (self.config.without("batch.size") if is_tuned else self.config).non_default()
 
     @cached_property
-    def server(self) -> tuple[str, ...]:
+    def server_identity(self) -> tuple[str, ...]:
         """A key that identifies the variant's server: the driver's name and settings, without secrets. Empty for TiKV.
 
         The key includes every driver setting, because any of them may select another server or table layout.
@@ -162,28 +181,30 @@ class SweepCase:
             entry.name for entry in database.choice.driver_class.properties if entry.name != f"{_MYSQL_SESSION_PREFIX}*"
         )
         variables = (
-            f"{name}={value}" for name, value in self.settings.items() if name.startswith(_MYSQL_SESSION_PREFIX)
+            f"{name}={value}"
+            for name, value in self.non_default_settings.items()
+            if name.startswith(_MYSQL_SESSION_PREFIX)
         )
         return (self.database, *(values.get(name, "") for name in names), *variables)
 
     @cached_property
-    def address(self) -> list[str]:
-        """The address of the variant's database. Unlike ``server``, this excludes connection options."""
+    def database_address(self) -> list[str]:
+        """The address of the variant's database. Unlike ``server_identity``, this excludes connection options."""
         properties = make_database(self.database, self.job.config).choice.driver_class.properties
         values = self.config.everything()
         return [
             values.get(entry.name, "").partition("?")[0]
             for entry in properties
-            if entry.name.endswith(_ADDRESS_SUFFIXES)
+            if entry.name.endswith(_ADDRESS_PROPERTY_SUFFIXES)
         ]
 
     @cached_property
-    def table_settings(self) -> list[str]:
+    def table_selecting_settings(self) -> list[str]:
         """The driver settings that may select a different table or table layout."""
-        if not self.server:
+        if not self.server_identity:
             return []
         names = tuple(entry.name.rstrip("*") for entry in driver_properties(self.database))
-        settings = [f"{name}={value}" for name, value in self.settings.items() if name.startswith(names)]
+        settings = [f"{name}={value}" for name, value in self.non_default_settings.items() if name.startswith(names)]
         return [
             self.database,
             *(
@@ -194,11 +215,11 @@ class SweepCase:
         ]
 
     @property
-    def layout_settings(self) -> list[str]:
-        return list(filter(_LAYOUT_SETTING_PATTERN.search, self.table_settings))
+    def table_layout_settings(self) -> list[str]:
+        return list(filter(_LAYOUT_SETTING_PATTERN.search, self.table_selecting_settings))
 
     @property
-    def env_values(self) -> list[str]:
+    def before_hook_env_values(self) -> list[str]:
         """The values of the ``--vary env.NAME=…`` options. They become environment variables of the ``--before``
         command, and do not change the benchmark's settings."""
         return [text for name, text in self.values.items() if name.startswith(_ENV_PREFIX)]
@@ -209,25 +230,25 @@ class SweepCase:
         return make_database(self.database, self.job.config).capabilities.has_catalog
 
     @cached_property
-    def table_names(self) -> set[str]:
+    def hardcoded_table_names(self) -> set[str]:
         """The fixed table names in a scenario's statements, which the ``table`` property does not affect."""
         return set(lifecycle_for(self.config).tables)
 
     @property
     def has_external_tables(self) -> bool:
         """Whether the tables belong to an application or another tool. A sweep never loads or drops such tables."""
-        return bool(self.table_names) and not self.job.workload.needs_load
+        return bool(self.hardcoded_table_names) and not self.job.workload.needs_load
 
     @cached_property
     def has_undeclared_tables(self) -> bool:
         """Whether a scenario's schema may create tables without declaring them in ``tables=``."""
-        if self.table_names or not lifecycle_for(self.config).has_schema:
+        if self.hardcoded_table_names or not lifecycle_for(self.config).has_schema:
             return False
         return make_database(self.database, self.config).capabilities.scenario_tables is not None
 
     def may_share_table_names(self, other: SweepCase) -> bool:
         """Whether two variants' table names may collide, so that one database cannot hold both loads."""
-        return bool(self.table_names & other.table_names) or (
+        return bool(self.hardcoded_table_names & other.hardcoded_table_names) or (
             self.has_undeclared_tables and other.has_undeclared_tables
         )
 
@@ -251,7 +272,7 @@ class SweepCase:
         return reload == "always" or (reload == "changed" and self.may_change_row_count)
 
     @property
-    def seconds(self) -> float | None:
+    def expected_duration_s(self) -> float | None:
         """The expected duration of a run, or ``None`` if it depends on the database's speed."""
         plan = phase_plans(self.job, load_first=False)[-1]
         times = [plan.seconds, plan.count / plan.target if plan.count and plan.target else None]
@@ -265,7 +286,7 @@ class SweepRun(NamedTuple):
     repetition: int
 
     @property
-    def file(self) -> str:
+    def report_file_name(self) -> str:
         """The file name of the run's report. A checksum keeps it unique if unsafe characters had to be replaced."""
         name = ",".join(f"{name}={value}" for name, value in self.case.masked_values.items()) or "run"
         safe = re.sub(r"[^a-z0-9=,._-]+", "_", name.lower())[:120]
@@ -290,18 +311,18 @@ class SweepPlan:
         suite: bool = False,
     ) -> SweepPlan:
         """Build the plan from all combinations of the varied values. Raises ``UsageError`` for an invalid variant."""
-        variables = _resolve_variables([*[(WORKLOAD_VARIABLE, _SUITE_WORKLOADS)] * suite, *vary], options)
+        variables = _validate_varied_settings([*[(WORKLOAD_VARIABLE, _SUITE_WORKLOADS)] * suite, *vary], options)
         if WORKLOAD_VARIABLE in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
-        databases = [split_database(_format_value(value))[0] for value in variables.get(_DATABASE_VARIABLE, ())]
+        databases = [split_database(_format_varied_value(value))[0] for value in variables.get(_DATABASE_VARIABLE, ())]
         driver_property_names = {entry.name for name in databases for entry in driver_properties(name)}
         cases = _number_masked_duplicates(
-            [_build_case(values, files, configure, options, driver_property_names) for values in combinations]
+            [_build_variant(values, files, configure, options, driver_property_names) for values in combinations]
         )
         by_settings: dict[str, SweepCase] = {}
         for case in cases:
-            if (same := by_settings.setdefault(_unmasked_settings(case), case)) is not case:
+            if (same := by_settings.setdefault(_serialize_settings_with_secrets(case), case)) is not case:
                 raise UsageError(f"{same.name} and {case.name} would have the same settings in their reports")
         if len({_secret_load_parameters(case.config) for case in cases} - {()}) > 1:
             options = replace(options, reload="always")  # their manifests would be identical
@@ -327,7 +348,9 @@ class SweepPlan:
 
     def checksum(self, case: SweepCase) -> str:
         """Return the checksum of a variant's settings."""
-        return self.checksum_from_settings(case, case.settings, case.config.everything().get(CHECKSUM_PROPERTY))
+        return self.checksum_from_settings(
+            case, case.non_default_settings, case.config.everything().get(CHECKSUM_PROPERTY)
+        )
 
     def checksum_from_settings(
         self, case: SweepCase, settings: Mapping[str, str], scenario_checksum: str | None
@@ -355,7 +378,7 @@ class SweepPlan:
                 f"{total - len(remaining)} of {format_count(total, 'run')} are in the folder already; "
                 "another --out starts anew"
             )
-        times = [run.case.seconds for run in remaining]
+        times = [run.case.expected_duration_s for run in remaining]
         if None in times:
             yield (
                 f"{format_count(len(remaining), 'run')} to do, "
@@ -368,7 +391,7 @@ class SweepPlan:
             )
 
 
-def parse_vary(text: str) -> tuple[str, list[str]]:
+def parse_vary_option(text: str) -> tuple[str, list[str]]:
     """Parse ``NAME=A,B``. A value that contains commas must be in double quotes. Raises ``UsageError``."""
     name, equals, values = text.partition("=")
     register_secrets(name, values)
@@ -386,17 +409,21 @@ def checksum(*parts: object) -> str:
     return hashlib.sha256(ascii(parts).encode()).hexdigest()[:8]
 
 
-def _resolve_variables(vary: Iterable[tuple[str, Sequence[Any]]], options: SweepOptions) -> dict[str, Sequence[Any]]:
+def _validate_varied_settings(
+    vary: Iterable[tuple[str, Sequence[Any]]], options: SweepOptions
+) -> dict[str, Sequence[Any]]:
     variables: dict[str, Sequence[Any]] = {}
     for written, values in vary:
-        name = WORKLOAD_VARIABLE if written == "script" else _VARIABLE_ALIASES.get(written.lower(), written.lower())
+        name = (
+            WORKLOAD_VARIABLE if written == "script" else _VARIED_SETTING_ALIASES.get(written.lower(), written.lower())
+        )
         if name in variables or not values:
             raise UsageError(f"--vary {printable(name)}: {'is varied twice' if values else 'has no values'}")
         if name.startswith(_ENV_PREFIX) and not options.before:
             raise UsageError(f"--vary {printable(name)}: only the command of --before gets this value; name one")
         variables[name] = values
         for value in values:
-            register_secrets(name, _format_value(value))
+            register_secrets(name, _format_varied_value(value))
     count = math.prod(map(len, variables.values()))
     if not variables and options.repeat == 1:
         raise UsageError("a sweep needs --vary NAME=VALUE,VALUE, --suite or --repeat N")
@@ -406,7 +433,7 @@ def _resolve_variables(vary: Iterable[tuple[str, Sequence[Any]]], options: Sweep
     return variables
 
 
-def _build_case(
+def _build_variant(
     values: Mapping[str, Any],
     files: Sequence[Any],
     configure: ConfigFactory,
@@ -418,13 +445,13 @@ def _build_case(
     ``driver_property_names`` has the driver properties of all databases in the sweep. They cause no "unknown property"
     warning, because another variant may use them.
     """
-    texts = {name: _format_value(value) for name, value in values.items()}
+    texts = {name: _format_varied_value(value) for name, value in values.items()}
     flags: dict[str, str] = {
         name: Placed(text, Origin.VARY_FLAG)
         for name, text in texts.items()
         if name not in (_DATABASE_VARIABLE, _FILE_VARIABLE) and not name.startswith(_ENV_PREFIX)
     }
-    if WORKLOAD_VARIABLE in values and (file := _workload_file(values[WORKLOAD_VARIABLE])) is not None:
+    if WORKLOAD_VARIABLE in values and (file := _to_workload_file_argument(values[WORKLOAD_VARIABLE])) is not None:
         files = [file, *files]
         del flags[WORKLOAD_VARIABLE]
     database, in_url = split_database(texts.get(_DATABASE_VARIABLE, options.database))
@@ -460,11 +487,11 @@ def _number_masked_duplicates(cases: Sequence[SweepCase]) -> list[SweepCase]:
     return numbered
 
 
-def _unmasked_settings(case: SweepCase) -> str:
+def _serialize_settings_with_secrets(case: SweepCase) -> str:
     """Serialise a variant's settings, to detect duplicates. The result has secrets: never show or store it."""
     config = case.config
     values = {name: config.value(name) for name, entry in config.properties.items() if not entry.ignored}
-    return ascii((case.database, values, case.env_values))
+    return ascii((case.database, values, case.before_hook_env_values))
 
 
 def _secret_load_parameters(config: Config) -> tuple[object, ...]:
@@ -497,7 +524,7 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     return job
 
 
-def _workload_file(value: object) -> Scenario | str | None:
+def _to_workload_file_argument(value: object) -> Scenario | str | None:
     """Convert a value of ``--vary workload=…`` to the workload file or scenario that it names.
 
     Return ``None`` if the value names a workload class instead: ``core`` or ``module:Class``.
@@ -512,7 +539,7 @@ def _workload_file(value: object) -> Scenario | str | None:
     return Placed(text, "--vary workload")
 
 
-def _format_value(value: object) -> str:
+def _format_varied_value(value: object) -> str:
     if isinstance(value, list | tuple):
         return ",".join(map(str, value))
     return value.name if isinstance(value, Scenario) else str(value).lower() if isinstance(value, bool) else str(value)

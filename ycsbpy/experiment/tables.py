@@ -10,8 +10,8 @@ from ycsbpy.commands.drop import drop
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.experiment.data_plan import DataPlan, config_for_load, without_read_only
-from ycsbpy.experiment.existing_data import check_table_names_unused, has_table
+from ycsbpy.experiment.data_plan import DataPlan, config_for_load, disable_read_only_settings
+from ycsbpy.experiment.existing_data import check_table_names_unused, has_table_metadata
 from ycsbpy.jobs.build import LoadComplete, build_resume_job
 from ycsbpy.jobs.execute import exit_error
 from ycsbpy.jobs.job import Job
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 __all__ = ["SweepTables"]
 
-_SWEEP_ORIGIN = "the sweep"
+_SETTING_ORIGIN_LABEL = "the sweep"
 
 
 class SweepTables:
@@ -69,22 +69,26 @@ class SweepTables:
                     case.can_manage_tables
                     and await asyncio.to_thread(fetch_manifest, case.database, config) is not None
                 ):
-                    await self._drop(case, config)
+                    await self._drop_table_on_server(case, config)
             del self._state.tables[key]
 
-    async def prepare(self, case: SweepCase, config: Config) -> Config:
+    async def prepare_table(self, case: SweepCase, config: Config) -> Config:
         """Load a run's table if necessary, and return the configuration that selects it. Raises ``YcsbpyError``."""
         await asyncio.to_thread(self.data_plan.refresh_existing_data, case, config)
         config = self.data_plan.inherit_table_properties(case, config)
         if self.data_plan.uses_existing_tables(case):
             self._announce_existing_tables(case, config)
-            if case.table_names and not case.has_external_tables:  # the user may have replaced the sweep's tables
+            if (
+                case.hardcoded_table_names and not case.has_external_tables
+            ):  # the user may have replaced the sweep's tables
                 self.untrack_table(case)
             return config
         if self._has_hardcoded_table(config):
             await self._load_hardcoded_table(case, config)
             return config
-        if case.table_names or case.has_undeclared_tables:  # only their metadata prove that the sweep may drop them
+        if (
+            case.hardcoded_table_names or case.has_undeclared_tables
+        ):  # only their metadata prove that the sweep may drop them
             config = config.without("ignoremanifest")
         await self._resolve_name_collisions(case, config)
         database, key = case.database, self.table_key[case]
@@ -97,7 +101,7 @@ class SweepTables:
         if key not in self._state.tables:
             await asyncio.to_thread(check_table_names_unused, case, config)
         if key not in self._state.tables or self._state.tables[key].state == "loading":
-            await self._load(case, config)
+            await self._start_or_resume_load(case, config)
         return self._config_with_table(
             config, self._save_table_state(key, "changed" if case.needs_reload_after(self._options.reload) else "ready")
         )
@@ -107,7 +111,7 @@ class SweepTables:
             return
         self._announced_tables.add(self.table_key[case])
         names = sorted(lifecycle_for(config).tables)
-        line = f"using your {printable(', '.join(names), 400) or _tables_text(case, config.text('table'))}"
+        line = f"using your {printable(', '.join(names), 400) or _describe_tables(case, config.text('table'))}"
         if size := {
             name: text for name, text in config.everything().items() if config.origin(name) is Origin.USER_TABLES
         }:
@@ -131,12 +135,12 @@ class SweepTables:
             other = self.case_by_table.get(key)
             if key == self.table_key[case] or other is None or not case.may_share_table_names(other):
                 continue
-            if not await asyncio.to_thread(has_table, case, config, self._state.table_name(table)):
+            if not await asyncio.to_thread(has_table_metadata, case, config, self._state.table_name(table)):
                 continue
             if (
                 own is None
                 and self.data_plan.dataset_key[other] == self.data_plan.dataset_key[case]
-                and other.layout_settings == case.layout_settings
+                and other.table_layout_settings == case.table_layout_settings
             ):
                 self._notify("another address of this database has the scenario's tables already, so both share them")
                 self.table_key |= {each: key for each in self.table_key if self.table_key[each] == self.table_key[case]}
@@ -146,19 +150,21 @@ class SweepTables:
     async def drop(self, case: SweepCase, config: Config) -> None:
         """Drop the table that the sweep made for a variant, if there is one. Raises ``YcsbpyError``."""
         if (key := self.table_key[case]) in self._state.tables:
-            await self._drop(case, self._config_with_table(config, self._save_table_state(key, "changed")))
+            await self._drop_table_on_server(
+                case, self._config_with_table(config, self._save_table_state(key, "changed"))
+            )
             self.untrack_table(case)
 
-    async def _drop(self, case: SweepCase, config: Config) -> None:
+    async def _drop_table_on_server(self, case: SweepCase, config: Config) -> None:
         if self._has_hardcoded_table(config):  # an earlier release recorded a table that it never created
             return
         table = make_workload(config, 0).table  # a class may add a suffix to the name
-        config = with_default_table(without_read_only(config), table, _SWEEP_ORIGIN)
-        self._notify(f"dropping the {_tables_text(case, table)}")
+        config = with_default_table(disable_read_only_settings(config), table, _SETTING_ORIGIN_LABEL)
+        self._notify(f"dropping the {_describe_tables(case, table)}")
         has_any_keys = not isinstance(case.job.workload, CoreWorkload)
         dropped = await asyncio.to_thread(drop, case.database, config, all_keys=has_any_keys, notify=self._notify)
         lines = str(dropped).splitlines()
-        for remark in lines if case.table_names or case.has_undeclared_tables else lines[1:]:
+        for remark in lines if case.hardcoded_table_names or case.has_undeclared_tables else lines[1:]:
             self._notify(remark)
 
     def untrack_table(self, case: SweepCase) -> None:
@@ -187,7 +193,7 @@ class SweepTables:
         if workload.operation_names(Phase.LOAD):
             await self._run_load(case, Job.from_config("load", case.database, config_for_load(config)))
 
-    async def _load(self, case: SweepCase, config: Config) -> None:
+    async def _start_or_resume_load(self, case: SweepCase, config: Config) -> None:
         database, key = case.database, self.table_key[case]
         can_resume = (
             key in self._state.tables and case.job.config_describes_records and not config.boolean("ignoremanifest")
@@ -204,14 +210,14 @@ class SweepTables:
                     await self._run_load(case, await asyncio.to_thread(build_resume_job, database, config))
             except UsageError as error:  # the sweep owns the table, so it may drop it
                 self._notify(f"its load cannot be continued, so it begins again ({error})")
-                await self._drop(case, config)
+                await self._drop_table_on_server(case, config)
             else:
                 return
         await self._run_load(case, Job.from_config("load", database, config))
 
     async def _run_load(self, case: SweepCase, job: Job) -> None:
         records = phase_plans(job, load_first=False)[-1].count or 0
-        self._notify(f"loading {records:,} records into the {_tables_text(case, job.workload.table)}")
+        self._notify(f"loading {records:,} records into the {_describe_tables(case, job.workload.table)}")
         document = await self._run_job(job)
         if script_errors := filter_script_errors(document.headlines):
             raise ScriptError(script_errors, job.config.files)
@@ -228,9 +234,11 @@ class SweepTables:
         return table
 
     def _config_with_table(self, config: Config, table: SweepOwnedTable) -> Config:
-        return with_default_table(config, self._state.table_name(table), _SWEEP_ORIGIN)
+        return with_default_table(config, self._state.table_name(table), _SETTING_ORIGIN_LABEL)
 
 
-def _tables_text(case: SweepCase, table: str) -> str:
+def _describe_tables(case: SweepCase, table: str) -> str:
     """Return ``table NAME`` for a message, or ``scenario's tables`` if the variant's scenario creates its own."""
-    return "scenario's tables" if case.table_names or case.has_undeclared_tables else f"table {printable(table)}"
+    return (
+        "scenario's tables" if case.hardcoded_table_names or case.has_undeclared_tables else f"table {printable(table)}"
+    )

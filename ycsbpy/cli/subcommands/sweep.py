@@ -25,8 +25,8 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.experiment.data_plan import DataPlan
 from ycsbpy.experiment.execute import run_sweep
 from ycsbpy.experiment.folder import SweepFolder
-from ycsbpy.experiment.legacy import default_folder
-from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_vary
+from ycsbpy.experiment.legacy import default_output_folder
+from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_vary_option
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
@@ -136,8 +136,8 @@ def sweep(
         return replace(arguments, database=database, property_files=tuple(files), flags=flags).config()
 
     shared = SweepOptions(arguments.database, **options)
-    plan = SweepPlan.build(arguments.property_files, map(parse_vary, vary), configure, shared, suite=suite)
-    folder = Path(out) if out else default_folder(plan)
+    plan = SweepPlan.build(arguments.property_files, map(parse_vary_option, vary), configure, shared, suite=suite)
+    folder = Path(out) if out else default_output_folder(plan)
     if dry_run:
         found = SweepFolder(folder, plan)
         echo.print_result(
