@@ -35,8 +35,8 @@ from hdrh.histogram import HdrHistogram
 
 import ycsbpy
 from ycsbpy._native.recording import (
-    HIGHEST_NS,
-    LOWEST_NS,
+    MAX_TRACKABLE_NS,
+    MIN_TRACKABLE_NS,
     SIGNIFICANT_DIGITS,
     LatencyCounts,
     Recorder,
@@ -91,7 +91,7 @@ def in_a_recorder() -> Callable[[int], object]:
 
 def in_hdrhistogram() -> Callable[[int], object]:
     values = latencies(VALUES // 10)
-    record = HdrHistogram(LOWEST_NS, HIGHEST_NS, SIGNIFICANT_DIGITS).record_value
+    record = HdrHistogram(MIN_TRACKABLE_NS, MAX_TRACKABLE_NS, SIGNIFICANT_DIGITS).record_value
 
     def run(times: int) -> None:
         for _ in range(times // len(values)):
@@ -104,7 +104,7 @@ def in_hdrhistogram() -> Callable[[int], object]:
 def with_samples() -> Callable[[int], object]:
     values = latencies(VALUES // 10)
     samples = SampleQueue([[("READ", "OK", True)] * 4] * 6, wide=True, totals=False)
-    samples.begin(0, paced=True)
+    samples.configure_timestamps(0, paced=True)
     record = Recorder(6, 4, response=True, samples=samples).record
 
     def run(times: int) -> None:

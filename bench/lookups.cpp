@@ -57,7 +57,7 @@ int main(int count, char** arguments) {
     std::vector<std::string_view> keys(kBlock);
     std::vector<const tikv::CachedRegion*> holders(group);
     std::vector<double> costs;
-    tikv::RegionReader reader(map);
+    tikv::RegionCacheReader reader(map);
     SplitMix64 random_bits(7, kGoldenGamma);
     std::size_t seen = 0;
     for (std::size_t block = 0; block < kBlocks; ++block) {

@@ -11,7 +11,7 @@ from libcpp.string cimport string
 from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
-from cxx_calls cimport Call, CallKind, CallQueue, CallRow, CallTransaction, Change, now_ns
+from cxx_calls cimport KeyValueCall, CallKind, CallQueue, CallKeyValue, PythonTransactionState, RowMutation, now_ns
 
 include "future.pxi"
 
@@ -35,7 +35,7 @@ cdef inline int require_bytes(data, str what) except -1:
     return 0
 
 
-cdef dict checked_keys(keys):
+cdef dict validate_keys(keys):
     """Validate the keys, and return a dict that maps each distinct key to None."""
     cdef dict distinct = {}
     for key in keys:
@@ -44,7 +44,7 @@ cdef dict checked_keys(keys):
     return distinct
 
 
-cdef dict checked_pairs(pairs):
+cdef dict validate_key_value_pairs(pairs):
     cdef dict plain = pairs if type(pairs) is dict else dict(pairs)
     for key, value in plain.items():
         require_bytes(key, "key")
@@ -52,20 +52,20 @@ cdef dict checked_pairs(pairs):
     return plain
 
 
-cdef inline string_view view(data) noexcept:
+cdef inline string_view as_string_view(data) noexcept:
     return string_view(PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
 
 
-cdef inline bint is_awaited(Call* call) noexcept:
+cdef inline bint is_foreground_call(KeyValueCall* call) noexcept:
     return call.kind != CallKind.roll_back and call.kind != CallKind.renew
 
 
-cdef inline object key_of(Call* call, size_t row):
+cdef inline object row_key_without_prefix(KeyValueCall* call, size_t row):
     cdef string* key = &call.row_buffer[row].key
     return PyBytes_FromStringAndSize(key.data() + call.prefix_size, key.size() - call.prefix_size)
 
 
-cdef inline object value_of(Call* call, size_t row):
+cdef inline object row_value_or_none(KeyValueCall* call, size_t row):
     return <bytes> call.row_buffer[row].value if call.row_buffer[row].exists else None
 
 
@@ -73,47 +73,47 @@ cdef inline object value_of(Call* call, size_t row):
 cdef class _PendingCall(_Future):
     """The future of one key-value call."""
 
-    cdef Call* call
+    cdef KeyValueCall* call
     cdef ResultShape shape
     cdef Transaction transaction
     cdef dict local_values  # results of a multi-key read, starting with the values that the transaction has cached
     cdef int64_t ended_ns
 
     cdef object build_result(self):
-        cdef Call* call = self.call
+        cdef KeyValueCall* call = self.call
         cdef size_t row
         if self.shape == VALUE:
-            return value_of(call, 0)
+            return row_value_or_none(call, 0)
         if self.shape == SWAPPED:
-            return call.has_swapped, value_of(call, 0)
+            return call.has_swapped, row_value_or_none(call, 0)
         if self.shape == VALUES:
             for row in range(call.count):
                 if call.row_buffer[row].exists:
-                    self.local_values[key_of(call, row)] = value_of(call, row)
+                    self.local_values[row_key_without_prefix(call, row)] = row_value_or_none(call, row)
             return self.local_values
         if self.shape == NOTHING:
             return None
-        return [(key_of(call, row), value_of(call, row)) for row in range(call.count)]
+        return [(row_key_without_prefix(call, row), row_value_or_none(call, row)) for row in range(call.count)]
 
 
 set_send_slot(<PyTypeObject*> _PendingCall, send_to_future)
 
 
-cdef _PendingCall completed_call(value):
+cdef _PendingCall make_completed_call(value):
     cdef _PendingCall pending = _PendingCall.__new__(_PendingCall)
     pending.is_done = True
     pending.value = value
     return pending
 
 
-cdef _PendingCall COMPLETED_CALL = completed_call(None)
+cdef _PendingCall COMPLETED_CALL = make_completed_call(None)
 
 
 @cython.final
-cdef class Caller:
+cdef class EngineCallSender:
     cdef shared_ptr[CallQueue] queue
-    cdef vector[Call*] unsent
-    cdef vector[Call*] ended
+    cdef vector[KeyValueCall*] unsent
+    cdef vector[KeyValueCall*] ended
     cdef list running  # pending calls, indexed by call number
     cdef set lock_holders  # the transactions that have pessimistic locks
     cdef object renewal_timer  # the timer for the heartbeats of those transactions
@@ -124,17 +124,17 @@ cdef class Caller:
     cdef bint will_flush
     cdef int64_t timeout_ns
     cdef readonly size_t in_flight
-    cdef readonly int64_t waited_ns
+    cdef readonly int64_t result_pickup_delay_ns
 
     def __cinit__(self, loop, contract, int64_t timeout_ns):
         self.queue = make_shared[CallQueue]()
         self.running = []
         self.lock_holders = set()
         self.loop = loop
-        self.done_future = finished_future(loop)
+        self.done_future = make_finished_future(loop)
         self.contract = contract
         self.timeout_ns = timeout_ns
-        loop.add_reader(self.queue.get().ended.fd(), self._receive)
+        loop.add_reader(self.queue.get().ended.fd(), self._receive_completed_calls)
 
     def _capsule(self):
         return PyCapsule_New(&self.queue, "ycsbpy.CallQueue", NULL)
@@ -159,9 +159,9 @@ cdef class Caller:
                 pending.call.outcome = UNKNOWN if is_write else FAILED
                 pending.call.error = b"interrupted"
                 pending.call.detail = problem.encode()
-                self.complete(pending.call).end(None)
+                self.complete_call(pending.call).end(None)
 
-    def _receive(self):
+    def _receive_completed_calls(self):
         cdef list completed = self.take_completed_calls()
         cdef _PendingCall pending
         cdef int64_t now, flushed = now_ns()
@@ -174,7 +174,7 @@ cdef class Caller:
                 if now - flushed > MAX_SEND_DELAY_NS:
                     self.queue.get().sent.put(self.unsent)
                     flushed = now
-                self.waited_ns += now - pending.ended_ns
+                self.result_pickup_delay_ns += now - pending.ended_ns
                 pending.resume_task(self.done_future)
         except BaseException:  # tasks pass on SystemExit and KeyboardInterrupt
             for pending in completed:
@@ -199,12 +199,12 @@ cdef class Caller:
 
     cdef list take_completed_calls(self):
         self.queue.get().ended.take(self.ended)
-        return [self.complete(self.ended[position]) for position in range(self.ended.size())]
+        return [self.complete_call(self.ended[position]) for position in range(self.ended.size())]
 
-    cdef _PendingCall complete(self, Call* call):
+    cdef _PendingCall complete_call(self, KeyValueCall* call):
         cdef _PendingCall pending = self.running[call.number]
         self.running[call.number] = None
-        self.in_flight -= is_awaited(call)
+        self.in_flight -= is_foreground_call(call)
         error = None
         if call.outcome != 0:
             error = self.contract.AccessError(call.outcome, call.error.decode(), call.detail.decode("utf-8", "replace"))
@@ -219,20 +219,20 @@ cdef class Caller:
         return pending
 
     cdef _PendingCall send(self, _PendingCall pending):
-        cdef Call* call = pending.call
+        cdef KeyValueCall* call = pending.call
         if self.problem is not None:
-            return self.complete_unsent(pending, self.contract.AccessError(FAILED, "closed", self.problem))
+            return self.complete_without_sending(pending, self.contract.AccessError(FAILED, "closed", self.problem))
         while <size_t> len(self.running) <= call.number:
             self.running.append(None)
         self.running[call.number] = pending
-        self.in_flight += is_awaited(call)
+        self.in_flight += is_foreground_call(call)
         self.unsent.push_back(call)
         if not self.will_flush:
             self.will_flush = True
             self.loop.call_soon(self.flush)
         return pending
 
-    cdef _PendingCall complete_unsent(self, _PendingCall pending, error):
+    cdef _PendingCall complete_without_sending(self, _PendingCall pending, error):
         """Complete a call without sending it."""
         self.queue.get().release(pending.call)
         pending.end(error)
@@ -240,8 +240,8 @@ cdef class Caller:
 
 
 @cython.final
-cdef class Access:
-    cdef Caller caller
+cdef class NativeTableAccess:
+    cdef EngineCallSender caller
     cdef bytes prefix
     cdef bytes end
     cdef bint is_txn
@@ -252,7 +252,7 @@ cdef class Access:
 
     def __cinit__(
         self,
-        Caller caller not None,
+        EngineCallSender caller not None,
         bytes prefix not None,
         bytes end not None,
         *,
@@ -271,7 +271,7 @@ cdef class Access:
         self.operation = UINT32_MAX  # not counted under any kind of operation
 
     def for_operation_kind(self, uint16_t kind):
-        cdef Access copy = Access(
+        cdef NativeTableAccess copy = NativeTableAccess(
             self.caller,
             self.prefix,
             self.end,
@@ -285,32 +285,32 @@ cdef class Access:
 
     def get(self, key, *, to_write=False):
         require_bytes(key, "key")
-        return self.send(self.read_one(CallKind.get, key))
+        return self.send(self.build_get_call(CallKind.get, key))
 
     def get_many(self, keys, *, to_write=False):
-        return self.send(self.read_many(CallKind.get, checked_keys(keys), {}))
+        return self.send(self.build_multi_get_call(CallKind.get, validate_keys(keys), {}))
 
     def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
-        return self.send(self.read_range(start, end, count, reverse, keys_only))
+        return self.send(self.build_scan_call(start, end, count, reverse, keys_only))
 
     def put(self, key, value, *, ttl=None):
-        return self.send(self.write_one(CallKind.write, key, value, ttl))
+        return self.send(self.build_write_call(CallKind.write, key, value, ttl))
 
     def put_many(self, pairs, *, ttl=None):
-        return self.send(self.write_many(checked_pairs(pairs), self.checked_ttl(ttl)))
+        return self.send(self.build_multi_write_call(validate_key_value_pairs(pairs), self.validated_ttl(ttl)))
 
     def delete(self, key):
         return self.delete_many((key,))
 
     def delete_many(self, keys):
-        return self.send(self.write_many(checked_keys(keys), 0))
+        return self.send(self.build_multi_write_call(validate_keys(keys), 0))
 
     def compare_and_swap(self, key, expected, value, *, ttl=None):
         if self.is_txn or not self.is_atomic:
             raise self.caller.contract.unsupported_call_error("swap" if self.is_txn else "atomic")
         if expected is not None:
             require_bytes(expected, "value")
-        cdef _PendingCall pending = self.write_one(CallKind.swap, key, value, ttl)
+        cdef _PendingCall pending = self.build_write_call(CallKind.swap, key, value, ttl)
         pending.shape = SWAPPED
         pending.call.expects_value = expected is not None
         pending.call.expected = expected or b""
@@ -322,7 +322,7 @@ cdef class Access:
         return Transaction.__new__(Transaction, self, pessimistic)
 
     cdef _PendingCall send(self, _PendingCall pending):
-        cdef CallTransaction alone
+        cdef PythonTransactionState alone
         if pending.is_done:
             return pending
         if self.is_txn:
@@ -331,7 +331,7 @@ cdef class Access:
             pending.call.transaction = alone
         return self.caller.send(pending)
 
-    cdef uint64_t checked_ttl(self, ttl) except? 1:
+    cdef uint64_t validated_ttl(self, ttl) except? 1:
         if ttl is None:
             return self.ttl
         if self.is_txn and ttl:
@@ -342,45 +342,45 @@ cdef class Access:
 
     # The following methods build calls without sending them. A call without keys completes immediately.
 
-    cdef _PendingCall make(self, CallKind kind, ResultShape shape):
+    cdef _PendingCall allocate_call(self, CallKind kind, ResultShape shape):
         cdef _PendingCall pending = _PendingCall.__new__(_PendingCall)
         pending._loop = self.caller.loop
         pending.shape = shape
-        pending.call = self.caller.queue.get().make(kind)
+        pending.call = self.caller.queue.get().allocate_call(kind)
         pending.call.prefix_size = len(self.prefix)
         pending.call.is_atomic = self.is_atomic
         pending.call.operation = self.operation
         return pending
 
-    cdef CallRow* add_key(self, Call* call, key) except NULL:
-        return call.add(view(self.prefix), view(key), string_view(), Change.none)
+    cdef CallKeyValue* add_key(self, KeyValueCall* call, key) except NULL:
+        return call.add(as_string_view(self.prefix), as_string_view(key), string_view(), RowMutation.none)
 
-    cdef CallRow* add_write(self, Call* call, key, value) except NULL:
+    cdef CallKeyValue* add_write(self, KeyValueCall* call, key, value) except NULL:
         if value is None:
-            return call.add(view(self.prefix), view(key), string_view(), Change.remove)
-        return call.add(view(self.prefix), view(key), view(value), Change.put)
+            return call.add(as_string_view(self.prefix), as_string_view(key), string_view(), RowMutation.remove)
+        return call.add(as_string_view(self.prefix), as_string_view(key), as_string_view(value), RowMutation.put)
 
-    cdef _PendingCall read_one(self, CallKind kind, key):
-        cdef _PendingCall pending = self.make(kind, VALUE)
+    cdef _PendingCall build_get_call(self, CallKind kind, key):
+        cdef _PendingCall pending = self.allocate_call(kind, VALUE)
         self.add_key(pending.call, key)
         return pending
 
-    cdef _PendingCall read_many(self, CallKind kind, keys, dict local_values):
+    cdef _PendingCall build_multi_get_call(self, CallKind kind, keys, dict local_values):
         if not keys:
-            return completed_call(local_values)
-        cdef _PendingCall pending = self.make(kind, VALUES)
+            return make_completed_call(local_values)
+        cdef _PendingCall pending = self.allocate_call(kind, VALUES)
         pending.local_values = local_values
         for key in keys:
             self.add_key(pending.call, key)
         return pending
 
-    cdef _PendingCall read_range(self, start, end, count, bint reverse, bint keys_only):
+    cdef _PendingCall build_scan_call(self, start, end, count, bint reverse, bint keys_only):
         require_bytes(start, "key")
         require_bytes(end, "key")
         if count < 1 or (end and start >= end):
-            return completed_call([])
+            return make_completed_call([])
         cdef uint64_t limit = min(count, 2**63)
-        cdef _PendingCall pending = self.make(CallKind.scan, PAIRS)
+        cdef _PendingCall pending = self.allocate_call(CallKind.scan, PAIRS)
         pending.call.start = self.prefix + start
         pending.call.end = self.prefix + end if end else self.end
         pending.call.limit = limit
@@ -388,20 +388,20 @@ cdef class Access:
         pending.call.is_keys_only = keys_only
         return pending
 
-    cdef _PendingCall write_one(self, CallKind kind, key, value, ttl):
+    cdef _PendingCall build_write_call(self, CallKind kind, key, value, ttl):
         require_bytes(key, "key")
         require_bytes(value, "value")
-        cdef uint64_t checked_ttl = self.checked_ttl(ttl)
-        cdef _PendingCall pending = self.make(kind, NOTHING)
-        pending.call.ttl = checked_ttl
+        cdef uint64_t validated_ttl = self.validated_ttl(ttl)
+        cdef _PendingCall pending = self.allocate_call(kind, NOTHING)
+        pending.call.ttl = validated_ttl
         self.add_write(pending.call, key, value)
         return pending
 
-    cdef _PendingCall write_many(self, dict writes, uint64_t checked_ttl):
+    cdef _PendingCall build_multi_write_call(self, dict writes, uint64_t validated_ttl):
         if not writes:
             return COMPLETED_CALL
-        cdef _PendingCall pending = self.make(CallKind.write, NOTHING)
-        pending.call.ttl = checked_ttl
+        cdef _PendingCall pending = self.allocate_call(CallKind.write, NOTHING)
+        pending.call.ttl = validated_ttl
         for key, value in writes.items():
             self.add_write(pending.call, key, value)
         return pending
@@ -416,8 +416,8 @@ cdef class Transaction:
     for any call that takes pessimistic locks.
     """
 
-    cdef Access access
-    cdef CallTransaction state
+    cdef NativeTableAccess access
+    cdef PythonTransactionState state
     cdef dict writes  # buffered values by key; None deletes the key
     cdef dict locked  # values of the locked keys; None if the key is absent
     cdef object local_values  # written and locked values as `WriteOverlay`; None until a scan needs them
@@ -425,7 +425,7 @@ cdef class Transaction:
     cdef object failure  # if set, the transaction can only be rolled back
     cdef bint has_ended
 
-    def __cinit__(self, Access access not None, bint pessimistic):
+    def __cinit__(self, NativeTableAccess access not None, bint pessimistic):
         self.access = access
         self.state.is_pessimistic = pessimistic
         self.writes = {}
@@ -435,39 +435,39 @@ cdef class Transaction:
         self.check_open()
         require_bytes(key, "key")
         if self.has_local_value(key):
-            return completed_call(self.local_value(key))
-        return self.send(self.access.read_one(self.read_call_kind(to_write), key))
+            return make_completed_call(self.local_value(key))
+        return self.send(self.access.build_get_call(self.choose_lock_or_get(to_write), key))
 
     def get_many(self, keys, *, bint to_write=False):
         self.check_open()
         local_values, others = {}, []
-        for key in checked_keys(keys):
+        for key in validate_keys(keys):
             if not self.has_local_value(key):
                 others.append(key)
             elif (value := self.local_value(key)) is not None:
                 local_values[key] = value
-        return self.send(self.access.read_many(self.read_call_kind(to_write), others, local_values))
+        return self.send(self.access.build_multi_get_call(self.choose_lock_or_get(to_write), others, local_values))
 
     def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
         if not self.writes and not self.locked:
-            return self._scan_stored(start, end, count, reverse=reverse, keys_only=keys_only)
+            return self._scan_on_server(start, end, count, reverse=reverse, keys_only=keys_only)
         self.check_open()
         require_bytes(start, "key")
         require_bytes(end, "key")
         if self.local_values is None:
             self.local_values = self.access.caller.contract.WriteOverlay()
             self.local_values.update(self.locked | self.writes)
-        return self.local_values.scan(self._scan_stored, start, end, count, reverse=reverse, keys_only=keys_only)
+        return self.local_values.scan(self._scan_on_server, start, end, count, reverse=reverse, keys_only=keys_only)
 
-    def _scan_stored(self, start, end, count, *, bint reverse, bint keys_only):
+    def _scan_on_server(self, start, end, count, *, bint reverse, bint keys_only):
         self.check_open()
-        return self.send(self.access.read_range(start, end, count, reverse, keys_only))
+        return self.send(self.access.build_scan_call(start, end, count, reverse, keys_only))
 
     def put(self, key, value, *, ttl=None):
         require_bytes(key, "key")
         require_bytes(value, "value")
         self.check_open()
-        self.access.checked_ttl(ttl)
+        self.access.validated_ttl(ttl)
         self.writes[key] = value
         if self.local_values is not None:
             self.local_values.update({key: value})
@@ -475,8 +475,8 @@ cdef class Transaction:
 
     def put_many(self, pairs, *, ttl=None):
         self.check_open()
-        self.access.checked_ttl(ttl)
-        self.write(checked_pairs(pairs))
+        self.access.validated_ttl(ttl)
+        self.write(validate_key_value_pairs(pairs))
         return COMPLETED_CALL
 
     def delete(self, key):
@@ -484,7 +484,7 @@ cdef class Transaction:
 
     def delete_many(self, keys):
         self.check_open()
-        self.write(checked_keys(keys))
+        self.write(validate_keys(keys))
         return COMPLETED_CALL
 
     def commit(self):
@@ -492,12 +492,12 @@ cdef class Transaction:
         if not self.writes and not self.locked and self.waiting is None and self.failure is None:
             return self.rollback()
         self.has_ended = True
-        return self.send(self.access.make(CallKind.write, NOTHING))
+        return self.send(self.access.allocate_call(CallKind.write, NOTHING))
 
     def rollback(self):
         if not self.has_ended:
             self.has_ended = True
-            self.unlock()
+            self.release_locks()
         return COMPLETED_CALL
 
     cdef int check_open(self) except -1:
@@ -516,21 +516,21 @@ cdef class Transaction:
     cdef object local_value(self, key):
         return self.writes[key] if key in self.writes else self.locked[key]
 
-    cdef CallKind read_call_kind(self, bint to_write) noexcept:
+    cdef CallKind choose_lock_or_get(self, bint to_write) noexcept:
         return CallKind.lock if to_write and self.state.is_pessimistic else CallKind.get
 
-    cdef unlock(self):
+    cdef release_locks(self):
         if self.state.is_pessimistic:
-            self.send(self.access.make(CallKind.roll_back, NOTHING))
+            self.send(self.access.allocate_call(CallKind.roll_back, NOTHING))
 
     cdef renew_locks(self):
-        cdef _PendingCall pending = self.access.make(CallKind.renew, NOTHING)
+        cdef _PendingCall pending = self.access.allocate_call(CallKind.renew, NOTHING)
         pending.call.transaction = self.state
         self.access.caller.send(pending)
 
     cdef _PendingCall send(self, _PendingCall pending):
-        cdef Caller caller = self.access.caller
-        cdef Call* call = pending.call
+        cdef EngineCallSender caller = self.access.caller
+        cdef KeyValueCall* call = pending.call
         if call == NULL:
             return pending
         if self.waiting is not None:
@@ -540,16 +540,16 @@ cdef class Transaction:
             caller.lock_holders.discard(self)
         if call.kind == CallKind.roll_back:
             if not self.locked:
-                return caller.complete_unsent(pending, None)
-            self.add_rows(call, {})
+                return caller.complete_without_sending(pending, None)
+            self.add_written_and_locked_keys(call, {})
         elif self.has_failed():
             if call.kind == CallKind.write:
-                self.unlock()
-            return caller.complete_unsent(pending, self.failure)
+                self.release_locks()
+            return caller.complete_without_sending(pending, self.failure)
         elif call.kind == CallKind.write:
-            self.add_rows(call, self.writes)
+            self.add_written_and_locked_keys(call, self.writes)
             if call.count == 0:
-                return caller.complete_unsent(pending, None)
+                return caller.complete_without_sending(pending, None)
         elif (call.kind == CallKind.lock or self.state.start_ts == 0) and caller.problem is None:
             pending.transaction = self
             self.waiting = []
@@ -557,19 +557,19 @@ cdef class Transaction:
         return caller.send(pending)
 
     cdef bint has_failed(self) except -1:
-        cdef Caller caller = self.access.caller
+        cdef EngineCallSender caller = self.access.caller
         if self.failure is None and self.state.began_ns != 0 and now_ns() - self.state.began_ns > caller.timeout_ns:
             self.failure = caller.contract.AccessError(FAILED, "timeout", "the transaction is older than tikv.timeout")
         return self.failure is not None
 
-    cdef add_rows(self, Call* call, dict writes):
+    cdef add_written_and_locked_keys(self, KeyValueCall* call, dict writes):
         for key, value in writes.items():
             self.access.add_write(call, key, value).is_locked = key in self.locked
         for key in self.locked:
             if key not in writes:
                 self.access.add_key(call, key).is_locked = True
 
-    cdef completed(self, Call* call, error):
+    cdef completed(self, KeyValueCall* call, error):
         """Store the timestamps and locks that a completed call acquired, and send the calls queued behind it."""
         cdef size_t row
         self.state = call.transaction
@@ -577,8 +577,8 @@ cdef class Transaction:
         if call.kind == CallKind.lock and error is None:  # otherwise the engine removes the locks of this call
             self.access.caller.keep_locks_alive(self)
             for row in range(call.count):
-                key = key_of(call, row)
-                self.locked[key] = value_of(call, row)
+                key = row_key_without_prefix(call, row)
+                self.locked[key] = row_value_or_none(call, row)
                 if self.local_values is not None:
                     self.local_values.update({key: self.local_value(key)})
         waiting, self.waiting = self.waiting, None

@@ -21,7 +21,7 @@ cdef enum:
     WRITE_SIZE = 1 << 20
 
 
-cdef inline string_view view(bytes data) noexcept:
+cdef inline string_view as_string_view(bytes data) noexcept:
     return string_view(PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
 
 
@@ -66,15 +66,15 @@ cdef class Channel:
     cdef object timer
     cdef int64_t timer_ns
 
-    cdef open(self, wire, int fd, str server, size_t max_message_bytes):
+    cdef attach_socket(self, wire, int fd, str server, size_t max_message_bytes):
         self.wire = wire
         self.stream = <ByteStream*> PyCapsule_GetPointer(wire._capsule(), "ycsbpy.ByteStream")
         self.fd = fd
         self.server = server
         self.max_message_bytes = max_message_bytes
         self.loop = _asyncio.get_running_loop()
-        self.done_future = finished_future(self.loop)
-        self.loop.add_reader(fd, self._receive)
+        self.done_future = make_finished_future(self.loop)
+        self.loop.add_reader(fd, self._on_readable)
         self.is_open = True
 
     # -- what a subclass provides
@@ -82,15 +82,15 @@ cdef class Channel:
     cdef Output* output(self) except NULL:
         raise NotImplementedError
 
-    cdef Py_ssize_t feed_codec(self, string_view arrived) except -1:
+    cdef Py_ssize_t parse_received_bytes(self, string_view arrived) except -1:
         """Pass received bytes to the codec, and return how many it consumed."""
         raise NotImplementedError
 
-    cdef finish_calls(self):
+    cdef complete_answered_requests(self):
         """Complete the calls whose responses have arrived, and send the queued calls."""
         raise NotImplementedError
 
-    cdef fail_calls(self, str error, str detail):
+    cdef fail_pending_requests(self, str error, str detail):
         """Fail all pending calls after the connection was closed."""
         raise NotImplementedError
 
@@ -113,7 +113,7 @@ cdef class Channel:
         if before_closing is not None:
             before_closing(self)
         self.wire.close()
-        self.fail_calls(error, detail)
+        self.fail_pending_requests(error, detail)
 
     @cython.final
     cdef send_output(self):
@@ -134,7 +134,7 @@ cdef class Channel:
     def _on_writable(self):
         self.send_output()
 
-    def _receive(self):
+    def _on_readable(self):
         cdef char[READ_SIZE] buffer
         cdef Py_ssize_t arrived = READ_SIZE
         try:
@@ -153,18 +153,18 @@ cdef class Channel:
         if self.output().size() != 0:
             self.send_output()
         if self.is_open:
-            self.finish_calls()
+            self.complete_answered_requests()
 
     @cython.final
     cdef int buffer_and_parse(self, string_view arrived) except -1:
         cdef size_t used
         if self.partial_message.empty():
-            used = self.feed_codec(arrived)
+            used = self.parse_received_bytes(arrived)
             self.partial_message.append(arrived.data() + used, arrived.size() - used)
         else:
             self.partial_message.append(arrived.data(), arrived.size())
             self.partial_message.erase(
-                0, <size_t> self.feed_codec(string_view(self.partial_message.data(), self.partial_message.size()))
+                0, <size_t> self.parse_received_bytes(string_view(self.partial_message.data(), self.partial_message.size()))
             )
         if self.partial_message.size() > self.max_message_bytes:
             raise OverflowError
@@ -176,10 +176,10 @@ cdef class Channel:
         self.deadline_ns = sent_ns + timeout_ns
         self.timeout_ns = timeout_ns
         if self.timer is None or self.deadline_ns < self.timer_ns:
-            self.set_timer()
+            self.arm_deadline_timer()
 
     @cython.final
-    cdef set_timer(self):
+    cdef arm_deadline_timer(self):
         if self.timer is not None:
             self.timer.cancel()
         self.timer_ns = self.deadline_ns
@@ -188,13 +188,13 @@ cdef class Channel:
     def _check_deadline(self):
         self.timer = None
         if self.deadline_ns != 0 and self.deadline_ns <= now_ns():
-            self._receive()  # the response may have arrived while a scenario blocked the event loop
+            self._on_readable()  # the response may have arrived while a scenario blocked the event loop
         if not self.is_open or self.deadline_ns == 0:
             return
         if self.deadline_ns <= now_ns():
             self.close_with_error("timeout", f"no response within {self.timeout_ns / 1e9:g} s")
         else:
-            self.set_timer()
+            self.arm_deadline_timer()
 
 
 include "sql_channel.pxi"

@@ -6,13 +6,13 @@ from cpython.tuple cimport PyTuple_GET_ITEM
 cdef int64_t YIELD_AFTER_NS = 1_000_000
 
 
-cdef class DispenserBase:
+cdef class OperationDispenserBase:
     cdef readonly object count
     cdef readonly object shard
     cdef readonly object schedule
     cdef readonly object deadline_ns
-    cdef public uint64_t taken
-    cdef public uint64_t begun
+    cdef public uint64_t operations_taken
+    cdef public uint64_t operations_begun
     cdef public uint64_t dropped
     cdef readonly str stopped_by
     cdef readonly object stopped_ns
@@ -36,33 +36,33 @@ cdef class DispenserBase:
         self._late_start_ns = 0
 
     cpdef take(self):
-        if self.stopped_by or self.taken == self._max_count:
+        if self.stopped_by or self.operations_taken == self._max_count:
             return None
-        self.taken += 1
-        return self._first + (self.taken - 1) * self._step
+        self.operations_taken += 1
+        return self._first + (self.operations_taken - 1) * self._step
 
-    cpdef start_ns(self, number, due_ns, now_ns):
-        if self._catch_up == "burst" or now_ns - due_ns <= kLateNs or self.stopped_by or self.is_past_deadline(now_ns):
+    cpdef allowed_start_ns(self, number, due_ns, now_ns):
+        if self._catch_up == "burst" or now_ns - due_ns <= kLateThresholdNs or self.stopped_by or self.is_past_deadline(now_ns):
             return due_ns
         if self._catch_up == "none":
             self.dropped += 1
             return None
         gap = self.schedule.times.gap_before(number) * self._step
         # Catch up at twice the planned rate, and compensate for timers that fire late.
-        self._late_start_ns = max(now_ns - kLateNs, self._late_start_ns + gap // 2)
+        self._late_start_ns = max(now_ns - kLateThresholdNs, self._late_start_ns + gap // 2)
         return self._late_start_ns
 
-    cpdef bint begin(self, now_ns) except -1:
+    cpdef bint try_begin_operation(self, now_ns) except -1:
         if self.stopped_by:
             return False
         if self.is_past_deadline(now_ns):
             self.stop("time limit", self.deadline_ns)
             return False
-        self.begun += 1
+        self.operations_begun += 1
         return True
 
     def stop(self, str reason not None, now_ns):
-        if not self.stopped_by and self.begun + self.dropped != self._max_count:
+        if not self.stopped_by and self.operations_begun + self.dropped != self._max_count:
             self.stopped_by = reason
             self.stopped_ns = now_ns
 
@@ -81,19 +81,19 @@ def bind_driver_methods(table, read, update, insert, scan, modify, delete):
     )
 
 
-cdef inline object kind_of(operation):
+cdef inline object operation_type_of(operation):
     if type(operation) is Operation:
         return (<Operation> operation).kind
     return operation.kind
 
 
-cdef inline object outcome_of(result):
+cdef inline object result_outcome(result):
     return <object> PyTuple_GET_ITEM(result, 0)
 
 
 cdef class ClientLoop:
     cdef readonly object ended_ns
-    cdef readonly set waiting
+    cdef readonly set sleeping_clients
     cdef object _shared
     cdef tuple _methods
     cdef object _completed
@@ -103,7 +103,7 @@ cdef class ClientLoop:
 
     def __init__(self, shared, tuple methods not None, completed, check, not_started):
         self.ended_ns = self._yielded_ns = shared.origin_ns
-        self.waiting = set()
+        self.sleeping_clients = set()
         self._shared = shared
         self._methods = methods
         self._completed = completed
@@ -113,9 +113,9 @@ cdef class ClientLoop:
     async def run(self, key_order_slot):
         from asyncio import CancelledError, current_task, sleep  # `ycsbpy --help` imports this module
 
-        cdef DispenserBase dispenser = self._shared.dispenser
+        cdef OperationDispenserBase dispenser = self._shared.dispenser
         cdef _DirectAwaiter direct = _DirectAwaiter()
-        cdef uint64_t begun
+        cdef uint64_t operations_begun
         cdef bint is_cancelled = False
         cdef bint draws_late = self._shared.workload._ycsbpy_generates_on_demand
         phase, workload, clock = self._shared.plan.phase, self._shared.workload, self._shared.clock
@@ -127,7 +127,7 @@ cdef class ClientLoop:
                 key_order_slot.take(operation)
             if dispenser.schedule is not None:
                 intended, start = dispenser.schedule.due_ns(number), now_ns()
-                begins = dispenser.start_ns(number, intended, start)
+                begins = dispenser.allowed_start_ns(number, intended, start)
                 if begins is None:
                     if draws_late:
                         operation = draw(phase, number)
@@ -136,24 +136,24 @@ cdef class ClientLoop:
                     await sleep(0)
                     continue
                 if begins > start:
-                    self.waiting.add(task)
+                    self.sleeping_clients.add(task)
                     try:
                         await clock.sleep_until_ns(begins)
                     except CancelledError:
                         self.notify_completed(phase, operation, self._not_started)
                         return
                     finally:
-                        self.waiting.discard(task)
+                        self.sleeping_clients.discard(task)
             if key_order_slot is not None and key_order_slot.must_wait:
                 await key_order_slot.wait()
             start = now_ns()
-            if not dispenser.begin(start):
+            if not dispenser.try_begin_operation(start):
                 self.notify_completed(phase, operation, self._not_started)
                 return
             if draws_late:
                 operation = draw(phase, number)
                 start = now_ns()
-            begun, kind = dispenser.begun, kind_of(operation)
+            operations_begun, kind = dispenser.operations_begun, operation_type_of(operation)
             try:
                 result = await direct.wrap(self._methods[kind](operation))
                 if type(result) is not result_type:
@@ -162,11 +162,11 @@ cdef class ClientLoop:
                 result = self._result_of_error(kind, error)
                 is_cancelled = isinstance(error, CancelledError)
             end = self.ended_ns = now_ns()
-            if checks or outcome_of(result):
+            if checks or result_outcome(result):
                 result = self._check(workload, operation, result)
-            record(kind_of(operation), outcome_of(result), intended, start, end)
+            record(operation_type_of(operation), result_outcome(result), intended, start, end)
             self.notify_completed(phase, operation, result)
-            if dispenser.begun != begun:  # another client has run, so this one has waited
+            if dispenser.operations_begun != operations_begun:  # another client has run, so this one has waited
                 self._yielded_ns = end
             elif <int64_t> end - self._yielded_ns >= YIELD_AFTER_NS and not is_cancelled:
                 await sleep(0)

@@ -21,24 +21,24 @@ cdef extern from "tikv/worker/calls.hpp" namespace "ycsbpy::engine" nogil:
         roll_back
         renew
 
-    cdef enum class Change(uint8_t):
+    cdef enum class RowMutation(uint8_t):
         put
         remove
         none
 
-    cdef cppclass CallRow:
+    cdef cppclass CallKeyValue:
         string key
         string value
         bool exists
         bool is_locked
 
-    cdef cppclass CallTransaction:
+    cdef cppclass PythonTransactionState:
         uint64_t start_ts
         int64_t began_ns
         bool is_pessimistic
         bool is_single_call
 
-    cdef cppclass Call:
+    cdef cppclass KeyValueCall:
         CallKind kind
         uint32_t operation
         size_t count
@@ -51,24 +51,24 @@ cdef extern from "tikv/worker/calls.hpp" namespace "ycsbpy::engine" nogil:
         bool expects_value
         bool has_swapped
         size_t number
-        vector[CallRow] row_buffer
+        vector[CallKeyValue] row_buffer
         string start
         string end
         string expected
-        CallTransaction transaction
+        PythonTransactionState transaction
         int outcome
         string error
         string detail
         int64_t ended_ns
-        CallRow* add(string_view, string_view, string_view, Change) except +
+        CallKeyValue* add(string_view, string_view, string_view, RowMutation) except +
 
     cdef cppclass CallChannel:
         int fd()
-        void put(vector[Call*]&) except +
-        void take(vector[Call*]&)
+        void put(vector[KeyValueCall*]&) except +
+        void take(vector[KeyValueCall*]&)
 
     cdef cppclass CallQueue:
         CallChannel sent
         CallChannel ended
-        Call* make(CallKind) except +
-        void release(Call*) except +
+        KeyValueCall* allocate_call(CallKind) except +
+        void release(KeyValueCall*) except +

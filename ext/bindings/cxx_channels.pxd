@@ -48,7 +48,7 @@ cdef extern from "servers/sql/scenario_statements.hpp" namespace "ycsbpy::sql" n
         uint32_t oid
         uint8_t kind
 
-    bool is_whole(double)
+    bool is_exact_int64(double)
 
     cdef cppclass Cell "ycsbpy::sql::Reply::Cell":
         Type type
@@ -112,8 +112,8 @@ cdef extern from "servers/redis/scenario_replies.hpp" namespace "ycsbpy::redis" 
         int64_t number
         size_t depth
         void begin_result()
-        bool has_ended()
+        bool is_reply_complete()
         bool take(string_view&) except +
 
-    void write_head(Output&, char, size_t) except +
-    void write_word(Output&, string_view) except +
+    void write_length_header(Output&, char, size_t) except +
+    void write_bulk_string(Output&, string_view) except +

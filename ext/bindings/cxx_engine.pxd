@@ -43,7 +43,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy" nogil:
     cdef cppclass CxxSampleQueue "ycsbpy::SampleQueue":
         pass
 
-    cdef cppclass CxxStrictData "ycsbpy::integrity::StrictData":
+    cdef cppclass CxxIntegrityChecker "ycsbpy::integrity::IntegrityChecker":
         pass
 
 
@@ -88,7 +88,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
         vector[string] transient
         vector[string] transient_from_start
 
-    cdef cppclass Plan(PhasePlan):
+    cdef cppclass TikvPhasePlan(PhasePlan):
         ReplicaRead replica_read
         uint32_t clients_per_store
         uint32_t connections
@@ -101,7 +101,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
         uint64_t keyspace_id
         uint64_t ttl
         TransactionOptions transactions
-        CxxStrictData* strict
+        CxxIntegrityChecker* strict
         TlsFiles tls
         shared_ptr[CallQueue] calls
 
@@ -112,14 +112,14 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         vector[uint64_t] stores
         bool pd_leader
 
-    cdef cppclass LockTicket:
+    cdef cppclass LockWaiterId:
         uint32_t thread
         uint32_t client
         uint64_t turn
         uint64_t lock_ts
 
-    cdef cppclass LockQuery:
-        LockTicket lock_ticket
+    cdef cppclass LockResolveRequest:
+        LockWaiterId lock_ticket
         uint64_t start_ts
         string lock
         bool is_write
@@ -131,7 +131,7 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         unresolved
 
     cdef cppclass LockResolution:
-        LockTicket lock_ticket
+        LockWaiterId lock_ticket
         LockState state
         int64_t pause_ns
         uint64_t commit_ts
@@ -165,12 +165,12 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         uint64_t region_id
         uint64_t store_id
 
-    cdef cppclass ThreadLoad:
+    cdef cppclass ThreadCpuUsage:
         int64_t lifetime_ns
         int64_t cpu_ns
         int64_t waited_ns
 
-    cdef cppclass Totals:
+    cdef cppclass PhaseTotals:
         uint64_t begun
         uint64_t dropped
         uint64_t requests
@@ -195,24 +195,24 @@ cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
         bool is_running()
         void stop(bool)
         void join()
-        Totals totals() except +
-        vector[ThreadLoad] loads() except +
+        PhaseTotals totals() except +
+        vector[ThreadCpuUsage] thread_cpu_times() except +
         vector[ErrorRow] errors() except +
         cppmap[string, uint64_t] attempts() except +
         void merge_into(CxxRecorder&) except +
-        void merge_inner_into(CxxRecorder&) except +
-        string broken()
+        void merge_rmw_latencies_into(CxxRecorder&) except +
+        string thread_error()
 
     cdef cppclass CxxEngine "ycsbpy::engine::Engine"(CxxPhaseEngine):
-        CxxEngine(const Plan&) except +
-        CxxEngine(const Plan&, const CxxOperationSource&) except +
+        CxxEngine(const TikvPhasePlan&) except +
+        CxxEngine(const TikvPhasePlan&, const CxxOperationSource&) except +
         RegionScanSummary update_regions(string_view, uint32_t) except +
-        void set_address(uint64_t, const string&) except +
+        void set_store_address(uint64_t, const string&) except +
         vector[uint64_t] stores_without_address() except +
         PdQueries pd_queries(int64_t) except +
-        void on_response(string) except +
+        void complete_pd_queries(string) except +
         void set_pd_leader(const string&, uint64_t) except +
-        optional[LockQuery] take_lock_query(int64_t) except +
+        optional[LockResolveRequest] take_lock_query(int64_t) except +
         void complete_lock_query(LockResolution) except +
         vector[LostStore] lost_stores() except +
         cppmap[uint64_t, string] addresses() except +

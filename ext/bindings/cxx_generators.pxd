@@ -40,7 +40,7 @@ cdef extern from "common/generators/operation.hpp" namespace "ycsbpy" nogil:
 
     cdef int32_t kAllFields
 
-    cdef cppclass ValuePlan:
+    cdef cppclass FieldValueSpec:
         uint64_t state
         uint32_t field
         uint32_t length
@@ -52,7 +52,7 @@ cdef extern from "common/generators/operation.hpp" namespace "ycsbpy" nogil:
         bool reads
         int32_t read_field
         uint64_t scan_length
-        vector[ValuePlan] values
+        vector[FieldValueSpec] values
 
 
 cdef extern from "common/generators/key_names.hpp" namespace "ycsbpy" nogil:
@@ -69,12 +69,12 @@ cdef extern from "common/generators/workload_spec.hpp" namespace "ycsbpy" nogil:
     cdef cppclass LengthDistribution:
         pass
 
-    RequestDistribution request_distribution "ycsbpy::names::request_distribution"(string_view) except +
-    LengthDistribution scan_length_distribution "ycsbpy::names::scan_length_distribution"(string_view) except +
-    LengthDistribution field_length_distribution "ycsbpy::names::field_length_distribution"(string_view) except +
+    RequestDistribution parse_request_distribution "ycsbpy::names::parse_request_distribution"(string_view) except +
+    LengthDistribution parse_scan_length_distribution "ycsbpy::names::parse_scan_length_distribution"(string_view) except +
+    LengthDistribution parse_field_length_distribution "ycsbpy::names::parse_field_length_distribution"(string_view) except +
     KeyOrder key_order "ycsbpy::names::key_order"(string_view) except +
 
-    ctypedef struct WorkloadNumbers:
+    ctypedef struct NumericProperties:
         uint64_t recordcount
         uint64_t insertstart
         uint64_t insertcount
@@ -129,43 +129,43 @@ cdef extern from "common/generators/draws.hpp" namespace "ycsbpy" nogil:
     cdef cppclass ZipfCache:
         pass
 
-    cdef cppclass CxxDraws "ycsbpy::Draws":
+    cdef cppclass CxxOperationRandom "ycsbpy::OperationRandom":
         void start(uint64_t, Domain, uint64_t)
-        uint64_t word()
+        uint64_t random_uint64()
         double random()
         uint64_t uniform(uint64_t)
-        size_t weighted(const vector[double]&)
+        size_t weighted_index(const vector[double]&)
         uint64_t zipfian(ZipfCache&, uint64_t, double, bool)
         uint64_t hotspot(uint64_t, double, double)
-        void fill(char*, size_t)
+        void fill_random_bytes(char*, size_t)
         void fill_text(char*, size_t)
 
 
 cdef extern from "common/generators/key_names.hpp" namespace "ycsbpy" nogil:
     uint64_t cxx_fnv64 "ycsbpy::fnv64"(uint64_t)
 
-    cdef cppclass KeyNames:
-        KeyNames(string, size_t, KeyOrder) except +
+    cdef cppclass KeyFormatter:
+        KeyFormatter(string, size_t, KeyOrder) except +
         size_t buffer_space()
         size_t write(uint64_t, char*)
 
 
 cdef extern from "common/generators/live_keys.hpp" namespace "ycsbpy" nogil:
     cdef cppclass LiveKeys:
-        uint64_t oldest() except +
+        uint64_t oldest_live_record() except +
         uint64_t limit()
-        uint64_t inserted()
-        uint64_t finished_prefix()
+        uint64_t issued_insert_count()
+        uint64_t contiguous_finished_inserts()
         uint64_t failed_insert_hits()
         vector[pair[uint64_t, uint64_t]] failed(uint64_t, uint64_t) except +
-        vector[pair[uint64_t, uint64_t]] records_of(uint64_t, uint64_t) except +
+        vector[pair[uint64_t, uint64_t]] records_written_by_inserts(uint64_t, uint64_t) except +
         void acknowledge(uint64_t, bool) except +
 
 
 cdef extern from "common/generators/loaded_records.hpp" namespace "ycsbpy" nogil:
-    cdef cppclass LoadedRecords:
+    cdef cppclass LoadProgressTracker:
         uint64_t count()
-        uint64_t finished_prefix()
+        uint64_t contiguous_finished_inserts()
         vector[pair[uint64_t, uint64_t]] failed(uint64_t, uint64_t) except +
         void acknowledge(uint64_t, bool) except +
 
@@ -178,16 +178,16 @@ cdef extern from "common/generators/operation_source.hpp" namespace "ycsbpy" nog
         void draw_as(OpKind, Domain, uint64_t, CxxOperation&) except +
         size_t key_buffer_size()
         size_t write_key(uint64_t, char*)
-        char* write_value(const CxxOperation&, const ValuePlan&, string_view, char*)
-        void seed_values(uint64_t)
+        char* write_value(const CxxOperation&, const FieldValueSpec&, string_view, char*)
+        void set_value_seed(uint64_t)
         LiveKeys& keys()
-        LoadedRecords& loaded()
+        LoadProgressTracker& loaded()
         const WorkloadSpec& spec()
 
 
 cdef extern from "common/generators/values.hpp" namespace "ycsbpy::values" nogil:
     char* fill_deterministic(string_view, string_view, char*, size_t, bool)
-    bool is_deterministic(string_view, string_view, string_view, string&, bool)
+    bool matches_deterministic_value(string_view, string_view, string_view, string&, bool)
 
 
 cdef extern from "common/generators/digest.hpp" namespace "ycsbpy" nogil:

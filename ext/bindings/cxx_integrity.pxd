@@ -6,23 +6,23 @@ from libcpp.vector cimport vector
 
 
 cdef extern from "common/integrity/strict_data.hpp" namespace "ycsbpy::integrity" nogil:
-    const size_t kStampSize
+    const size_t kIntegrityHeaderBytes
 
     cdef cppclass WriteLog:
         void save(const string&, uint64_t, int64_t, int64_t) except +
 
-    cdef cppclass Finding:
+    cdef cppclass IntegrityFinding:
         string key
         uint64_t region
         uint64_t store
         string expected
         string found
 
-    cdef cppclass CxxStrictData "ycsbpy::integrity::StrictData":
-        CxxStrictData(uint64_t, uint64_t, int64_t) except +
+    cdef cppclass CxxIntegrityChecker "ycsbpy::integrity::IntegrityChecker":
+        CxxIntegrityChecker(uint64_t, uint64_t, int64_t) except +
         uint64_t writer()
         WriteLog& log()
-        void expect(const string&) except +
+        void load_write_log(const string&) except +
         uint64_t logged_records_end()
         void allow_missing_from(uint64_t)
-        vector[Finding] findings() except +
+        vector[IntegrityFinding] findings() except +

@@ -5,7 +5,7 @@ from libcpp.vector cimport vector
 
 
 cdef extern from "common/pacing/schedule.hpp" namespace "ycsbpy::pacing" nogil:
-    const int64_t kLateNs
+    const int64_t kLateThresholdNs
     const int64_t kNever
 
     cdef enum class CatchUp(uint8_t):
@@ -13,7 +13,7 @@ cdef extern from "common/pacing/schedule.hpp" namespace "ycsbpy::pacing" nogil:
         paced
         none
 
-    cdef cppclass Stage:
+    cdef cppclass RateStage:
         double seconds
         double from_rate "from"
         double to_rate "to"
@@ -21,7 +21,7 @@ cdef extern from "common/pacing/schedule.hpp" namespace "ycsbpy::pacing" nogil:
     cdef cppclass Schedule:
         Schedule()
         Schedule(uint64_t, uint64_t) except +
-        Schedule(const vector[Stage]&) except +
+        Schedule(const vector[RateStage]&) except +
         void use_poisson_arrivals(uint64_t) except +
         int64_t due_ns(uint64_t) except +
         uint64_t due_before(int64_t) except +

@@ -34,7 +34,7 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
         void add_field_to_read(uint32_t) except +
         void add_value(uint32_t, string_view) except +
         void add_named_value(string_view, string_view) except +
-        void sort_values()
+        void sort_last_row_by_field()
         void end_operation(const OperationHeader&) except +
         size_t size()
 
@@ -43,7 +43,7 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
         size_t max_bytes
         bool blind_updates
         bool keeps_key_order
-        bool has_times
+        bool has_due_times
 
     cdef cppclass CxxOperationQueue "ycsbpy::engine::OperationQueue":
         CxxOperationQueue(QueueSettings) except +
@@ -53,5 +53,5 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
         void close() except +
         bool is_full() except +
         int free_space_fd()
-        bool is_used_up() except +
-        uint64_t key_waits() except +
+        bool is_exhausted() except +
+        uint64_t same_key_wait_count() except +

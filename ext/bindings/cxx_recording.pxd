@@ -8,16 +8,16 @@ from libcpp.vector cimport vector
 
 
 cdef extern from "common/recording/hdr_counts.hpp" namespace "ycsbpy" nogil:
-    const uint64_t kLowest "ycsbpy::hdr::kLowest"
-    const uint64_t kHighest "ycsbpy::hdr::kHighest"
+    const uint64_t kMinTrackableNs "ycsbpy::hdr::kMinTrackableNs"
+    const uint64_t kMaxTrackableNs "ycsbpy::hdr::kMaxTrackableNs"
     const int kSignificantDigits "ycsbpy::hdr::kSignificantDigits"
-    const size_t kCounts "ycsbpy::hdr::kCounts"
+    const size_t kBucketCount "ycsbpy::hdr::kBucketCount"
 
-    cdef cppclass WideSum:
+    cdef cppclass Sum128:
         uint64_t low
         uint64_t high
 
-    cdef cppclass CountsSpan "std::span<const std::uint64_t, ycsbpy::hdr::kCounts>":
+    cdef cppclass CountsSpan "std::span<const std::uint64_t, ycsbpy::hdr::kBucketCount>":
         CountsSpan(const uint64_t*, size_t)
 
     cdef cppclass HdrCounts:
@@ -26,22 +26,22 @@ cdef extern from "common/recording/hdr_counts.hpp" namespace "ycsbpy" nogil:
         void record(uint64_t)
         void record(uint64_t, uint64_t)
         void add(const HdrCounts&)
-        void add_counts "add"(CountsSpan, WideSum, uint64_t, uint64_t) except +
+        void add_counts "add"(CountsSpan, Sum128, uint64_t, uint64_t) except +
         void reset()
         uint64_t value_at_percentile(double)
         uint64_t at_or_below(uint64_t)
         uint64_t total()
-        WideSum sum()
+        Sum128 sum()
         uint64_t min()
         uint64_t max()
-        uint64_t saturated()
+        uint64_t out_of_range_count()
         const uint64_t* counts()
 
 
 cdef extern from "common/recording/coarse_counts.hpp" namespace "ycsbpy" nogil:
-    cdef cppclass Packed "ycsbpy::coarse::Packed":
-        Packed()
-        Packed(const string&) except +
+    cdef cppclass PackedHistogram "ycsbpy::coarse::PackedHistogram":
+        PackedHistogram()
+        PackedHistogram(const string&) except +
         void check() except +
         uint64_t total()
         uint64_t sum()
@@ -52,7 +52,7 @@ cdef extern from "common/recording/coarse_counts.hpp" namespace "ycsbpy" nogil:
     cdef cppclass CxxCoarseCounts "ycsbpy::CoarseCounts":
         CxxCoarseCounts() except +
         void add(const HdrCounts&)
-        void add_packed "add"(const Packed&) except +
+        void add_packed "add"(const PackedHistogram&) except +
         string pack() except +
 
 

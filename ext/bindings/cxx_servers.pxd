@@ -53,9 +53,9 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
     cdef cppclass CxxServerEngine "ycsbpy::servers::ServerEngine"(CxxPhaseEngine):
         CxxServerEngine(const ServerPlan&, const CxxOperationSource&, QueryCallback) except +
         void add(uint32_t, uint32_t, uint64_t, CxxWire&, const vector[string]&) except +
-        int lost_fd()
-        vector[uint64_t] take_lost() except +
-        vector[pair[uint64_t, int]] take_unanswered() except +
+        int lost_connection_event_fd()
+        vector[uint64_t] take_lost_connections() except +
+        vector[pair[uint64_t, int]] take_interrupted_connections() except +
         void set_connect_error(uint32_t, const string&) except +
         void broadcast(const vector[string]&) except +
         vector[StatementCounts] statement_counts() except +

@@ -78,7 +78,7 @@ cdef class CallCounters:
         self.sums.repeated_transactions += 1
         self.sums.paused_ns += backoff_ns
 
-    cdef _KeyCallCounts counts_for(self, str name):
+    cdef _KeyCallCounts counters_for_method(self, str name):
         counts = self.key_calls.get(name)
         if counts is None:
             counts = self.key_calls[name] = _KeyCallCounts()
@@ -91,7 +91,7 @@ cdef inline int64_t monotonic_ns() noexcept:
     return <int64_t> now.tv_sec * 1_000_000_000 + now.tv_nsec
 
 
-cdef inline size_t size_of(data) noexcept:
+cdef inline size_t bytes_length(data) noexcept:
     """Return the length of a bytes object, or 0 for other types, which the drivers reject."""
     return PyBytes_GET_SIZE(data) if isinstance(data, bytes) else 0
 
@@ -99,7 +99,7 @@ cdef inline size_t size_of(data) noexcept:
 cdef size_t size_of_pairs(pairs) except? 0:
     cdef size_t size = 0
     for key, value in pairs.items():
-        size += size_of(key) + size_of(value)
+        size += bytes_length(key) + bytes_length(value)
     return size
 
 
@@ -108,14 +108,14 @@ cdef class DbCalls:
 
     cdef readonly object _table
     cdef readonly object _calls
-    cdef readonly CallCounters _tally
+    cdef readonly CallCounters _call_counters
     cdef readonly DbCalls _outer  # in a transaction: the db of the enclosing operation
     cdef readonly Py_ssize_t _pending_calls  # calls that were made and have not ended
-    cdef public Py_ssize_t _writes  # writes that may have taken effect
+    cdef public Py_ssize_t _possible_write_count  # writes that may have taken effect
     cdef public object _failure
     cdef public object _unawaited_error  # the exception for a coroutine that nobody has awaited
-    cdef public dict _events  # a transaction's event counts; discarded if it is retried
-    cdef public dict _expected  # a transaction's expected outcomes; discarded if it is retried
+    cdef public dict _pending_event_counts  # a transaction's event counts; discarded if it is retried
+    cdef public dict _pending_expected_errors  # a transaction's expected outcomes; discarded if it is retried
     cdef size_t _written  # bytes written by a transaction; counted when it commits
     cdef Py_ssize_t _in_flight
     cdef int64_t _code_since_ns
@@ -136,7 +136,7 @@ cdef class DbCalls:
 
     def put(self, key, value, *, ttl=None):
         return self.track_key_call(
-            "db.put", self._calls.put(key, value, ttl=ttl), WRITE, size_of(key) + size_of(value), 1
+            "db.put", self._calls.put(key, value, ttl=ttl), WRITE, bytes_length(key) + bytes_length(value), 1
         )
 
     def put_many(self, pairs, *, ttl=None):
@@ -144,7 +144,7 @@ cdef class DbCalls:
         return self.track_key_call("db.put_many", self._calls.put_many(plain, ttl=ttl), WRITE, size_of_pairs(plain), 1)
 
     def delete(self, key):
-        return self.track_key_call("db.delete", self._calls.delete(key), WRITE, size_of(key), 1)
+        return self.track_key_call("db.delete", self._calls.delete(key), WRITE, bytes_length(key), 1)
 
     def delete_many(self, keys):
         cdef dict different = dict.fromkeys(keys)
@@ -153,7 +153,7 @@ cdef class DbCalls:
 
     def compare_and_swap(self, key, expected, value, *, ttl=None):
         call = (self._outer or self)._calls.compare_and_swap(key, expected, value, ttl=ttl)
-        return self.track_key_call("db.compare_and_swap", call, SWAP, size_of(key) + size_of(value), 1)
+        return self.track_key_call("db.compare_and_swap", call, SWAP, bytes_length(key) + bytes_length(value), 1)
 
     def sql(self, text, /, *values):
         if self._try_merge is not None and (size := self._try_merge(text, values)) is not None:
@@ -174,23 +174,23 @@ cdef class DbCalls:
     def _track_scan(self, call):
         return self.track_key_call("db.scan", call, PAIRS, None, 0)
 
-    def _track_composite(self, calls, writes):
+    def _track_multi_call_helper(self, calls, writes):
         return self.track_call(calls, COMPOSITE, None, writes)
 
     def _run_transaction(self, work, tuple arguments not None, dict mode not None):
         return make_transaction(self, work, arguments, mode)
 
-    cdef _MergedInsert track_merged_insert(self, size_t size):
-        cdef _MergedInsert call = _MergedInsert.__new__(_MergedInsert)
+    cdef _BufferedInsertAwaitable track_merged_insert(self, size_t size):
+        cdef _BufferedInsertAwaitable call = _BufferedInsertAwaitable.__new__(_BufferedInsertAwaitable)
         call.db = self
         self._pending_calls += 1
-        self._tally.sums.calls += 1
-        self.count_written(size)
+        self._call_counters.sums.calls += 1
+        self.count_bytes_written(size)
         return call
 
     cdef _CountedCall track_key_call(self, str name, awaitable, CallCategory category, subject, int writes):
         cdef _CountedCall call = self.track_call(awaitable, category, subject, writes)
-        call.counts = self.tally().counts_for(name)
+        call.counts = self.call_counters().counters_for_method(name)
         if call.counts.needs_locations:
             call.counts.needs_locations = self._record_call_site(call.counts.places, call.counts.count)
         return call
@@ -205,13 +205,13 @@ cdef class DbCalls:
         self._pending_calls += 1
         return call
 
-    cdef int count_result(self, CallCategory category, subject, response) except -1:
-        cdef CallSums* sums = &self._tally.sums
+    cdef int count_keys_and_bytes(self, CallCategory category, subject, response) except -1:
+        cdef CallSums* sums = &self._call_counters.sums
         if category == VALUE and response is None:
             sums.keys_absent += 1
         elif category == VALUE:
             sums.keys_found += 1
-            sums.bytes_read += size_of(subject) + size_of(response)
+            sums.bytes_read += bytes_length(subject) + bytes_length(response)
         elif category == VALUES:
             sums.keys_found += len(response)
             sums.bytes_read += size_of_pairs(response)
@@ -221,14 +221,14 @@ cdef class DbCalls:
             sums.keys_found += len(response)
             sums.keys_absent += not response
             for key, value in response:
-                sums.bytes_read += size_of(key) + size_of(value)
+                sums.bytes_read += bytes_length(key) + bytes_length(value)
         elif category == ROWS:
             if len(response) != 0:
                 sums.keys_found += len(response)
                 sums.bytes_read += <size_t> response._bytes_read
             elif response._is_query:
                 sums.keys_absent += 1
-            self.count_written(response._bytes_written)
+            self.count_bytes_written(response._bytes_written)
         elif category == SWAP:
             sums.swaps += 1
             if response[0]:
@@ -236,19 +236,19 @@ cdef class DbCalls:
             else:
                 sums.lost_swaps += 1
         elif category == WRITE:
-            self.count_written(subject)
+            self.count_bytes_written(subject)
         return 0
 
-    cdef void count_written(self, size_t size) noexcept:
+    cdef void count_bytes_written(self, size_t size) noexcept:
         if self._outer is None:
-            self._tally.sums.bytes_written += size
+            self._call_counters.sums.bytes_written += size
         else:
             self._written += size
 
-    cdef CallCounters tally(self):
-        if self._tally is None:  # a scenario's check, whose counters are never read
-            self._tally = CallCounters()
-        return self._tally
+    cdef CallCounters call_counters(self):
+        if self._call_counters is None:  # a scenario's check, whose counters are never read
+            self._call_counters = CallCounters()
+        return self._call_counters
 
     cdef void begin_db_wait(self) noexcept:
         """Stop timing the scenario's Python code, because the operation now waits for the database."""
@@ -256,9 +256,9 @@ cdef class DbCalls:
         cdef int64_t own_ns
         if operation_db._in_flight == 0 and operation_db._code_since_ns != 0:
             own_ns = monotonic_ns() - operation_db._code_since_ns
-            operation_db._tally.sums.own_ns += own_ns
+            operation_db._call_counters.sums.own_ns += own_ns
             if self._outer is not None and self._has_called:
-                operation_db._tally.sums.own_in_transactions_ns += own_ns
+                operation_db._call_counters.sums.own_in_transactions_ns += own_ns
         self._has_called = True
         operation_db._in_flight += 1
 
@@ -291,10 +291,10 @@ cdef class _CountedCall(_DelegatingCoroutine):
     cdef int64_t began_ns
 
     cdef object begin(self):
-        cdef CallCounters tally = self.db.tally()
-        self.db._writes += self.writes
+        cdef CallCounters call_counters = self.db.call_counters()
+        self.db._possible_write_count += self.writes
         if self.category != COMPOSITE:
-            tally.sums.calls += 1
+            call_counters.sums.calls += 1
             self.db.begin_db_wait()
         if self.counts is not None:
             self.began_ns = monotonic_ns()
@@ -302,21 +302,21 @@ cdef class _CountedCall(_DelegatingCoroutine):
         return awaitable
 
     cdef object on_result(self, response):
-        self.db.count_result(self.category, self.subject, response)
+        self.db.count_keys_and_bytes(self.category, self.subject, response)
         if self.category == SWAP:
             response = response[0]
-        self.end(False)
+        self.record_call_end(False)
         return response
 
     cdef object failed(self, error):
         values, self.values = self.values, None
         if values is not None and getattr(error, "is_autocommit_conflict", False):
             return self.delegate_to(self.db._retry_statement(error, self.subject, values))
-        self.end(True)
+        self.record_call_end(True)
         self.db._record_failure(error, self.writes)
         raise error
 
-    cdef void end(self, bint has_failed) noexcept:
+    cdef void record_call_end(self, bint has_failed) noexcept:
         if self.counts is not None:
             self.counts.record_call(self.began_ns, has_failed)
         self.db._pending_calls -= 1
@@ -327,7 +327,7 @@ cdef class _CountedCall(_DelegatingCoroutine):
 @cython.final
 @cython.no_gc
 @cython.freelist(8)
-cdef class _MergedInsert:
+cdef class _BufferedInsertAwaitable:
     """The awaitable that `db.sql` returns when a load only buffers the row for a later bulk insert.
 
     It completes at once, which avoids the overhead of tracking a real database call.
@@ -357,7 +357,7 @@ cdef class _MergedInsert:
 
 cdef PySendResult send_to_merged_insert(call, _, PyObject** given) except PYGEN_ERROR:
     given[0] = NULL
-    result = (<_MergedInsert> call).result()
+    result = (<_BufferedInsertAwaitable> call).result()
     Py_INCREF(result)
     given[0] = <PyObject*> result
     return PYGEN_RETURN
@@ -381,8 +381,8 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
     cdef int64_t commit_began_ns
 
     cdef object begin(self):
-        cdef CallCounters tally = self.outer.tally()
-        tally.sums.transactions += 1
+        cdef CallCounters call_counters = self.outer.call_counters()
+        call_counters.sums.transactions += 1
         self.began_ns = monotonic_ns()
         return self.start_attempt()
 
@@ -392,15 +392,15 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         self.db = None
         self.db = type(self.outer)(table, self.outer._calls.begin(**self.mode))
         self.db._outer = self.outer
-        self.db._tally = self.outer._tally
+        self.db._call_counters = self.outer._call_counters
         if self.draw is None:
             return self.work(self.db, *self.arguments)
         if self.conflicts:
-            self.draw._start()
+            self.draw._restart_rng()
         return self.work(self.db, self.draw)
 
     cdef object on_result(self, response):
-        cdef CallSums* sums = &self.outer._tally.sums
+        cdef CallSums* sums = &self.outer._call_counters.sums
         if self.state == WORKING:
             self.db.check_unhandled_errors()
             if self.outer._unawaited_error is not None:
@@ -412,9 +412,9 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
             return self.delegate_to(self.db._calls.commit())
         self.outer.end_db_wait()
         if self.state == COMMITTING:
-            self.outer._tally.counts_for("commit").record_call(self.commit_began_ns, False)
+            self.outer._call_counters.counters_for_method("commit").record_call(self.commit_began_ns, False)
             sums.bytes_written += self.db._written
-            self.merge_events()
+            self.publish_event_counts()
             return self.response
         self.conflicts += 1
         sums.repeated_transactions += 1
@@ -427,22 +427,22 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
             raise error
         if self.state == BACKING_OFF:
             self.outer.end_db_wait()
-            self.merge_events()
+            self.publish_event_counts()
             raise error
         if self.state == WORKING:
             self.db.begin_db_wait()
         else:
-            self.outer._tally.counts_for("commit").record_call(self.commit_began_ns, True)
+            self.outer._call_counters.counters_for_method("commit").record_call(self.commit_began_ns, True)
         self.state = BACKING_OFF
         self.failed_ns = monotonic_ns()
         seconds = (self.failed_ns - self.began_ns) / 1e9
         return self.delegate_to(self.db._prepare_retry(error, self.conflicts, seconds))
 
-    cdef int merge_events(self) except -1:
-        if self.db._events is not None:
-            add_counts(self.outer._tally.events, self.db._events)
-        if self.db._expected is not None:
-            add_counts(self.outer._tally.expected, self.db._expected)
+    cdef int publish_event_counts(self) except -1:
+        if self.db._pending_event_counts is not None:
+            add_counts(self.outer._call_counters.events, self.db._pending_event_counts)
+        if self.db._pending_expected_errors is not None:
+            add_counts(self.outer._call_counters.expected, self.db._pending_expected_errors)
         return 0
 
 
@@ -463,4 +463,4 @@ cdef _RetryingTransaction make_transaction(DbCalls outer, work, tuple arguments,
 
 set_send_slot(<PyTypeObject*> _CountedCall, send_to_delegating)
 set_send_slot(<PyTypeObject*> _RetryingTransaction, send_to_delegating)
-set_send_slot(<PyTypeObject*> _MergedInsert, send_to_merged_insert)
+set_send_slot(<PyTypeObject*> _BufferedInsertAwaitable, send_to_merged_insert)

@@ -5,7 +5,7 @@
 from cpython.object cimport PyObject, PyTypeObject
 from cpython.ref cimport Py_DECREF, Py_INCREF
 
-from awaitable cimport PYGEN_ERROR, PYGEN_NEXT, PYGEN_RETURN, PyIter_Send, PySendResult, resume_with, await_iterator
+from awaitable cimport PYGEN_ERROR, PYGEN_NEXT, PYGEN_RETURN, PyIter_Send, PySendResult, set_send_slot, await_iterator
 
 from types import CoroutineType as _CoroutineType
 
@@ -86,10 +86,10 @@ cdef class _DelegatingCoroutine:
         return self
 
     def send(self, value):
-        return self.yielded(self.resume(value, None))
+        return self.yield_or_stop_iteration(self.resume(value, None))
 
     def throw(self, error, value=None, traceback=None):
-        return self.yielded(self.resume(None, error if value is None else value))
+        return self.yield_or_stop_iteration(self.resume(None, error if value is None else value))
 
     def close(self):
         if self.iterator is not None:
@@ -98,7 +98,7 @@ cdef class _DelegatingCoroutine:
             except GeneratorExit:
                 pass
 
-    cdef object yielded(self, value):
+    cdef object yield_or_stop_iteration(self, value):
         if self.iterator is None:
             raise StopIteration(value)
         return value
@@ -137,8 +137,8 @@ cdef class _DirectAwaiter:
         self.coroutine.close()
 
 
-cdef PySendResult send_directly(direct, sent, PyObject** given) except PYGEN_ERROR:
+cdef PySendResult send_to_wrapped_coroutine(direct, sent, PyObject** given) except PYGEN_ERROR:
     return PyIter_Send((<_DirectAwaiter> direct).coroutine, sent, given)
 
 
-set_send_slot(<PyTypeObject*> _DirectAwaiter, send_directly)
+set_send_slot(<PyTypeObject*> _DirectAwaiter, send_to_wrapped_coroutine)

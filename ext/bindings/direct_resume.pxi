@@ -45,20 +45,20 @@ cdef class DirectResumeCoroutine:
 
     def send(self, value):
         if not self.has_stepped:
-            return self.wrap_yielded(self.coroutine.send(value))
+            return self.intercept_native_future(self.coroutine.send(value))
         yielded, raised = self.yielded, self.raised
         self.has_stepped, self.yielded, self.raised = False, None, None
         if raised is not None:
             raise raised
-        return self.wrap_yielded(yielded)
+        return self.intercept_native_future(yielded)
 
     def throw(self, *error):
-        return self.wrap_yielded(self.coroutine.throw(*error))
+        return self.intercept_native_future(self.coroutine.throw(*error))
 
     def close(self):
         self.coroutine.close()
 
-    cdef object wrap_yielded(self, yielded):
+    cdef object intercept_native_future(self, yielded):
         if not self.is_native_call(yielded):
             return yielded
         self.call = yielded
@@ -99,13 +99,13 @@ cdef class DirectResumeCoroutine:
         if not self.task_must_throw:
             self.enter_task(self._loop, self.task)
             try:
-                self.step()
+                self.advance_coroutine()
             finally:
                 self.leave_task(self._loop, self.task)
         if self.call is None:
-            self.return_to_task()
+            self.hand_control_to_task()
 
-    cdef step(self):
+    cdef advance_coroutine(self):
         cdef PyObject* given = NULL
         cdef PySendResult status
         try:
@@ -122,7 +122,7 @@ cdef class DirectResumeCoroutine:
         except BaseException as error:
             self.has_stepped, self.raised = True, error
 
-    cdef return_to_task(self):
+    cdef hand_control_to_task(self):
         task, wake_task, cancellation = self.task, self.wake_task, self.cancellation
         self.task = self.wake_task = self.on_result = self.cancellation = None
         self.task_must_throw = False

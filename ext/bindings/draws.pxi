@@ -6,7 +6,7 @@ from cpython.number cimport PyNumber_Index
 from cpython.unicode cimport PyUnicode_DATA, PyUnicode_New
 from libc.math cimport INFINITY
 
-from cxx_generators cimport CxxDraws, ZipfCache, kMaxExponent, kMaxFieldLength, kMaxRecords
+from cxx_generators cimport CxxOperationRandom, ZipfCache, kMaxExponent, kMaxFieldLength, kMaxRecords
 
 cdef uint64_t MAX_SAMPLE_SIZE = 1 << 24
 cdef int MAX_SAMPLE_ATTEMPTS = 100
@@ -33,7 +33,7 @@ cdef inline bint parse_small_int(value, int64_t* number) noexcept:
     return not is_too_large and -SMALL_INT_LIMIT < number[0] < SMALL_INT_LIMIT
 
 
-cdef int64_t require_count(value, int64_t minimum, int64_t maximum, str name) except -1:
+cdef int64_t require_int_in_range(value, int64_t minimum, int64_t maximum, str name) except -1:
     cdef int64_t count
     try:
         count = require_integer(value, name)
@@ -44,7 +44,7 @@ cdef int64_t require_count(value, int64_t minimum, int64_t maximum, str name) ex
     return count
 
 
-cdef double require_number(value, double maximum, str name) except -1:
+cdef double require_float_in_range(value, double maximum, str name) except -1:
     cdef double number
     try:
         number = value
@@ -59,7 +59,7 @@ cdef double require_number(value, double maximum, str name) except -1:
 cdef int accumulate_weights(weights, vector[double]& sums, str name) except -1:
     cdef double total = 0
     for weight in weights:
-        total += require_number(weight, INFINITY, name)
+        total += require_float_in_range(weight, INFINITY, name)
         sums.push_back(total)
     if not 0 < total < INFINITY:
         raise ValueError(f"{name} must be finite, and at least one must be above 0")
@@ -75,7 +75,7 @@ cdef class DrawSource:
 
     def __cinit__(self, uint64_t seed, int domain, weights=(1,)):
         self._seed = seed
-        self._domain = domain_of(domain)
+        self._domain = to_phase_enum(domain)
         accumulate_weights(weights, self._sums, "the weight of each operation")
 
     def draw(self, uint64_t number):
@@ -89,25 +89,25 @@ cdef class Draw:
     cdef readonly unsigned long long number
     cdef readonly Py_ssize_t operation
     cdef DrawSource _source
-    cdef CxxDraws _draws
+    cdef CxxOperationRandom _draws
 
     def __cinit__(self, DrawSource source not None, uint64_t number):
         self._source = source
         self.number = number
-        self._start()
+        self._restart_rng()
 
-    cdef void _start(self) noexcept:
+    cdef void _restart_rng(self) noexcept:
         self._draws.start(self._source._seed, self._source._domain, self.number)
-        self.operation = self._draws.weighted(self._source._sums)
+        self.operation = self._draws.weighted_index(self._source._sums)
 
     def __repr__(self):
         return f"<Draw of operation number {self.number}>"
 
     def restart(self):
-        self._start()
+        self._restart_rng()
 
     cdef object _random_below(self, n):
-        return self._draws.word() if n == TWO_POW_64 else self._draws.uniform(n)
+        return self._draws.random_uint64() if n == TWO_POW_64 else self._draws.uniform(n)
 
     def uniform(self, n):
         cdef int64_t count = 0
@@ -129,27 +129,27 @@ cdef class Draw:
         return low + self._random_below(n)
 
     def zipfian(self, n, exponent=0.99, *, cbool scattered=False):
-        cdef uint64_t count = require_count(n, 1, kMaxRecords, "draw.zipfian: n")
-        cdef double skew = require_number(exponent, kMaxExponent, "draw.zipfian: exponent")
+        cdef uint64_t count = require_int_in_range(n, 1, kMaxRecords, "draw.zipfian: n")
+        cdef double skew = require_float_in_range(exponent, kMaxExponent, "draw.zipfian: exponent")
         return self._draws.zipfian(self._source._zipf, count, skew, scattered)
 
     def latest(self, n, exponent=0.99):
-        cdef uint64_t count = require_count(n, 1, kMaxRecords, "draw.latest: n")
-        cdef double skew = require_number(exponent, kMaxExponent, "draw.latest: exponent")
+        cdef uint64_t count = require_int_in_range(n, 1, kMaxRecords, "draw.latest: n")
+        cdef double skew = require_float_in_range(exponent, kMaxExponent, "draw.latest: exponent")
         return count - 1 - self._draws.zipfian(self._source._zipf, count, skew, False)
 
     def hotspot(self, n, data=0.2, operations=0.8):
         return self._draws.hotspot(
-            require_count(n, 1, kMaxRecords, "draw.hotspot: n"),
-            require_number(data, 1, "draw.hotspot: data"),
-            require_number(operations, 1, "draw.hotspot: operations"),
+            require_int_in_range(n, 1, kMaxRecords, "draw.hotspot: n"),
+            require_float_in_range(data, 1, "draw.hotspot: data"),
+            require_float_in_range(operations, 1, "draw.hotspot: operations"),
         )
 
     def random(self):
         return self._draws.random()
 
     def chance(self, probability):
-        cdef double threshold = require_number(probability, 1, "draw.chance: the probability")
+        cdef double threshold = require_float_in_range(probability, 1, "draw.chance: the probability")
         return self._draws.random() < threshold
 
     def choice(self, items, weights=None):
@@ -164,12 +164,12 @@ cdef class Draw:
         accumulate_weights(weights, sums, "draw.choice: each weight")
         if sums.size() != count:
             raise ValueError(f"draw.choice: there are {count} items, but {sums.size()} weights")
-        return items[self._draws.weighted(sums)]
+        return items[self._draws.weighted_index(sums)]
 
     def sample(self, n, count, exponent=0):
-        cdef uint64_t size = require_count(n, 0, kMaxRecords, "draw.sample: n")
-        cdef uint64_t wanted = require_count(count, 0, min(size, MAX_SAMPLE_SIZE), "draw.sample: count")
-        cdef double skew = require_number(exponent, kMaxExponent, "draw.sample: exponent")
+        cdef uint64_t size = require_int_in_range(n, 0, kMaxRecords, "draw.sample: n")
+        cdef uint64_t wanted = require_int_in_range(count, 0, min(size, MAX_SAMPLE_SIZE), "draw.sample: count")
+        cdef double skew = require_float_in_range(exponent, kMaxExponent, "draw.sample: exponent")
         return self._sample_uniform(size, wanted) if skew == 0 else self._sample_zipfian(size, wanted, skew)
 
     cdef list _sample_uniform(self, uint64_t n, uint64_t count):
@@ -202,13 +202,13 @@ cdef class Draw:
         return list(taken)
 
     def text(self, length):
-        cdef size_t size = require_count(length, 0, kMaxFieldLength, "draw.text: the length")
+        cdef size_t size = require_int_in_range(length, 0, kMaxFieldLength, "draw.text: the length")
         value = PyUnicode_New(size, 127)
         self._draws.fill_text(<char*> PyUnicode_DATA(value), size)
         return value
 
     def bytes(self, length):
-        cdef size_t size = require_count(length, 0, kMaxFieldLength, "draw.bytes: the length")
+        cdef size_t size = require_int_in_range(length, 0, kMaxFieldLength, "draw.bytes: the length")
         value = PyBytes_FromStringAndSize(NULL, size)
-        self._draws.fill(PyBytes_AS_STRING(value), size)
+        self._draws.fill_random_bytes(PyBytes_AS_STRING(value), size)
         return value

@@ -23,24 +23,24 @@ from cxx_engine cimport (
     CxxPhaseEngine,
     CxxRecorder,
     CxxSampleQueue,
-    CxxStrictData,
+    CxxIntegrityChecker,
     Domain,
     ErrorRow,
     RegionScanSummary,
     LockResolution,
-    LockQuery,
+    LockResolveRequest,
     LockState,
-    LockTicket,
+    LockWaiterId,
     LostStore,
     PhasePlan,
-    Plan,
+    TikvPhasePlan,
     ReplicaRead,
     SampledRequest,
     StoreStatsRow,
-    ThreadLoad,
+    ThreadCpuUsage,
     TimeBreakdownRow,
     TlsFiles,
-    Totals,
+    PhaseTotals,
     PdQueries,
     has_tls,
     merge_ranges,
@@ -84,8 +84,8 @@ cdef class Engine(PhaseEngine):
         uint32_t txn_timestamps=1,
         **general,
     ):
-        cdef Plan plan
-        self.fill_plan(&plan, source, general)
+        cdef TikvPhasePlan plan
+        self.fill_phase_settings(&plan, source, general)
         plan.clients_per_store = clients_per_store
         plan.connections = connections
         plan.batch_limit = batch_limit
@@ -104,7 +104,7 @@ cdef class Engine(PhaseEngine):
         plan.strict = NULL
         if strict is not None:
             self._keep_alive.append(strict)
-            plan.strict = <CxxStrictData*> PyCapsule_GetPointer(strict._capsule(), "ycsbpy.StrictData")
+            plan.strict = <CxxIntegrityChecker*> PyCapsule_GetPointer(strict._capsule(), "ycsbpy.StrictData")
         plan.tls.ca, plan.tls.cert, plan.tls.key = tls
         capsule = source._capsule()
         if PyCapsule_IsValid(capsule, "ycsbpy.CallQueue"):
@@ -128,8 +128,8 @@ cdef class Engine(PhaseEngine):
             summary = engine.update_regions(message, field)
         return summary.count, <bytes> summary.end
 
-    def set_address(self, uint64_t store_id, str address not None):
-        self.require_native().set_address(store_id, address.encode())
+    def set_store_address(self, uint64_t store_id, str address not None):
+        self.require_native().set_store_address(store_id, address.encode())
 
     def stores_without_address(self):
         return self.require_native().stores_without_address()
@@ -142,21 +142,21 @@ cdef class Engine(PhaseEngine):
         ranges = [(<bytes> one.start, <bytes> one.end) for one in merge_ranges(wanted.ranges)]
         return ranges, wanted.stores, wanted.pd_leader
 
-    def on_response(self, str problem not None=""):
-        self.require_native().on_response(problem.encode())
+    def complete_pd_queries(self, str problem not None=""):
+        self.require_native().complete_pd_queries(problem.encode())
 
     def set_pd_leader(self, str address not None, uint64_t cluster_id):
         self.require_native().set_pd_leader(address.encode(), cluster_id)
 
     def take_lock_query(self, int64_t wait_ns):
         cdef CxxEngine* engine = self.require_native()
-        cdef optional[LockQuery] taken
+        cdef optional[LockResolveRequest] taken
         with nogil:
             taken = engine.take_lock_query(wait_ns)
         if not taken.has_value():
             return None
-        cdef LockQuery query = taken.value()
-        cdef LockTicket lock_ticket = query.lock_ticket
+        cdef LockResolveRequest query = taken.value()
+        cdef LockWaiterId lock_ticket = query.lock_ticket
         return (
             (lock_ticket.thread, lock_ticket.client, lock_ticket.turn, lock_ticket.lock_ts),
             query.start_ts,

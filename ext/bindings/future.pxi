@@ -4,7 +4,7 @@ from cpython.contextvars cimport PyContext_Enter, PyContext_Exit
 from cpython.object cimport PyObject, PyTypeObject
 from cpython.ref cimport Py_INCREF
 
-from awaitable cimport PYGEN_ERROR, PYGEN_NEXT, PYGEN_RETURN, PySendResult, resume_with
+from awaitable cimport PYGEN_ERROR, PYGEN_NEXT, PYGEN_RETURN, PySendResult, set_send_slot
 
 import asyncio as _asyncio
 
@@ -46,10 +46,10 @@ cdef class _Future:
         return self._loop
 
     def result(self):
-        return self.outcome()
+        return self.result_or_raise()
 
     @cython.final
-    cdef object outcome(self):
+    cdef object result_or_raise(self):
         if self.error is not None:
             raise self.error
         return self.value
@@ -106,7 +106,7 @@ cdef PySendResult send_to_future(awaited, _, PyObject** given) except PYGEN_ERRO
     cdef _Future future = <_Future> awaited
     given[0] = NULL
     if future.is_done:
-        value = future.outcome()
+        value = future.result_or_raise()
     else:
         future._asyncio_future_blocking = True
         value = future
@@ -115,7 +115,7 @@ cdef PySendResult send_to_future(awaited, _, PyObject** given) except PYGEN_ERRO
     return PYGEN_RETURN if future.is_done else PYGEN_NEXT
 
 
-cdef object finished_future(loop):
+cdef object make_finished_future(loop):
     future = _asyncio.Future(loop=loop)
     future.set_result(None)
     return future

@@ -14,14 +14,14 @@ from cxx_recording cimport CxxRecorder
 
 
 cdef extern from "tikv/nullstore/null_stores.hpp" namespace "ycsbpy::nullstore" nogil:
-    cdef cppclass Counts:
+    cdef cppclass TrafficCounters:
         uint64_t connections
         uint64_t commands
         uint64_t batches
         uint64_t bytes_in
         uint64_t bytes_out
 
-    cdef cppclass Delay:
+    cdef cppclass DelayConfig:
         int64_t floor_ns
         int64_t mean_ns
         double spike_probability
@@ -29,12 +29,12 @@ cdef extern from "tikv/nullstore/null_stores.hpp" namespace "ycsbpy::nullstore" 
         size_t workers
 
     cdef cppclass CxxNullStores "ycsbpy::nullstore::NullStores":
-        CxxNullStores(size_t, const string&, uint64_t, const Delay&) except +
+        CxxNullStores(size_t, const string&, uint64_t, const DelayConfig&) except +
         void merge_into(CxxRecorder&) except +
         vector[uint16_t] ports() except +
         void run() except +
         void stop()
-        Counts counts() except +
+        TrafficCounters counts() except +
 
 
 @cython.final
@@ -44,7 +44,7 @@ cdef class NullStores:
     def __init__(
         self, size_t stores, bytes value not None, uint64_t drop_after=0, delay=(0, 0, 0.0, 0), size_t workers=0
     ):
-        cdef Delay config
+        cdef DelayConfig config
         config.floor_ns, config.mean_ns, config.spike_probability, config.spike_ns = delay
         config.workers = workers
         self._stores = make_unique[CxxNullStores](stores, <string> value, drop_after, config)
@@ -71,7 +71,7 @@ cdef class NullStores:
         self.require_native().merge_into(dereference(into))
 
     def counts(self):
-        cdef Counts counts = self.require_native().counts()
+        cdef TrafficCounters counts = self.require_native().counts()
         return {
             "connections": counts.connections,
             "commands": counts.commands,

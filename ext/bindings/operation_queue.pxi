@@ -16,17 +16,17 @@ cdef uint64_t MAX_SCAN_LENGTH = (1 << 31) - 1
 cdef int64_t NO_FIELD = -1
 
 
-cdef inline string_view view_of(bytes data) noexcept:
+cdef inline string_view as_string_view(bytes data) noexcept:
     return string_view(PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
 
 
-cdef string_view utf8_of(text) except *:
+cdef string_view as_utf8_view(text) except *:
     cdef Py_ssize_t size = 0
     cdef const char* data = PyUnicode_AsUTF8AndSize(text, &size)
     return string_view(data, size)
 
 
-cdef bint is_text(bytes data) except -1:
+cdef bint is_utf8_without_nul(bytes data) except -1:
     """Whether the bytes are UTF-8 without NUL."""
     if memchr(PyBytes_AS_STRING(data), 0, PyBytes_GET_SIZE(data)) != NULL:
         return False
@@ -59,7 +59,7 @@ cdef class OperationQueue:
         settings.max_bytes = max_bytes
         settings.blind_updates = blind_updates
         settings.keeps_key_order = keeps_key_order
-        settings.has_times = due_ns is not None
+        settings.has_due_times = due_ns is not None
         self._queue.reset(new CxxOperationQueue(settings))
         self._field_numbers = {name: number for number, name in enumerate(form.fields)}
         self._is_plain_name, self._unsupported_batch_reason = (
@@ -76,7 +76,7 @@ cdef class OperationQueue:
         """Return a PyCapsule with the C++ ``OperationSource`` that encodes the queued keys and values."""
         return PyCapsule_New(<void*> &dereference(self._queue).source(), "ycsbpy.OperationSource", NULL)
 
-    def generate_block(self, draw, phase, numbers, bint are_batches):
+    def generate_operations(self, draw, phase, numbers, bint are_batches):
         cdef OperationHeader head
         cdef int64_t until_ns = now_ns() + MAX_BLOCK_FILL_NS
         for number in numbers:
@@ -105,13 +105,13 @@ cdef class OperationQueue:
         """
         cdef int64_t integer
         cdef Py_ssize_t position
-        self._block.add_row(OpKind.update, utf8_of(call[0]), 0, 0)
+        self._block.add_row(OpKind.update, as_utf8_view(call[0]), 0, 0)
         for position in range(1, len(call)):
             if type(call[position]) is int:
                 integer = call[position]
                 self._block.add_value(<uint32_t> ParameterType.integer, string_view(<char*> &integer, sizeof(integer)))
             else:
-                self._block.add_value(<uint32_t> ParameterType.text, utf8_of(call[position]))
+                self._block.add_value(<uint32_t> ParameterType.text, as_utf8_view(call[position]))
 
     cdef str add_batch(self, list rows):
         kind = rows[0].kind
@@ -139,17 +139,17 @@ cdef class OperationQueue:
             return "is a scan"
         if kind == OpKind.scan and not 0 < scan_length <= MAX_SCAN_LENGTH:
             return f"scans {scan_length:,} records"
-        if self._text_keys and not is_text(<bytes> key):
+        if self._text_keys and not is_utf8_without_nul(<bytes> key):
             return "has a key that is no text"
-        self._block.add_row(kind, view_of(<bytes> key), scan_length, ttl)
+        self._block.add_row(kind, as_string_view(<bytes> key), scan_length, ttl)
         if kind == OpKind.read or kind == OpKind.scan or kind == OpKind.read_modify_write:
-            if (fields := op.fields) is not None and (unsupported_reason := self.add_fields(fields)) is not None:
+            if (fields := op.fields) is not None and (unsupported_reason := self.add_fields_to_read(fields)) is not None:
                 return unsupported_reason
         if kind == OpKind.insert or kind == OpKind.update or kind == OpKind.read_modify_write:
-            return self.add_values(op.values)
+            return self.add_values_to_write(op.values)
         return None
 
-    cdef str add_fields(self, fields):
+    cdef str add_fields_to_read(self, fields):
         if not isinstance(fields, (tuple, list)) or not fields:
             return "names no list of fields to read"
         if self._names_in_values:  # the whole row is read in any case
@@ -161,7 +161,7 @@ cdef class OperationQueue:
             self._block.add_field_to_read(field)
         return "reads a field twice" if len(fields) > 1 and len(set(fields)) != len(fields) else None
 
-    cdef str add_values(self, values):
+    cdef str add_values_to_write(self, values):
         if type(values) is not dict:
             values = dict(values) if isinstance(values, _Mapping) else {}
         if not values:
@@ -171,19 +171,19 @@ cdef class OperationQueue:
         for name, value in (<dict> values).items():
             if type(value) is not bytes:
                 return f"has a value of the type {type(value).__name__}"
-            if self._text_values and not is_text(<bytes> value):
+            if self._text_values and not is_utf8_without_nul(<bytes> value):
                 return "has a value that is no text"
             size += PyBytes_GET_SIZE(value)
             if size > self._record_bytes:
                 return f"has more than {self._record_bytes:,} bytes"
             if self._names_in_values and name not in self._field_numbers and self.is_supported_name(name):
-                self._block.add_named_value(view_of((<str> name).encode()), view_of(<bytes> value))
+                self._block.add_named_value(as_string_view((<str> name).encode()), as_string_view(<bytes> value))
             elif (field := self.field_number(name)) != NO_FIELD:
-                self._block.add_value(field, view_of(<bytes> value))
+                self._block.add_value(field, as_string_view(<bytes> value))
             else:
                 return self.unsupported_field_reason(name)
         if self._names_in_values:
-            self._block.sort_values()
+            self._block.sort_last_row_by_field()
         return None
 
     cdef bint is_supported_name(self, name) except -1:
@@ -204,7 +204,7 @@ cdef class OperationQueue:
             return f"has one more field name after {len(self._field_numbers):,} others"
         return f"has the field name {name!a:.40}"
 
-    def put_block(self):
+    def submit_buffered_operations(self):
         return dereference(self._queue).put(self._block)
 
     def close(self):
@@ -216,8 +216,8 @@ cdef class OperationQueue:
     def free_space_fd(self):
         return dereference(self._queue).free_space_fd()
 
-    def is_used_up(self):
-        return dereference(self._queue).is_used_up()
+    def is_exhausted(self):
+        return dereference(self._queue).is_exhausted()
 
-    def key_waits(self):
-        return dereference(self._queue).key_waits()
+    def same_key_wait_count(self):
+        return dereference(self._queue).same_key_wait_count()

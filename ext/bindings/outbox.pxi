@@ -13,7 +13,7 @@ cdef object outboxes = _WeakValueDictionary()  # keyed by the id of the event lo
 
 
 @cython.final
-cdef class Outbox:
+cdef class SqlSendBatcher:
     cdef object loop
     cdef list pending_channels  # the channels that have a statement to send
     cdef bint is_deferring_sends  # true while a response is being processed
@@ -55,9 +55,9 @@ cdef class Outbox:
             channel.send_output()
 
 
-cdef Outbox outbox_of(loop):
-    cdef Outbox outbox = outboxes.get(id(loop))
+cdef SqlSendBatcher send_batcher_for_loop(loop):
+    cdef SqlSendBatcher outbox = outboxes.get(id(loop))
     if outbox is None:
-        outbox = outboxes[id(loop)] = Outbox.__new__(Outbox)
+        outbox = outboxes[id(loop)] = SqlSendBatcher.__new__(SqlSendBatcher)
         outbox.loop, outbox.pending_channels = loop, []
     return outbox

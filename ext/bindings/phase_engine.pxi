@@ -13,7 +13,7 @@ cdef class PhaseEngine:
         with nogil:  # a thread may wait for the GIL
             self._engine.reset()
 
-    cdef fill_plan(self, PhasePlan* plan, source, dict given):
+    cdef fill_phase_settings(self, PhasePlan* plan, source, dict given):
         plan.threads = given.pop("threads", 1)
         plan.clients = given.pop("clients", 0)
         plan.domain = <Domain> <unsigned char> given.pop("domain", 0)
@@ -73,12 +73,12 @@ cdef class PhaseEngine:
         return self.require_engine().is_running()
 
     @property
-    def broken(self):
-        return self.require_engine().broken().decode(errors="replace")
+    def thread_error(self):
+        return self.require_engine().thread_error().decode(errors="replace")
 
     def totals(self):
         cdef CxxPhaseEngine* engine = self.require_engine()
-        cdef Totals totals
+        cdef PhaseTotals totals
         with nogil:
             totals = engine.totals()
         return {
@@ -93,12 +93,12 @@ cdef class PhaseEngine:
             "worst_lag_ns": totals.worst_lag_ns,
         }
 
-    def loads(self):
+    def thread_cpu_times(self):
         cdef CxxPhaseEngine* engine = self.require_engine()
-        cdef vector[ThreadLoad] loads
+        cdef vector[ThreadCpuUsage] thread_cpu_times
         with nogil:
-            loads = engine.loads()
-        return [(load.lifetime_ns, load.cpu_ns, load.waited_ns) for load in loads]
+            thread_cpu_times = engine.thread_cpu_times()
+        return [(load.lifetime_ns, load.cpu_ns, load.waited_ns) for load in thread_cpu_times]
 
     def errors(self):
         cdef CxxPhaseEngine* engine = self.require_engine()
@@ -123,11 +123,11 @@ cdef class PhaseEngine:
         with nogil:  # an engine thread may wait for the writer of samples, which needs the GIL
             engine.merge_into(dereference(into))
 
-    def merge_inner_into(self, recorder):
+    def merge_rmw_latencies_into(self, recorder):
         cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._capsule(), "ycsbpy.Recorder")
         cdef CxxPhaseEngine* engine = self.require_engine()
         with nogil:
-            engine.merge_inner_into(dereference(into))
+            engine.merge_rmw_latencies_into(dereference(into))
 
     # Only TiKV has stores.
 

@@ -30,29 +30,29 @@ from cxx_recording cimport (
     CxxRecorder,
     CxxSampleQueue,
     HdrCounts,
-    Packed,
+    PackedHistogram,
     Sample,
     SampleName,
     SampleCsvFormatter,
-    WideSum,
-    kCounts,
-    kHighest,
-    kLowest,
+    Sum128,
+    kBucketCount,
+    kMaxTrackableNs,
+    kMinTrackableNs,
     kSignificantDigits,
 )
 
 
 cdef extern from "common/recording/hdr_counts.hpp" nogil:
-    size_t index_of "ycsbpy::hdr::index_of"(uint64_t)
+    size_t bucket_index_of "ycsbpy::hdr::bucket_index_of"(uint64_t)
 
 
-LOWEST_NS = kLowest
-HIGHEST_NS = kHighest
+MIN_TRACKABLE_NS = kMinTrackableNs
+MAX_TRACKABLE_NS = kMaxTrackableNs
 SIGNIFICANT_DIGITS = kSignificantDigits
-COUNTS_LEN = kCounts
+BUCKET_COUNT = kBucketCount
 
 cdef char* COUNTER_FORMAT = b"Q"
-cdef int INDEX_BITS = 16  # bucket index bits in an entry of `LatencyCounts.sparse`; the rest is the count
+cdef int INDEX_BITS = 16  # bucket index bits in an entry of `LatencyCounts.sparse_bytes`; the rest is the count
 
 
 cdef uint64_t require_non_negative(int64_t value_ns) except? 0xFFFFFFFFFFFFFFFF:
@@ -73,13 +73,13 @@ cdef int get_uint64_buffer(object numbers, Py_buffer* buffer) except -1:
     return 0
 
 
-cdef double checked_percentile(double percentile) except? -1:
+cdef double validate_percentile(double percentile) except? -1:
     if not 0 <= percentile <= 100:
         raise ValueError(f"percentile: {percentile} is not from 0 to 100")
     return percentile
 
 
-cdef CoarseCounts from_packed(string text):
+cdef CoarseCounts histogram_from_bytes(string text):
     cdef CoarseCounts counts = CoarseCounts.__new__(CoarseCounts)
     counts._packed = move(text)
     return counts
@@ -99,35 +99,35 @@ cdef class CoarseCounts:
     @staticmethod
     def unpack(bytes packed_counts not None):
         cdef string data = packed_counts
-        Packed(data).check()
-        return from_packed(data)
+        PackedHistogram(data).check()
+        return histogram_from_bytes(data)
 
     def encode(self):
         return _base64.b64encode(self._packed).decode("ascii")
 
     def __add__(self, CoarseCounts other not None):
         cdef CxxCoarseCounts counts
-        counts.add_packed(Packed(self._packed))
-        counts.add_packed(Packed(other._packed))
-        return from_packed(counts.pack())
+        counts.add_packed(PackedHistogram(self._packed))
+        counts.add_packed(PackedHistogram(other._packed))
+        return histogram_from_bytes(counts.pack())
 
     def value_at_percentile(self, double percentile):
-        return Packed(self._packed).value_at_percentile(checked_percentile(percentile))
+        return PackedHistogram(self._packed).value_at_percentile(validate_percentile(percentile))
 
     def at_or_below(self, int64_t value_ns):
-        return Packed(self._packed).at_or_below(require_non_negative(value_ns))
+        return PackedHistogram(self._packed).at_or_below(require_non_negative(value_ns))
 
     @property
     def total(self):
-        return Packed(self._packed).total()
+        return PackedHistogram(self._packed).total()
 
     @property
     def sum_ns(self):
-        return Packed(self._packed).sum()
+        return PackedHistogram(self._packed).sum()
 
     @property
     def max_ns(self):
-        return Packed(self._packed).max()
+        return PackedHistogram(self._packed).max()
 
     def __eq__(self, other):
         return isinstance(other, CoarseCounts) and self._packed == (<CoarseCounts> other)._packed
@@ -150,7 +150,7 @@ cdef class LatencyCounts:
 
     def __cinit__(self):
         self._counts = make_unique[HdrCounts]()
-        self._shape[0] = kCounts
+        self._shape[0] = kBucketCount
         self._strides[0] = sizeof(uint64_t)
 
     def record(self, int64_t value_ns, uint64_t count=1):
@@ -178,28 +178,28 @@ cdef class LatencyCounts:
 
     def add_counts(self, counts, sum_ns, int64_t min_ns, int64_t max_ns):
         cdef Py_buffer buffer
-        cdef WideSum wide
+        cdef Sum128 wide
         if sum_ns < 0 or sum_ns >> 128:
             raise ValueError("sum_ns: not in 128 bits")
         wide.low = sum_ns & 0xFFFFFFFFFFFFFFFF
         wide.high = sum_ns >> 64
         get_uint64_buffer(counts, &buffer)
         try:
-            if buffer.len != <Py_ssize_t> (kCounts * sizeof(uint64_t)):
-                raise ValueError(f"counts: {buffer.len // buffer.itemsize} numbers, not {kCounts}")
+            if buffer.len != <Py_ssize_t> (kBucketCount * sizeof(uint64_t)):
+                raise ValueError(f"counts: {buffer.len // buffer.itemsize} numbers, not {kBucketCount}")
             dereference(self._counts).add_counts(
-                CountsSpan(<const uint64_t*> buffer.buf, kCounts), wide,
+                CountsSpan(<const uint64_t*> buffer.buf, kBucketCount), wide,
                 require_non_negative(min_ns), require_non_negative(max_ns)
             )
         finally:
             PyBuffer_Release(&buffer)
 
-    def sparse(self):
+    def sparse_bytes(self):
         cdef HdrCounts* histogram = self._counts.get()
         cdef const uint64_t* counts = histogram.counts()
         cdef vector[uint64_t] used
         cdef size_t index
-        for index in range(index_of(min(histogram.min(), kHighest)), index_of(min(histogram.max(), kHighest)) + 1):
+        for index in range(bucket_index_of(min(histogram.min(), kMaxTrackableNs)), bucket_index_of(min(histogram.max(), kMaxTrackableNs)) + 1):
             if counts[index]:
                 used.push_back(counts[index] << INDEX_BITS | index)
         return (<const char*> used.data())[:used.size() * sizeof(uint64_t)] if used.size() else b""
@@ -207,10 +207,10 @@ cdef class LatencyCounts:
     def coarse(self):
         cdef CxxCoarseCounts joined
         joined.add(dereference(self._counts))
-        return from_packed(joined.pack())
+        return histogram_from_bytes(joined.pack())
 
     def value_at_percentile(self, double percentile):
-        return dereference(self._counts).value_at_percentile(checked_percentile(percentile))
+        return dereference(self._counts).value_at_percentile(validate_percentile(percentile))
 
     def at_or_below(self, int64_t value_ns):
         return dereference(self._counts).at_or_below(require_non_negative(value_ns))
@@ -221,7 +221,7 @@ cdef class LatencyCounts:
 
     @property
     def sum_ns(self):
-        cdef WideSum wide = dereference(self._counts).sum()
+        cdef Sum128 wide = dereference(self._counts).sum()
         return (<object> wide.high << 64) | wide.low if wide.high else wide.low
 
     @property
@@ -233,15 +233,15 @@ cdef class LatencyCounts:
         return dereference(self._counts).max()
 
     @property
-    def saturated(self):
-        return dereference(self._counts).saturated()
+    def out_of_range_count(self):
+        return dereference(self._counts).out_of_range_count()
 
     def __getbuffer__(self, Py_buffer* buffer, int flags):
         if flags & PyBUF_WRITABLE:
             raise BufferError("the counters are read-only")
         buffer.buf = <void*> dereference(self._counts).counts()
         buffer.obj = self
-        buffer.len = kCounts * sizeof(uint64_t)
+        buffer.len = kBucketCount * sizeof(uint64_t)
         buffer.itemsize = sizeof(uint64_t)
         buffer.readonly = 1
         buffer.ndim = 1
@@ -258,14 +258,14 @@ cdef class LatencyCounts:
             buffer.strides = self._strides
 
 
-def add_sparse(counters, bytes sparse not None):
+def add_sparse_histogram(counters, bytes sparse_bytes not None):
     cdef Py_buffer buffer
-    cdef const char* entries = sparse
+    cdef const char* entries = sparse_bytes
     cdef size_t position, index
     cdef uint64_t entry = 0
     PyObject_GetBuffer(counters, &buffer, PyBUF_WRITABLE)
     try:
-        for position in range(<size_t> len(sparse) // sizeof(uint64_t)):
+        for position in range(<size_t> len(sparse_bytes) // sizeof(uint64_t)):
             memcpy(&entry, entries + position * sizeof(uint64_t), sizeof(uint64_t))
             index = entry & ((1 << INDEX_BITS) - 1)
             if index >= <size_t> buffer.len // sizeof(uint64_t):
@@ -300,9 +300,9 @@ cdef class SampleQueue:
         self._wide = wide
         self._totals = totals
         self._queue = make_unique[CxxSampleQueue]()
-        self.begin(0, paced=False)
+        self.configure_timestamps(0, paced=False)
 
-    def begin(self, int64_t offset_ns, *, cbool paced):
+    def configure_timestamps(self, int64_t offset_ns, *, cbool paced):
         self._text = make_unique[SampleCsvFormatter](
             self._names, <size_t> self._outcomes, offset_ns, self._wide, paced, self._totals
         )
@@ -319,7 +319,7 @@ cdef class SampleQueue:
         with nogil:
             ended = queue.is_closed()
             blocks = queue.take(wait_ns)
-        # read it after waiting, because ``begin`` may have replaced it
+        # read it after waiting, because ``configure_timestamps`` may have replaced it
         cdef SampleCsvFormatter* text = self._text.get()
         with nogil:
             for i in range(blocks.size()):

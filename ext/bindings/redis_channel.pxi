@@ -1,7 +1,7 @@
 # A connection to Redis that many clients share. Part of channels.pyx. Validation, routing and error handling are in
 # ycsbpy/databases/redis/sessions.py.
 
-from cxx_channels cimport ScenarioReplyParser, ReplyKind, write_head, write_word
+from cxx_channels cimport ScenarioReplyParser, ReplyKind, write_length_header, write_bulk_string
 
 import numbers as _numbers
 from collections import deque as _deque
@@ -35,13 +35,13 @@ def encode_command(words):
     cdef Py_ssize_t size = 0
     cdef const char* data
     encode_buffer.clear()
-    write_head(encode_buffer, b"*", len(plain))
+    write_length_header(encode_buffer, b"*", len(plain))
     for word in plain:
         if type(word) is str:
             data = PyUnicode_AsUTF8AndSize(word, &size)
-            write_word(encode_buffer, string_view(data, size))
+            write_bulk_string(encode_buffer, string_view(data, size))
         else:
-            write_word(encode_buffer, view(word))
+            write_bulk_string(encode_buffer, as_string_view(word))
     cdef bytes command = PyBytes_FromStringAndSize(encode_buffer.at(0), encode_buffer.size())
     encode_buffer.shrink(MAX_RETAINED_BYTES)
     return command
@@ -78,7 +78,7 @@ cdef class RedisChannel(Channel):
         self.errors = errors
         self.call_timeout_ns = <int64_t> (seconds * 1e9)
         self.unsent, self.waiting, self.completed, self.arrays = [], _deque(), [], []
-        self.open(wire, fd, server, max_bytes)
+        self.attach_socket(wire, fd, server, max_bytes)
 
     def send_commands(self, bytes commands not None, Py_ssize_t count):
         if not self.is_open:
@@ -91,7 +91,7 @@ cdef class RedisChannel(Channel):
         self.unsent.append(request)
         if not self.will_send:
             self.will_send = True
-            self.loop.call_soon(self._send_unsent)
+            self.loop.call_soon(self._flush_queued_commands)
         return request
 
     def close_when_idle(self):
@@ -99,10 +99,10 @@ cdef class RedisChannel(Channel):
         if not self.unsent and not self.waiting:
             self.close()
 
-    def _send_unsent(self):
-        self.send_unsent()
+    def _flush_queued_commands(self):
+        self.flush_queued_commands()
 
-    cdef send_unsent(self):
+    cdef flush_queued_commands(self):
         cdef RedisRequest request
         self.will_send = False
         if not self.unsent:
@@ -112,7 +112,7 @@ cdef class RedisChannel(Channel):
             self.set_deadline(sent_ns, self.call_timeout_ns)
         for request in self.unsent:
             request.sent_ns = sent_ns
-            self.out.bytes(view(request.commands))
+            self.out.bytes(as_string_view(request.commands))
         self.waiting.extend(self.unsent)
         self.unsent.clear()
         self.send_output()
@@ -120,15 +120,15 @@ cdef class RedisChannel(Channel):
     cdef Output* output(self) except NULL:
         return &self.out
 
-    cdef Py_ssize_t feed_codec(self, string_view arrived) except -1:
+    cdef Py_ssize_t parse_received_bytes(self, string_view arrived) except -1:
         cdef string_view left = arrived
         cdef RedisRequest request
         while self.parser.take(left):
             if not self.waiting:
                 raise RuntimeError("the server said something without being asked")
             request = self.waiting[0]
-            self.add_value(request)
-            if self.parser.has_ended():
+            self.append_parsed_reply(request)
+            if self.parser.is_reply_complete():
                 request.missing_replies -= 1
                 if request.missing_replies == 0:
                     self.completed.append(self.waiting.popleft())
@@ -136,7 +136,7 @@ cdef class RedisChannel(Channel):
                     self.parser.begin_result()
         return arrived.size() - left.size()
 
-    cdef int add_value(self, RedisRequest request) except -1:
+    cdef int append_parsed_reply(self, RedisRequest request) except -1:
         """Append the parsed value to its enclosing array, or to the replies if it is not nested."""
         cdef ReplyKind kind = self.parser.kind
         cdef size_t depth = self.parser.depth
@@ -158,7 +158,7 @@ cdef class RedisChannel(Channel):
         parent.append(value)
         return 0
 
-    cdef finish_calls(self):
+    cdef complete_answered_requests(self):
         """Resume the tasks whose replies have arrived, then send all their next commands with one write."""
         cdef RedisRequest request
         if not self.completed:
@@ -174,11 +174,11 @@ cdef class RedisChannel(Channel):
                     request.is_done, request.value = True, request.replies
                     request.resume_task(self.done_future)
         finally:
-            self.send_unsent()
+            self.flush_queued_commands()
         if self.is_draining:
             self.close_when_idle()
 
-    cdef fail_calls(self, str error, str detail):
+    cdef fail_pending_requests(self, str error, str detail):
         cdef RedisRequest request
         for request in self.completed:
             request.value = request.replies

@@ -47,7 +47,7 @@ cdef cbool call_python_handler(void* function, const vector[string]& query, vect
 
 
 @cython.final
-cdef class Tls:
+cdef class NativeTlsContext:
     cdef shared_ptr[TlsContext] _context
 
     def __cinit__(self, *, bytes ca not None, bytes ca_folder not None, bytes cert not None, bytes key not None,
@@ -62,7 +62,7 @@ cdef class Tls:
 
 
 @cython.final
-cdef class Wire:
+cdef class NativeSocket:
     cdef unique_ptr[CxxWire] _wire
 
     def __cinit__(self, int fd):
@@ -73,7 +73,7 @@ cdef class Wire:
             raise RuntimeError("the connection is closed")
         return self._wire.get()
 
-    def start_tls(self, Tls tls not None, str host not None):
+    def start_tls(self, NativeTlsContext tls not None, str host not None):
         self.require_native().start_tls(dereference(tls._context), host.encode())
 
     def handshake(self):
@@ -105,7 +105,7 @@ cdef class Wire:
 cdef class ServerEngine(PhaseEngine):
     def __init__(self, source, str codec not None, reply, *, uint64_t max_message_bytes, **general):
         cdef ServerPlan plan
-        self.fill_plan(&plan, source, general)
+        self.fill_phase_settings(&plan, source, general)
         plan.codec = codec.encode()
         plan.max_message_bytes = max_message_bytes
         self._keep_alive.append(reply)
@@ -119,18 +119,18 @@ cdef class ServerEngine(PhaseEngine):
     cdef CxxServerEngine* require_native(self) except NULL:
         return <CxxServerEngine*> self.require_engine()
 
-    def add(self, uint32_t thread, uint32_t pool, uint64_t slot_id, Wire wire not None, login):
+    def add(self, uint32_t thread, uint32_t pool, uint64_t slot_id, NativeSocket wire not None, login):
         self.require_native().add(thread, pool, slot_id, dereference(wire.require_native()), encode_arguments(login))
         wire.close()
 
-    def lost_fd(self):
-        return self.require_native().lost_fd()
+    def lost_connection_event_fd(self):
+        return self.require_native().lost_connection_event_fd()
 
-    def take_lost(self):
-        return self.require_native().take_lost()
+    def take_lost_connections(self):
+        return self.require_native().take_lost_connections()
 
-    def take_unanswered(self):
-        return self.require_native().take_unanswered()
+    def take_interrupted_connections(self):
+        return self.require_native().take_interrupted_connections()
 
     def set_connect_error(self, uint32_t pool, str problem not None):
         self.require_native().set_connect_error(pool, problem.encode(errors="replace"))

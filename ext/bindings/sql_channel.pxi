@@ -44,7 +44,7 @@ include "outbox.pxi"
 include "sql_request.pxi"
 
 
-cdef object value_of(Reply* reply, Cell* cell):
+cdef object decode_cell(Reply* reply, Cell* cell):
     if cell.type == Type.integer:
         return cell.integer
     if cell.type == Type.null:
@@ -64,7 +64,7 @@ cdef object value_of(Reply* reply, Cell* cell):
     return int(Decimal(text)) if "." not in text and text.lstrip("-").isdigit() else Decimal(text)
 
 
-cdef Rows rows_of(Reply* reply, bint only_counts_rows=False):
+cdef Rows decode_result_rows(Reply* reply, bint only_counts_rows=False):
     cdef Rows rows = Rows.__new__(Rows)
     cdef size_t number, column
     cdef tuple row
@@ -74,7 +74,7 @@ cdef Rows rows_of(Reply* reply, bint only_counts_rows=False):
             continue
         row = PyTuple_New(reply.columns)
         for column in range(reply.columns):
-            value = value_of(reply, &reply.cells[number * reply.columns + column])
+            value = decode_cell(reply, &reply.cells[number * reply.columns + column])
             Py_INCREF(value)
             PyTuple_SET_ITEM(row, column, value)
         PyObject_GC_UnTrack(<void*> row)  # its values refer to nothing, so the collector need not visit it
@@ -87,10 +87,10 @@ cdef Rows rows_of(Reply* reply, bint only_counts_rows=False):
 @cython.final
 cdef class SqlChannel(Channel):
     cdef public bint has_committed
-    cdef public bint has_prepared
+    cdef public bint has_prepared_statements
     cdef unique_ptr[StatementCodec] codec
     cdef object errors
-    cdef Outbox outbox
+    cdef SqlSendBatcher outbox
     cdef SqlRequest current
     cdef list queued
     cdef int64_t sent_ns
@@ -109,8 +109,8 @@ cdef class SqlChannel(Channel):
         self.codec.get().reply.max_bytes = max_bytes
         self.errors = errors
         self.queued = []
-        self.open(wire, fd, server, max_bytes)
-        self.outbox = outbox_of(self.loop)
+        self.attach_socket(wire, fd, server, max_bytes)
+        self.outbox = send_batcher_for_loop(self.loop)
 
     @property
     def is_busy(self):
@@ -125,7 +125,7 @@ cdef class SqlChannel(Channel):
 
     cpdef submit(self, SqlRequest request):
         if self.current is None:
-            self.begin(request)
+            self.start_request(request)
         else:
             self.queued.append(request)
 
@@ -143,7 +143,7 @@ cdef class SqlChannel(Channel):
             self.send_output()
         self.close()
 
-    cdef begin(self, SqlRequest request):
+    cdef start_request(self, SqlRequest request):
         """Start executing a request's SQL statement.
 
         Fail the request instead if it was cancelled, its transaction has failed or ended, or the connection is closed.
@@ -162,8 +162,8 @@ cdef class SqlChannel(Channel):
         self.was_in_transaction = codec.reply.is_in_transaction
         self.sent_ns = now_ns()
         self.set_deadline(self.sent_ns, request.timeout_ns)
-        if request.assign_types():
-            return self.send_current()
+        if request.assign_parameter_types():
+            return self.send_current_statement()
         self.cannot_commit = True
         if statement.types is None or statement.types.lookup is None:
             self.look_up_types()
@@ -182,8 +182,8 @@ cdef class SqlChannel(Channel):
             return
         self.lookup_timer.cancel()
         self.lookup_timer = None
-        if request.assign_types():
-            self.send_current()
+        if request.assign_parameter_types():
+            self.send_current_statement()
         else:
             self.look_up_types()
 
@@ -199,7 +199,7 @@ cdef class SqlChannel(Channel):
             self.lookup.set_result(None)
             self.lookup = self.current.statement.types.lookup = None
 
-    cdef send_current(self):
+    cdef send_current_statement(self):
         cdef StatementCodec* codec = self.codec.get()
         cdef SqlStatement statement = self.current.statement
         self.cannot_commit = statement.effect == CONTROLS_TRANSACTION or (
@@ -208,7 +208,7 @@ cdef class SqlChannel(Channel):
         codec.parameters.swap(self.current.parameters)
         codec.only_prepares = self.current.only_prepares
         codec.is_uncached = statement.is_uncached
-        codec.send(statement.id, view(statement.text))
+        codec.send(statement.id, as_string_view(statement.text))
         if codec.reply.is_complete:  # the codec has rejected the statement, or has nothing to prepare
             self.loop.call_soon(self._finish_unsent_request)
         elif self.outbox.is_deferring_sends:
@@ -229,17 +229,17 @@ cdef class SqlChannel(Channel):
         except StopIteration:
             self.type_queries = None
             self.end_type_lookup()
-            self.current.assign_types()
-            return self.send_current()
-        if self.lookup is not None and self.current.assign_types():  # only the release of its savepoint is left
+            self.current.assign_parameter_types()
+            return self.send_current_statement()
+        if self.lookup is not None and self.current.assign_parameter_types():  # only the release of its savepoint is left
             self.end_type_lookup()
         if types is None:
-            codec.send(0, view(text))
+            codec.send(0, as_string_view(text))
         else:
             codec.parameters.resize(len(types))
             for position in range(codec.parameters.size()):
                 codec.parameters[position].oid = types[position]
-            codec.describe(view(text))
+            codec.describe(as_string_view(text))
         self.send_output()
 
     cdef bint handle_type_reply(self, Reply* reply) except -1:
@@ -250,19 +250,19 @@ cdef class SqlChannel(Channel):
         code = reply.error_code.decode("utf-8", "replace")
         if code and (reply.has_run or not code.startswith(("0/42", "0/22", "0/0A"))):
             return False
-        self.send_next_type_query(code or rows_of(reply))
+        self.send_next_type_query(code or decode_result_rows(reply))
         return True
 
     def _finish_unsent_request(self):
-        self.finish_calls()
+        self.complete_answered_requests()
 
     cdef Output* output(self) except NULL:
         return &self.codec.get().out
 
-    cdef Py_ssize_t feed_codec(self, string_view arrived) except -1:
+    cdef Py_ssize_t parse_received_bytes(self, string_view arrived) except -1:
         return self.codec.get().receive(arrived)
 
-    cdef finish_calls(self):
+    cdef complete_answered_requests(self):
         self.outbox.process_response(self)
 
     cdef process_response(self):
@@ -284,13 +284,13 @@ cdef class SqlChannel(Channel):
             except (ValueError, ArithmeticError):
                 return self.close_with_error("connection_lost", "a number in a reply has wrong digits")
         reply.clear()
-        self.finish_current(request, error)
+        self.finish_current_statement(request, error)
         if not request.is_done:
             request.is_done, request.value, request.error = True, rows, error
             if request.commits is not None and error is None:
                 request.commits.release()
         while self.current is None and self.queued:
-            self.begin(self.queued.pop(0))
+            self.start_request(self.queued.pop(0))
         request.resume_task(self.done_future)
 
     cdef object error_from_reply(self, Reply* reply):
@@ -307,7 +307,7 @@ cdef class SqlChannel(Channel):
         return None
 
     cdef Rows build_result(self, SqlRequest request, Reply* reply):
-        cdef Rows rows = rows_of(reply, request.origin.only_counts_rows)
+        cdef Rows rows = decode_result_rows(reply, request.origin.only_counts_rows)
         cdef int effect = request.statement.effect
         if request.statement.returns_changed and reply.rows != 0:  # MariaDB does not count them with RETURNING
             rows.changed = reply.rows
@@ -320,7 +320,7 @@ cdef class SqlChannel(Channel):
             self.has_committed = True
         return rows
 
-    cdef finish_current(self, SqlRequest request, error):
+    cdef finish_current_statement(self, SqlRequest request, error):
         """Record the latency and the outcome of the current statement, and make the connection idle."""
         self.end_type_lookup()
         self.current = self.type_queries = None
@@ -331,12 +331,12 @@ cdef class SqlChannel(Channel):
             if request.guard is not None and request.guard.failure is None:
                 request.guard.failure, request.guard.statement = error, request.origin
 
-    cdef fail_calls(self, str error, str detail):
+    cdef fail_pending_requests(self, str error, str detail):
         cdef SqlRequest request = self.current
         self.problem = detail
         if request is not None:
             failure = self.errors.lost(error, detail, self.cannot_commit)
-            self.finish_current(request, failure)
+            self.finish_current_statement(request, failure)
             request.end(failure)
         while self.queued:
-            self.begin(self.queued.pop(0))
+            self.start_request(self.queued.pop(0))

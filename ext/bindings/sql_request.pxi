@@ -6,7 +6,7 @@ from cpython.long cimport PyLong_AsLongLongAndOverflow
 from cpython.unicode cimport PyUnicode_AsUTF8AndSize
 from libc.stdint cimport INT32_MAX, INT32_MIN
 
-from cxx_channels cimport is_whole
+from cxx_channels cimport is_exact_int64
 
 from datetime import datetime as _datetime
 
@@ -61,7 +61,7 @@ cdef class SqlStatement:
     cdef readonly object types
     cdef list chosen_types  # cached `types.chosen`
     cdef vector[Py_ssize_t] origins
-    cdef readonly object shapes
+    cdef readonly object rewriter
     cdef bint is_uncached
     cdef public bint restarts_transaction
     cdef public bint only_counts_rows
@@ -69,7 +69,7 @@ cdef class SqlStatement:
 
     def __cinit__(
         self, *, bytes text not None, uint64_t id, int effect, order, bint returns_changed, plain_value,
-        StatementCounter counts not None, types=None, origins=(), shapes=None, bint is_uncached=False,
+        StatementCounter counts not None, types=None, origins=(), rewriter=None, bint is_uncached=False,
     ):
         self.loop = _asyncio.get_running_loop()
         self.counts = counts
@@ -82,7 +82,7 @@ cdef class SqlStatement:
         self.plain_value = plain_value
         self.types = types
         self.origins = origins
-        self.shapes = shapes
+        self.rewriter = rewriter
         self.is_uncached = is_uncached
         if types is not None:
             self.chosen_types = types.chosen
@@ -98,10 +98,10 @@ cdef class SqlStatement:
                 "write $1, $2 and so on, not ? or %s, and pass each value as an argument of its own"
             )
         cdef SqlRequest request
-        if self.shapes is not None and has_uncommon_value(values) and (shaped := self.shapes.fit(values)) is not None:
+        if self.rewriter is not None and has_uncommon_value(values) and (shaped := self.rewriter.fit(values)) is not None:
             request = (<SqlStatement?> shaped[0]).request(shaped[1], timeout_ns, guard)
             request.origin = self
-            if self.shapes.needs_column_types:
+            if self.rewriter.needs_column_types:
                 request.deferred_values = values
             return request
         request = SqlRequest.__new__(SqlRequest)
@@ -149,15 +149,15 @@ cdef class SqlRequest(_Future):
             if is_too_large:
                 self.set_parameter(parameter, Decimal(value))
         elif kind is str:
-            self.set_text(parameter, value)
+            self.set_text_parameter(parameter, value)
             parameter.kind = KIND_TEXT
         elif kind is bytes:
-            self.set_data(parameter, Type.bytes, view(value))
+            self.set_parameter_bytes(parameter, Type.bytes, as_string_view(value))
             parameter.kind = KIND_BYTES
         elif kind is float:
             parameter.type = Type.real
             parameter.real = value
-            parameter.kind = KIND_WHOLE_FLOAT if is_whole(parameter.real) else KIND_FLOAT
+            parameter.kind = KIND_WHOLE_FLOAT if is_exact_int64(parameter.real) else KIND_FLOAT
         elif kind is bool:
             parameter.type = Type.boolean
             parameter.integer = value
@@ -166,29 +166,29 @@ cdef class SqlRequest(_Future):
             digits = str(value)  # several times as fast as format
             if "E" in digits or "e" in digits:
                 digits = format(value, "f")
-            self.set_text(parameter, self.keep_alive(digits))
+            self.set_text_parameter(parameter, self.keep_alive(digits))
             parameter.type = Type.decimal
             is_integer = len(digits) <= MAX_INT64_DIGITS and "." not in digits and digits.lstrip("-").isdigit()
             parameter.kind = KIND_WHOLE_DECIMAL if is_integer else KIND_DECIMAL
         elif is_naive_datetime(value):
-            self.set_text(parameter, self.keep_alive(value.isoformat(" ")))
+            self.set_text_parameter(parameter, self.keep_alive(value.isoformat(" ")))
             parameter.kind = KIND_DATETIME
         elif value is not None:
-            self.set_converted(parameter, self.keep_alive(self.statement.plain_value(value)))
+            self.set_converted_parameter(parameter, self.keep_alive(self.statement.plain_value(value)))
         return 0
 
-    cdef int set_converted(self, Parameter* parameter, plain) except -1:
+    cdef int set_converted_parameter(self, Parameter* parameter, plain) except -1:
         if not isinstance(plain, tuple):
             return self.set_parameter(parameter, plain)
         parameter.kind, text = plain
-        return self.set_text(parameter, text)
+        return self.set_text_parameter(parameter, text)
 
-    cdef int set_text(self, Parameter* parameter, text) except -1:
+    cdef int set_text_parameter(self, Parameter* parameter, text) except -1:
         cdef Py_ssize_t size = 0
         cdef const char* data = PyUnicode_AsUTF8AndSize(text, &size)
-        return self.set_data(parameter, Type.text, string_view(data, size))
+        return self.set_parameter_bytes(parameter, Type.text, string_view(data, size))
 
-    cdef bint assign_types(self) except -1:
+    cdef bint assign_parameter_types(self) except -1:
         """Assign the known PostgreSQL types to the parameters. Return whether every parameter has a type."""
         if self.deferred_values is not None:
             return self.rewrite_for_columns()
@@ -205,7 +205,7 @@ cdef class SqlRequest(_Future):
                 continue
             parameter.oid = chosen
             if parameter.kind >= KIND_LIST and (text := statement.types.text_of_list(self.values[position], chosen)):
-                self.set_text(parameter, self.keep_alive(text))
+                self.set_text_parameter(parameter, self.keep_alive(text))
         return is_complete
 
     cdef bint rewrite_for_columns(self) except -1:
@@ -213,7 +213,7 @@ cdef class SqlRequest(_Future):
 
         Return false if the column types must be fetched from the server first.
         """
-        if self.origin.shapes.needs_column_types:
+        if self.origin.rewriter.needs_column_types:
             return False
         cdef SqlRequest fitted = self.origin.request(self.deferred_values, self.timeout_ns, self.guard)
         self.statement, self.values, self.converted = fitted.statement, fitted.values, fitted.converted
@@ -223,7 +223,7 @@ cdef class SqlRequest(_Future):
 
     cdef object make_type_queries(self, bint is_in_transaction):
         if self.deferred_values is not None:
-            return self.origin.shapes.fetch_column_types()
+            return self.origin.rewriter.fetch_column_types()
         cdef size_t position
         cdef SqlStatement statement = self.statement
         kinds = [
@@ -237,7 +237,7 @@ cdef class SqlRequest(_Future):
         self.converted.append(value)
         return value
 
-    cdef int set_data(self, Parameter* parameter, Type kind, string_view data) except -1:
+    cdef int set_parameter_bytes(self, Parameter* parameter, Type kind, string_view data) except -1:
         self.size += data.size()
         parameter.type = kind
         parameter.data = data

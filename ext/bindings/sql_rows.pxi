@@ -26,7 +26,7 @@ cdef class BufferedInsert:
     cdef public Py_ssize_t placeholder_count
     cdef public Py_ssize_t row_bytes
     cdef public object table
-    cdef public object follows
+    cdef public object prerequisite_tables
     cdef public bint has_table_info
 
 
@@ -107,7 +107,7 @@ cdef class InsertBuffer:
 
     cdef add_to_batch(self, BufferedInsert insert, tuple values):
         cdef InsertBatch batch = self.last_batches.get(insert)
-        if batch is None or not self.may_reorder(batch):
+        if batch is None or not self.can_append_to_batch(batch):
             batch = self.new_batch(insert)
         for value in values:
             batch.values.append(value)
@@ -124,7 +124,7 @@ cdef class InsertBuffer:
         self.inserts = {}
         self.take_batches()
 
-    cdef bint may_reorder(self, InsertBatch batch) except -1:
+    cdef bint can_append_to_batch(self, InsertBatch batch) except -1:
         """Whether a new row can safely be added to `batch`, although that inserts it ahead of newer batches."""
         cdef InsertBatch later
         cdef Py_ssize_t position
@@ -134,7 +134,7 @@ cdef class InsertBuffer:
                 return False
             if later.record != self.record:
                 continue
-            if batch.insert.table is None or later.insert.table in batch.insert.follows:
+            if batch.insert.table is None or later.insert.table in batch.insert.prerequisite_tables:
                 return False
         return True
 
@@ -155,14 +155,14 @@ def build_multirow_insert(
     cdef SqlRequest request
     cdef Py_ssize_t row = first, placeholder_count = batch.insert.placeholder_count
     cdef size_t end = 0
-    text.bytes(view(head))
+    text.bytes(as_string_view(head))
     while row < batch.rows:
         request = single.request(tuple(batch.values[row * placeholder_count : (row + 1) * placeholder_count]), 0, None)
-        has_literals = write_with_literals(text, view(request.statement.text).substr(len(head)), request.parameters)
+        has_literals = write_with_literals(text, as_string_view(request.statement.text).substr(len(head)), request.parameters)
         if not has_literals or request.deferred_values is not None or text.size() > max_bytes:
             break
         end = text.size()
-        text.bytes(view(b","))
+        text.bytes(as_string_view(b","))
         row += 1
     return PyBytes_FromStringAndSize(text.at(0), end), row - first
 
@@ -175,14 +175,14 @@ def encode_copy_data(InsertBatch batch not None, list fields not None):
         for field in fields:
             placeholder = field[0]
             value = field[1] if placeholder < 0 else batch.values[row * batch.insert.placeholder_count + placeholder]
-            if not append_field(data, value, field[2]):
+            if not append_copy_field(data, value, field[2]):
                 return None
             data.push_back(b"\t")
         data[data.size() - 1] = b"\n"
     return PyBytes_FromStringAndSize(data.data(), data.size())
 
 
-cdef bint append_field(string& data, value, dict writers) except -1:
+cdef bint append_copy_field(string& data, value, dict writers) except -1:
     """Append a value in the text format of COPY. Return false if the value cannot be encoded."""
     cdef Py_ssize_t size = 0
     cdef const char* characters
@@ -200,7 +200,7 @@ cdef bint append_field(string& data, value, dict writers) except -1:
         if write is None or (value := write(value)) is None:
             return False
     if type(value) is bytes:
-        append_escaped(data, view(value))
+        append_escaped(data, as_string_view(value))
     else:
         characters = PyUnicode_AsUTF8AndSize(value, &size)
         append_escaped(data, string_view(characters, size))

@@ -6,7 +6,7 @@ cdef class SqlSender:
     cdef readonly object sessions
     cdef public TransactionGuard guard
     cdef public SqlChannel _channel
-    cdef public object _connecting  # the task that makes a connection
+    cdef public object _connect_task  # the task that makes a connection
     cdef public bint _has_committed
     cdef readonly bint _is_released
     cdef dict known  # parsed statements by text, shared by all sessions
@@ -19,11 +19,11 @@ cdef class SqlSender:
         self.timeout_ns = <int64_t> (<double> sessions.seconds * 1e9)
 
     def sql(self, text, values=()):
-        self.ensure_begun()
-        return self.send(self.statement_for(text), values)
+        self.ensure_transaction_begun()
+        return self.send(self.get_parsed_statement(text), values)
 
     def submit(self, SqlStatement statement not None, values):
-        self.ensure_begun()
+        self.ensure_transaction_begun()
         return self.send(statement, values)
 
     def begin(self, *, bint pessimistic=False, isolation="", bint is_block=False, is_expected=None):
@@ -57,13 +57,13 @@ cdef class SqlSender:
     def _detach_channel(self):
         return self.detach_channel()
 
-    cdef ensure_begun(self):
+    cdef ensure_transaction_begun(self):
         """Do nothing. Transactions override this hook to send BEGIN before their first statement."""
 
     @cython.final
     cdef give_back(self):
         self._is_released = True
-        if self._connecting is not None:
+        if self._connect_task is not None:
             self._stop_connecting()
         channel = self.detach_channel()
         if channel is not None:
@@ -83,14 +83,14 @@ cdef class SqlSender:
         return channel if is_reusable else None
 
     @cython.final
-    cdef SqlStatement statement_for(self, text):
+    cdef SqlStatement get_parsed_statement(self, text):
         statement = self.known.get(text)
         return self.sessions.statement(text) if statement is None else statement
 
     @cython.final
     cdef SqlRequest send(self, SqlStatement statement, values):
         cdef SqlRequest request = statement.request(tuple(values), self.timeout_ns, self.guard)
-        if self._channel is None and self._connecting is None and not self._is_released:
+        if self._channel is None and self._connect_task is None and not self._is_released:
             self._channel = self.sessions.pool.take_idle()
         if self._channel is None:
             self._connect_for(request)
@@ -100,26 +100,26 @@ cdef class SqlSender:
 
 
 cdef class TransactionSender(SqlSender):
-    cdef readonly SqlSender _outer
+    cdef readonly SqlSender _outer_session
     cdef readonly object isolation
     cdef readonly bint is_pessimistic
     cdef public bint has_ended
-    cdef public object _on_keys
+    cdef public object _key_value_transaction
     cdef readonly bint _has_begun
-    cdef readonly bint _has_restarted
+    cdef readonly bint _has_implicitly_committed
     cdef bint has_statements  # whether the user has sent a statement
 
     def __init__(self, SqlSender outer not None, isolation):
         self.sessions, self.known, self.timeout_ns = outer.sessions, outer.known, outer.timeout_ns
         self.guard = TransactionGuard.__new__(TransactionGuard)
-        self._outer = outer
+        self._outer_session = outer
         self.isolation = isolation
 
     def sql(self, text, values=()):
-        self.ensure_begun()
-        cdef SqlStatement statement = self.statement_for(text)
+        self.ensure_transaction_begun()
+        cdef SqlStatement statement = self.get_parsed_statement(text)
         request = self.send(statement, values)
-        self._has_restarted |= statement.restarts_transaction and self.has_statements
+        self._has_implicitly_committed |= statement.restarts_transaction and self.has_statements
         self.has_statements = True
         return request
 
@@ -127,31 +127,31 @@ cdef class TransactionSender(SqlSender):
         if self.has_ended or not self._has_begun:
             return self._commit_without_statements()
         self.has_ended = True
-        cdef SqlRequest request = self.send(self.statement_for("COMMIT"), ())
+        cdef SqlRequest request = self.send(self.get_parsed_statement("COMMIT"), ())
         request.commits = self
         return request
 
     def release(self):
-        cdef SqlSender outer = self._outer
+        cdef SqlSender outer = self._outer_session
         self.has_ended = True
-        if outer._channel is None and outer._connecting is None and not outer._is_released:
+        if outer._channel is None and outer._connect_task is None and not outer._is_released:
             outer._channel = self.detach_channel()
         self.give_back()
         outer._has_committed |= self._has_committed
 
-    def _send_control(self, text):
-        return self.send(self.statement_for(text), ())
+    def _send_transaction_control(self, text):
+        return self.send(self.get_parsed_statement(text), ())
 
     def _ensure_begun(self):
-        self.ensure_begun()
+        self.ensure_transaction_begun()
 
-    cdef ensure_begun(self):
+    cdef ensure_transaction_begun(self):
         if self._has_begun and not self.has_ended:
             return
-        is_usual = not self.has_ended and self._on_keys is None and not self.isolation
+        is_usual = not self.has_ended and self._key_value_transaction is None and not self.isolation
         texts = ("BEGIN",) if is_usual else self._begin_statements()
         self._has_begun = True
-        if self._outer._channel is not None and self._outer._channel.is_reusable():
-            self._channel = self._outer.detach_channel()
+        if self._outer_session._channel is not None and self._outer_session._channel.is_reusable():
+            self._channel = self._outer_session.detach_channel()
         for text in texts:
-            self.send(self.statement_for(text), ())  # nobody waits for it; if it fails, so do the statements after it
+            self.send(self.get_parsed_statement(text), ())  # nobody waits for it; if it fails, so do the statements after it

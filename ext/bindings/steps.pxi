@@ -13,14 +13,14 @@ cdef class OperationChooser:
         self._first_kind = first_kind
 
     def draw(self, int phase, uint64_t number):
-        cdef Domain domain = domain_of(phase)
-        cdef CxxDraws draws
+        cdef Domain domain = to_phase_enum(phase)
+        cdef CxxOperationRandom draws
         cdef Operation operation = Operation.__new__(Operation)
         assert domain != Domain.load, "only ScenarioLoad draws the operations of a load"
         draws.start(self._choices._seed, domain, number)
         operation.key = b""
         operation.number = number
-        operation.kind = self._first_kind + draws.weighted(self._choices._sums)
+        operation.kind = self._first_kind + draws.weighted_index(self._choices._sums)
         return operation
 
 
@@ -29,8 +29,8 @@ cdef class ClientContext:
     cdef public DbCalls db
 
 
-cdef class OperationCaller:
-    cdef readonly CallCounters tally
+cdef class ScenarioFunctionCaller:
+    cdef readonly CallCounters call_counters
     cdef object _function
     cdef object _table
     cdef object _access
@@ -42,7 +42,7 @@ cdef class OperationCaller:
     cdef object _done
 
     def __init__(self, function, table, DrawSource source not None, dict mode, *, db_type, client, done):
-        self.tally = CallCounters()
+        self.call_counters = CallCounters()
         self._function = function
         self._table = table
         self._access = table.access
@@ -66,15 +66,15 @@ cdef class OperationCaller:
 cdef class _OperationExecution(_DelegatingCoroutine):
     """One execution of a scenario operation's function."""
 
-    cdef OperationCaller step
+    cdef ScenarioFunctionCaller step
     cdef uint64_t number
     cdef DbCalls db
     cdef ClientContext client
 
     cdef object begin(self):
-        cdef OperationCaller step = self.step
+        cdef ScenarioFunctionCaller step = self.step
         cdef _RetryingTransaction transaction
-        self.db._tally = step.tally
+        self.db._call_counters = step.call_counters
         self.db._code_since_ns = monotonic_ns()
         self.client = get_value(step._client)
         if self.client is not None:
@@ -90,16 +90,16 @@ cdef class _OperationExecution(_DelegatingCoroutine):
         self.db.check_unhandled_errors()
         if self.step._has_sessions:
             self.db._calls.check_ended()
-        self.end()
+        self.finish_operation()
         return self.step._done
 
     cdef object failed(self, error):
-        self.end()
+        self.finish_operation()
         if not isinstance(error, (Exception, SystemExit)):
             raise error
         return self.step._result_of_error(self.db, error)
 
-    cdef end(self):
+    cdef finish_operation(self):
         self.db.begin_db_wait()  # never ended, so that leftover calls add no time to the scenario's code
         if self.client is not None:
             self.client.db = None

@@ -27,29 +27,29 @@ from cxx_generators cimport (
     CxxOperationSource,
     OperationDigester,
     Domain,
-    KeyNames,
+    KeyFormatter,
     KeyOrder,
     OpKind,
     RowField,
     RowReader,
-    WorkloadNumbers,
+    NumericProperties,
     WorkloadSpec,
     cxx_fnv64,
-    field_length_distribution,
+    parse_field_length_distribution,
     fill_deterministic,
     header_size,
-    is_deterministic,
+    matches_deterministic_value,
     kAbsentKeyFlag,
     kEmptyRow,
     kOpKinds,
     key_order,
-    request_distribution,
-    scan_length_distribution,
+    parse_request_distribution,
+    parse_scan_length_distribution,
     string_view,
     write_header,
 )
-from cxx_integrity cimport CxxStrictData, Finding, kStampSize
-from cxx_pacing cimport CatchUp, Schedule as CxxSchedule, Stage, kLateNs, kNever
+from cxx_integrity cimport CxxIntegrityChecker, IntegrityFinding, kIntegrityHeaderBytes
+from cxx_pacing cimport CatchUp, Schedule as CxxSchedule, RateStage, kLateThresholdNs, kNever
 
 from sys import intern as _intern
 
@@ -64,10 +64,10 @@ DOMAIN_LOAD = 1
 DOMAIN_RUN = 2
 DOMAIN_WARMUP = 3
 
-ABSENT = kAbsentKeyFlag
-STAMP_SIZE = kStampSize
+ABSENT_KEY_FLAG = kAbsentKeyFlag
+INTEGRITY_HEADER_BYTES = kIntegrityHeaderBytes
 
-LATE_NS = kLateNs
+LATE_THRESHOLD_NS = kLateThresholdNs
 NEVER_NS = kNever
 CATCH_UP_BURST = <int> CatchUp.burst
 CATCH_UP_PACED = <int> CatchUp.paced
@@ -111,11 +111,11 @@ cdef class Operation:
         )
 
 
-cdef inline string_view view_of(bytes text) noexcept:
+cdef inline string_view as_string_view(bytes text) noexcept:
     return string_view(PyBytes_AS_STRING(text), PyBytes_GET_SIZE(text))
 
 
-cdef Domain domain_of(int domain) except *:
+cdef Domain to_phase_enum(int domain) except *:
     if domain == 1:
         return Domain.load
     if domain == 2:
@@ -127,7 +127,7 @@ cdef Domain domain_of(int domain) except *:
 
 cdef int _set_numeric_parameters(WorkloadSpec& spec, dict numbers) except -1:
     """Copy numeric workload properties into `spec`. Raises ``TypeError`` if one is missing or unknown."""
-    cdef WorkloadNumbers* target = <WorkloadNumbers*> &spec
+    cdef NumericProperties* target = <NumericProperties*> &spec
     names = (<dict> target[0]).keys()
     if numbers.keys() != names:
         raise TypeError(f"missing or unknown parameters: {', '.join(sorted(numbers.keys() ^ names))}")
@@ -182,17 +182,17 @@ cdef class OperationSource:
             raise ValueError("proportions: there must be one for each kind of operation")
         for i, share in enumerate(proportions):
             spec.proportions[<size_t> i] = share
-        spec.requestdistribution = request_distribution(view_of(requestdistribution.encode()))
-        spec.scanlengthdistribution = scan_length_distribution(view_of(scanlengthdistribution.encode()))
+        spec.requestdistribution = parse_request_distribution(as_string_view(requestdistribution.encode()))
+        spec.scanlengthdistribution = parse_scan_length_distribution(as_string_view(scanlengthdistribution.encode()))
         self._names = tuple(_intern(str(name)) for name in fieldnames)
         if len(set(self._names)) != len(self._names):
             raise ValueError("fieldnames: one is there twice")
         for name in self._names:
             spec.fieldnames.push_back(name.encode())
-        spec.fieldlengthdistribution = field_length_distribution(view_of(fieldlengthdistribution.encode()))
+        spec.fieldlengthdistribution = parse_field_length_distribution(as_string_view(fieldlengthdistribution.encode()))
         spec.fieldlengthhistogram = fieldlengthhistogram
         spec.keyprefix = keyprefix.encode()
-        spec.key_order = key_order(view_of(insertorder.encode()))
+        spec.key_order = key_order(as_string_view(insertorder.encode()))
         spec.go_ycsb_values = go_ycsb_values
         spec.zipfian_exponent = zipfian_exponent
         spec.absentreadfraction = absentreadfraction
@@ -229,17 +229,17 @@ cdef class OperationSource:
         other._key_buffer_size = self._key_buffer_size
         return other
 
-    def seed_values(self, uint64_t seed):
-        self.require_native().seed_values(seed)
+    def set_value_seed(self, uint64_t seed):
+        self.require_native().set_value_seed(seed)
 
     def draw(self, int domain, uint64_t number):
-        self.require_native().draw(domain_of(domain), number, self._generated)
+        self.require_native().draw(to_phase_enum(domain), number, self._generated)
         return self._build_operation(number)
 
     def draw_as(self, int kind, int domain, uint64_t number):
         if kind < 0 or kind >= <int> kOpKinds or kind == <int> OpKind.scan:
             raise ValueError(f"no row of a batch is of kind {kind}")
-        self.require_native().draw_as(<OpKind> <unsigned char> kind, domain_of(domain), number, self._generated)
+        self.require_native().draw_as(<OpKind> <unsigned char> kind, to_phase_enum(domain), number, self._generated)
         return self._build_operation(number)
 
     cdef Operation _build_operation(self, uint64_t number):
@@ -279,7 +279,7 @@ cdef class OperationSource:
         for i in range(count):
             value = PyBytes_FromStringAndSize(NULL, self._generated.values[i].length)
             dereference(self._source).write_value(
-                self._generated, self._generated.values[i], view_of(key), PyBytes_AS_STRING(value)
+                self._generated, self._generated.values[i], as_string_view(key), PyBytes_AS_STRING(value)
             )
             PyDict_SetItem(values, self._names[self._generated.values[i].field], value)
         return values
@@ -287,7 +287,7 @@ cdef class OperationSource:
     def acknowledge(self, uint64_t key_number, cbool ok):
         self.require_native().keys().acknowledge(key_number, ok)
 
-    def acknowledge_loaded(self, uint64_t number, cbool ok):
+    def acknowledge_load_insert(self, uint64_t number, cbool ok):
         self.require_native().loaded().acknowledge(number, ok)
 
     @property
@@ -296,36 +296,36 @@ cdef class OperationSource:
 
     @property
     def finished_load_inserts(self):
-        return self.require_native().loaded().finished_prefix()
+        return self.require_native().loaded().contiguous_finished_inserts()
 
     def failed_load_inserts(self, uint64_t start, uint64_t stop):
         return _to_ranges(self.require_native().loaded().failed(start, stop))
 
     @property
     def finished_inserts(self):
-        return self.require_native().keys().finished_prefix()
+        return self.require_native().keys().contiguous_finished_inserts()
 
     def failed_inserts(self, uint64_t start, uint64_t stop):
         return _to_ranges(self.require_native().keys().failed(start, stop))
 
     def records_of_inserts(self, uint64_t start, uint64_t stop):
-        return _to_ranges(self.require_native().keys().records_of(start, stop))
+        return _to_ranges(self.require_native().keys().records_written_by_inserts(start, stop))
 
     @property
     def failed_insert_hits(self):
         return self.require_native().keys().failed_insert_hits()
 
     @property
-    def oldest(self):
-        return self.require_native().keys().oldest()
+    def oldest_live_record(self):
+        return self.require_native().keys().oldest_live_record()
 
     @property
     def limit(self):
         return self.require_native().keys().limit()
 
     @property
-    def inserted(self):
-        return self.require_native().keys().inserted()
+    def issued_insert_count(self):
+        return self.require_native().keys().issued_insert_count()
 
     def expected_values(self, bytes key not None, fields):
         cdef size_t size = self.require_native().spec().fieldlength
@@ -335,19 +335,19 @@ cdef class OperationSource:
         for field in fields:
             name = (<str?> field).encode()
             value = PyBytes_FromStringAndSize(NULL, size)
-            fill_deterministic(view_of(key), view_of(name), PyBytes_AS_STRING(value), size, as_go_ycsb)
+            fill_deterministic(as_string_view(key), as_string_view(name), PyBytes_AS_STRING(value), size, as_go_ycsb)
             values[field] = value
         return values
 
-    def is_expected(self, bytes key not None, str field not None, bytes value not None):
+    def is_expected_value(self, bytes key not None, str field not None, bytes value not None):
         cdef string buffer_space
         buffer_space.resize(self.require_native().spec().fieldlength)
         cdef cbool as_go_ycsb = self.require_native().spec().go_ycsb_values
         cdef bytes name = field.encode()
-        return is_deterministic(view_of(value), view_of(key), view_of(name), buffer_space, as_go_ycsb)
+        return matches_deterministic_value(as_string_view(value), as_string_view(key), as_string_view(name), buffer_space, as_go_ycsb)
 
     def digest(self, int domain, uint64_t first, uint64_t count, cbool row=False):
-        cdef Domain which = domain_of(domain)
+        cdef Domain which = to_phase_enum(domain)
         cdef unique_ptr[OperationDigester] digester = make_unique[OperationDigester](dereference(self.require_native()))
         cdef uint64_t digest
         with nogil:  # safe, because the digester has its own copy of the source
@@ -372,8 +372,8 @@ def fnv64(uint64_t number):
 
 
 def key_name(uint64_t number, *, str prefix not None, uint64_t zeropadding, str order not None):
-    cdef KeyOrder names_order = key_order(view_of(order.encode()))
-    cdef unique_ptr[KeyNames] names = make_unique[KeyNames](<string> prefix.encode(), <size_t> zeropadding, names_order)
+    cdef KeyOrder names_order = key_order(as_string_view(order.encode()))
+    cdef unique_ptr[KeyFormatter] names = make_unique[KeyFormatter](<string> prefix.encode(), <size_t> zeropadding, names_order)
     cdef vector[char] buffer_space
     buffer_space.resize(dereference(names).buffer_space())
     return PyBytes_FromStringAndSize(buffer_space.data(), dereference(names).write(number, buffer_space.data()))
@@ -423,12 +423,12 @@ def decode_row(bytes data not None, names, fields=None, cbool any_names=False):
     return decode_fields(data, names if type(names) is list else list(names), fields, any_names)
 
 
-cdef inline ByteSpan span_of(bytes data) noexcept:
+cdef inline ByteSpan as_byte_span(bytes data) noexcept:
     return ByteSpan(<const unsigned char*> PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
 
 
 cdef dict decode_fields(bytes data, list names, fields, cbool any_names):
-    cdef unique_ptr[RowReader] reader = make_unique[RowReader](span_of(data))
+    cdef unique_ptr[RowReader] reader = make_unique[RowReader](as_byte_span(data))
     cdef int64_t count = len(names)
     cdef int64_t last = -1
     cdef cbool in_order = True
@@ -494,7 +494,7 @@ cdef class ReadResultDecoder:
 
     cdef dict decode_full_row(self, bytes data):
         """Decode a row that has exactly the configured fields, in order. Return None for any other row."""
-        cdef unique_ptr[RowReader] reader = make_unique[RowReader](span_of(data))
+        cdef unique_ptr[RowReader] reader = make_unique[RowReader](as_byte_span(data))
         cdef dict row = PyDict_Copy(self._row_template)
         cdef RowField field
         cdef int64_t column = 0
@@ -514,8 +514,8 @@ cdef class Schedule:
     cdef CxxSchedule _schedule
 
     def __init__(self, *, period=None, stages=(), seed=None):
-        cdef vector[Stage] all_stages
-        cdef Stage stage
+        cdef vector[RateStage] all_stages
+        cdef RateStage stage
         cdef uint64_t numerator, denominator
         if period is not None:
             numerator, denominator = period
@@ -549,13 +549,13 @@ cdef class Schedule:
 
 
 @cython.final
-cdef class StrictData:
-    cdef unique_ptr[CxxStrictData] _data
+cdef class IntegrityChecker:
+    cdef unique_ptr[CxxIntegrityChecker] _data
 
     def __init__(self, *, uint64_t writer, uint64_t first_record, int64_t origin_ns):
-        self._data = make_unique[CxxStrictData](writer, first_record, origin_ns)
+        self._data = make_unique[CxxIntegrityChecker](writer, first_record, origin_ns)
 
-    cdef CxxStrictData* require_native(self) except NULL:
+    cdef CxxIntegrityChecker* require_native(self) except NULL:
         if self._data == NULL:
             raise ValueError("the object was made without its parameters")
         return self._data.get()
@@ -565,16 +565,16 @@ cdef class StrictData:
         return PyCapsule_New(self.require_native(), "ycsbpy.StrictData", NULL)
 
     def save_log(self, bytes path not None, *, int64_t began_ns, int64_t ended_ns):
-        cdef CxxStrictData* data = self.require_native()
+        cdef CxxIntegrityChecker* data = self.require_native()
         cdef string name = path
         with nogil:
             data.log().save(name, data.writer(), began_ns, ended_ns)
 
-    def expect(self, bytes path not None):
-        cdef CxxStrictData* data = self.require_native()
+    def load_write_log(self, bytes path not None):
+        cdef CxxIntegrityChecker* data = self.require_native()
         cdef string name = path
         with nogil:
-            data.expect(name)
+            data.load_write_log(name)
 
     @property
     def logged_records_end(self):
@@ -584,7 +584,7 @@ cdef class StrictData:
         self.require_native().allow_missing_from(record)
 
     def findings(self):
-        cdef vector[Finding] findings = self.require_native().findings()
+        cdef vector[IntegrityFinding] findings = self.require_native().findings()
         return [
             (<bytes> one.key, one.region, one.store, one.expected.decode(errors="replace"), one.found.decode())
             for one in findings

@@ -9,7 +9,7 @@ import pytest
 import reportkit
 from phasekit import SECOND
 
-from ycsbpy._native.recording import HIGHEST_NS, LatencyCounts
+from ycsbpy._native.recording import MAX_TRACKABLE_NS, LatencyCounts
 from ycsbpy.config import make_config
 from ycsbpy.config.shard import Shard
 from ycsbpy.errors import ClusterError
@@ -85,7 +85,7 @@ def look(live):
 
 
 def test_packed_histograms_add_up_exactly():
-    parts, total = [[0, 5, 5, 123_456_789], [], [7, 2 * HIGHEST_NS, 123_456_790]], SeriesSum()
+    parts, total = [[0, 5, 5, 123_456_789], [], [7, 2 * MAX_TRACKABLE_NS, 123_456_790]], SeriesSum()
     for values in parts:
         counts = series(READ=values)["READ"].service
         total.add(pack_series({"READ": Series(counts, counts)}))

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from strategies import counted, latencies
 
-from ycsbpy._native.recording import HIGHEST_NS, LatencyCounts
+from ycsbpy._native.recording import MAX_TRACKABLE_NS, LatencyCounts
 from ycsbpy.measure.histogram import decode, encode, percentiles, to_hdr
 
 RANKS = (0.0, 50.0, 90.0, 99.0, 99.99, 100.0)
@@ -14,7 +14,7 @@ RANKS = (0.0, 50.0, 90.0, 99.0, 99.99, 100.0)
 
 @given(st.lists(latencies, min_size=1, max_size=30))
 def test_the_package_recording_the_same_values_is_the_same(values: list[int]) -> None:
-    counts, package = LatencyCounts(), HdrHistogram(1, HIGHEST_NS, 3)
+    counts, package = LatencyCounts(), HdrHistogram(1, MAX_TRACKABLE_NS, 3)
     for value in values:
         counts.record(value)
         assert package.record_value(value)

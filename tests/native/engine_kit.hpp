@@ -17,7 +17,7 @@ inline std::string local(std::uint16_t port) {
 inline void tell(tikv::RegionMap& regions, const std::string& address) {
     const kvproto::Peer leader{2, 3, kvproto::PeerRole::voter, false};
     regions.update_regions({{{1, "", "", {1, 1}, {leader}}, leader}});
-    regions.set_address(leader.store_id, address);
+    regions.set_store_address(leader.store_id, address);
 }
 
 /// The value that every read returns.

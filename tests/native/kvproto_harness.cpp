@@ -66,7 +66,7 @@ bool show(std::uint64_t id, const kvproto::Response& response, std::ostream& out
         << hex(response.error) << ' ' << response.not_found << ' ' << hex(response.value) << ' ';
     bool good = true;
     if (is_list(response.command)) {
-        good = kvproto::for_each_pair(response, [&](const kvproto::Pair& pair) {
+        good = kvproto::for_each_pair(response, [&](const kvproto::KvPair& pair) {
             out << hex(pair.key) << '=' << hex(pair.value) << '=' << pair.has_error << ',';
         });
     }
@@ -76,7 +76,7 @@ bool show(std::uint64_t id, const kvproto::Response& response, std::ostream& out
 
 std::string responses(const std::string& message) {
     std::ostringstream out;
-    kvproto::BatchReader reader;
+    kvproto::BatchResponseReader reader;
     bool good = true;
     good = reader.read(message, [&](std::uint64_t id, const kvproto::Response& response) {
         good = show(id, response, out) && good;
@@ -115,7 +115,7 @@ void put_command(const std::string& name, std::istream& words, std::string_view 
         keys.push_back(bytes(words));
         rests.push_back(bytes(words));
     }
-    const auto key_at = [&](std::size_t i) { return kvproto::SplitKey{keys[i], rests[i]}; };
+    const auto key_at = [&](std::size_t i) { return kvproto::PrefixedKey{keys[i], rests[i]}; };
     if (name == "get" || name == "delete") {
         const auto command = name == "get" ? kvproto::Command::raw_get : kvproto::Command::raw_delete;
         kvproto::commands::raw_get_or_delete(batch, command, context, key_at(0), options);
@@ -143,7 +143,7 @@ void put_command(const std::string& name, std::istream& words, std::string_view 
 }
 
 std::string requests(std::istream& words) {
-    kvproto::ContextSpec spec;
+    kvproto::RequestContextFields spec;
     spec.region_id = number(words);
     spec.epoch.conf_ver = number(words);
     spec.epoch.version = number(words);
@@ -194,7 +194,7 @@ int main() {
         } else if (what == "region") {
             std::cout << region_meaning(bytes(words));
         } else if (what == "store") {
-            std::cout << classified(tikv::store_error(bytes(words)));
+            std::cout << classified(tikv::classify_store_error(bytes(words)));
         } else {
             CHECK(what == "requests");
             std::cout << requests(words);

@@ -39,8 +39,8 @@ constexpr std::int64_t kStart = World::kStart;
 
 // ---- the plan
 
-Plan plan_of(std::uint64_t clients, std::uint64_t count, std::uint64_t rate) {
-    Plan plan;
+TikvPhasePlan plan_of(std::uint64_t clients, std::uint64_t count, std::uint64_t rate) {
+    TikvPhasePlan plan;
     plan.clients = clients;
     plan.connections = 2;
     plan.count = count;
@@ -86,11 +86,11 @@ void put_in_order(std::vector<Sample>& samples) {
     });
 }
 
-Ran run_with(World& world, Plan plan, Directory directory, const WorkloadSpec& spec = workload()) {
+Ran run_with(World& world, TikvPhasePlan plan, Directory directory, const WorkloadSpec& spec = workload()) {
     SampleQueue queue;
     queue.close();  // it is read after the run, so it must not block
     plan.samples = &queue;
-    Shared shared(plan);
+    SharedEngineState shared(plan);
     const OperationSource source(spec);
     Worker worker(shared, 0, source, plan.clients, plan.connections);
     world.run(shared, worker, std::move(directory));
@@ -126,12 +126,13 @@ Ran run_with(World& world, Plan plan, Directory directory, const WorkloadSpec& s
 
 /// There is one Region. At first, its leader is at the first of these ports. After each question to PD it is at the
 /// next one, and finally always at the last one.
-Ran run(World& world, const Plan& plan, std::vector<std::uint16_t> ports = {}, const WorkloadSpec& spec = workload()) {
+Ran run(World& world, const TikvPhasePlan& plan, std::vector<std::uint16_t> ports = {},
+        const WorkloadSpec& spec = workload()) {
     if (ports.empty()) {
         ports.push_back(world.port());
     }
     std::size_t next = 0;
-    const auto directory = [&](Shared& shared, const PdQueries&) {
+    const auto directory = [&](SharedEngineState& shared, const PdQueries&) {
         tell(shared.regions, local(ports[next]));
         next = std::min(next + 1, ports.size() - 1);
     };
@@ -141,7 +142,7 @@ Ran run(World& world, const Plan& plan, std::vector<std::uint16_t> ports = {}, c
 // ---- the expected times
 
 /// The first free client takes the next operation, and begins it when it is due or as soon as possible after that.
-std::vector<Sample> expected(const Plan& plan, const Stall& stall = {}, std::int64_t delay_ns = 0) {
+std::vector<Sample> expected(const TikvPhasePlan& plan, const Stall& stall = {}, std::int64_t delay_ns = 0) {
     std::vector<Sample> all;
     pacing::Schedule schedule = plan.schedule;
     std::int64_t late_start = 0;
@@ -176,7 +177,7 @@ std::vector<Sample> expected(const Plan& plan, const Stall& stall = {}, std::int
 }
 
 /// Check the operations and the reported figures of a run.
-void check_run(const Ran& ran, const Plan& plan, std::vector<Sample> wanted) {
+void check_run(const Ran& ran, const TikvPhasePlan& plan, std::vector<Sample> wanted) {
     put_in_order(wanted);
     CHECK(ran.samples.size() == wanted.size());
     std::uint64_t late = 0;
@@ -211,7 +212,7 @@ void the_schedule_is_kept_to_the_nanosecond() {
     for (const std::uint64_t clients : {1, 7}) {
         for (const std::uint64_t rate : {1, 3, 1000, 7000, 100'000}) {
             World world;
-            const Plan plan = plan_of(clients, std::min<std::uint64_t>(rate * 10, 5000), rate);
+            const TikvPhasePlan plan = plan_of(clients, std::min<std::uint64_t>(rate * 10, 5000), rate);
             const Ran ran = run(world, plan);
             check_run(ran, plan, expected(plan));
             CHECK(ran.worst_lag_ns == 0 && ran.response.max() == 0);
@@ -223,7 +224,7 @@ void the_schedule_is_kept_to_the_nanosecond() {
 /// Operations 2, 5, 8, … of 100 are due at the same times as if one engine ran all of them.
 void a_shard_keeps_the_schedule_of_the_whole() {
     World world;
-    Plan plan = plan_of(4, 100, 1000);
+    TikvPhasePlan plan = plan_of(4, 100, 1000);
     plan.shard = 2;
     plan.shards = 3;
     const Ran ran = run(world, plan);
@@ -237,8 +238,8 @@ void stages_and_random_arrivals_are_kept_to_the_nanosecond() {
     for (const std::uint64_t clients : {1, 7}) {
         for (const bool random : {false, true}) {
             World world;
-            Plan plan = plan_of(clients, 0, 1000);
-            plan.schedule = pacing::Schedule(std::vector<pacing::Stage>{{1, 0, 1000}, {2, 0, 0}, {1, 500, 500}});
+            TikvPhasePlan plan = plan_of(clients, 0, 1000);
+            plan.schedule = pacing::Schedule(std::vector<pacing::RateStage>{{1, 0, 1000}, {2, 0, 0}, {1, 500, 500}});
             if (random) {
                 plan.schedule.use_poisson_arrivals(7);
             }
@@ -255,7 +256,7 @@ void stages_and_random_arrivals_are_kept_to_the_nanosecond() {
 void late_operations_can_be_paced(std::uint64_t clients) {
     const Stall stall{kStart + 1 * kSecond, kStart + 3 * kSecond};
     World world(stall);
-    Plan plan = plan_of(clients, 6000, 1000);
+    TikvPhasePlan plan = plan_of(clients, 6000, 1000);
     plan.catch_up = pacing::CatchUp::paced;
     const Ran ran = run(world, plan);
     check_run(ran, plan, expected(plan, stall));
@@ -271,7 +272,7 @@ void late_operations_can_be_paced(std::uint64_t clients) {
 void late_operations_can_be_dropped(std::uint64_t clients) {
     const Stall stall{kStart + 1 * kSecond, kStart + 3 * kSecond};
     World world(stall);
-    Plan plan = plan_of(clients, 6000, 1000);
+    TikvPhasePlan plan = plan_of(clients, 6000, 1000);
     plan.catch_up = pacing::CatchUp::none;
     const Ran ran = run(world, plan);
     check_run(ran, plan, expected(plan, stall));
@@ -282,7 +283,7 @@ void late_operations_can_be_dropped(std::uint64_t clients) {
 /// Nobody can read the counts during a pass, so a pass must end also if more operations are late than can be dropped.
 void a_client_drops_a_limited_number_at_a_time() {
     World world(Stall{kStart + 1 * kMs, kStart + 1 * kSecond});
-    Plan plan = plan_of(1, 100'000, 100'000);
+    TikvPhasePlan plan = plan_of(1, 100'000, 100'000);
     plan.catch_up = pacing::CatchUp::none;
     const Ran ran = run(world, plan);
     CHECK(ran.begun + ran.dropped == 100'000);
@@ -295,7 +296,7 @@ void a_client_drops_a_limited_number_at_a_time() {
 void waiting_counts_one_stall(std::uint64_t clients) {
     const Stall stall{kStart + 4 * kSecond, kStart + 6 * kSecond};
     World world(stall);
-    const Plan plan = plan_of(clients, 10'000, 1000);
+    const TikvPhasePlan plan = plan_of(clients, 10'000, 1000);
     const Ran ran = run(world, plan);
     for (std::int64_t n = 0; n < 10'000; ++n) {
         CHECK(ran.samples[static_cast<std::size_t>(n)].intended == kStart + n * kMs);
@@ -314,7 +315,7 @@ void waiting_counts_one_stall(std::uint64_t clients) {
 /// than the one before.
 void too_few_clients_for_the_rate_show_as_waiting() {
     World world({}, {2 * kMs, 0, 0, 0});
-    Plan plan = plan_of(1, 100'000, 1000);
+    TikvPhasePlan plan = plan_of(1, 100'000, 1000);
     plan.deadline_ns = kStart + 10 * kSecond;
     const Ran ran = run(world, plan);
     check_run(ran, plan, expected(plan, {}, 2 * kMs));
@@ -325,7 +326,7 @@ void too_few_clients_for_the_rate_show_as_waiting() {
 void without_a_target_clients_go_on_at_once() {
     const Stall stall{kStart + 300 * kMs, kStart + 2300 * kMs};
     World world(stall, {250 * kUs, 0, 0, 0});
-    Plan plan = plan_of(8, 100'000, 0);
+    TikvPhasePlan plan = plan_of(8, 100'000, 0);
     plan.deadline_ns = kStart + 2800 * kMs;
     const Ran ran = run(world, plan);
     check_run(ran, plan, expected(plan, stall, 250 * kUs));
@@ -336,7 +337,7 @@ void without_a_target_clients_go_on_at_once() {
 void a_timeout_is_at_its_time() {
     const Stall stall{kStart + 1 * kSecond, kStart + 3 * kSecond};
     World world(stall);
-    Plan plan = plan_of(16, 4000, 1000);
+    TikvPhasePlan plan = plan_of(16, 4000, 1000);
     plan.timeout_ns = 300 * kMs + 1;
     const Ran ran = run(world, plan);
     check_run(ran, plan, expected(plan, stall));
@@ -380,7 +381,7 @@ void attempts_come_after_their_pauses() {
 void attempts_end_with_the_time_of_the_operation() {
     const DeadPort dead;
     World world;
-    Plan plan = plan_of(1, 1, 0);
+    TikvPhasePlan plan = plan_of(1, 1, 0);
     plan.timeout_ns = 1 * kSecond + 1;
     const Ran ran = run(world, plan, {dead.port()});
     std::uint32_t attempts = 1;  // as many as fit
@@ -400,7 +401,7 @@ void a_store_that_does_not_answer_is_lost() {
     const Stall stall{kStart + 1 * kSecond, kStart + 3 * kSecond};
     for (const std::int64_t limit_ns : {2800 * kMs, 5000 * kMs}) {
         World world(stall);
-        Plan plan = plan_of(16, kNoCount, 1000);
+        TikvPhasePlan plan = plan_of(16, kNoCount, 1000);
         plan.timeout_ns = 300 * kMs;
         plan.deadline_ns = kStart + limit_ns;
         const Ran ran = run(world, plan);
@@ -416,7 +417,7 @@ void a_store_that_does_not_answer_is_lost() {
 void the_time_limit_ends_the_run_at_its_time() {
     for (const std::int64_t limit_ns : {3500 * kMs, 3499 * kMs + 500 * kUs + 1}) {
         World world;
-        Plan plan = plan_of(8, kNoCount, 1000);
+        TikvPhasePlan plan = plan_of(8, kNoCount, 1000);
         plan.deadline_ns = kStart + limit_ns;
         const Ran ran = run(world, plan);
         check_run(ran, plan, expected(plan));
@@ -429,7 +430,7 @@ void the_time_limit_ends_the_run_at_its_time() {
 void operations_under_way_outlive_the_time_limit() {
     const Stall stall{kStart + 3 * kSecond, kStart + 5 * kSecond};
     World world(stall);
-    Plan plan = plan_of(4, kNoCount, 1000);
+    TikvPhasePlan plan = plan_of(4, kNoCount, 1000);
     plan.deadline_ns = kStart + 3500 * kMs;
     const Ran ran = run(world, plan);
     check_run(ran, plan, expected(plan, stall));
@@ -442,7 +443,7 @@ void operations_under_way_outlive_the_time_limit() {
 void a_store_that_stands_still_is_left_alone() {
     const Stall stall{kStart + 2 * kSecond, kStart + 10 * kSecond};
     World world(stall);
-    Plan plan = plan_of(16, 14'000, 1000);
+    TikvPhasePlan plan = plan_of(16, 14'000, 1000);
     const Ran ran = run(world, plan);
     std::uint64_t unknown = 0;
     for (const Sample& sample : ran.samples) {
@@ -467,7 +468,7 @@ void a_write_of_which_a_part_was_sent_is_sent_again() {
     spec.proportions = {0, 0, 1, 0, 0, 0};
     spec.fieldlength = 48U << 20;
     spec.fieldnames = {"field0"};
-    Plan plan = plan_of(1, 2, 1);
+    TikvPhasePlan plan = plan_of(1, 2, 1);
     plan.connections = 1;
     const Ran ran = run(world, plan, {}, spec);
     CHECK(ran.samples.size() == 2 && ran.errors == 0);
@@ -480,7 +481,7 @@ void a_write_of_which_a_part_was_sent_is_sent_again() {
 void nothing_is_sent_to_a_store_that_says_nothing() {
     const DeadPort stopped(true);
     World world;
-    const Plan plan = plan_of(16, 1000, 0);
+    const TikvPhasePlan plan = plan_of(16, 1000, 0);
     const Ran ran = run(world, plan, {stopped.port(), world.port()});
     CHECK(ran.samples.size() == 1000 && ran.errors == 0);
     CHECK(ran.attempts == std::map<std::string, std::uint64_t>{{"store_unreachable", 16}});
@@ -492,7 +493,7 @@ void nothing_is_sent_to_a_store_that_says_nothing() {
 void clients_that_end_after_the_time_limit_take_nothing_more() {
     const Stall stall{kStart + 2 * kSecond, kStart + 4 * kSecond};
     World world(stall);
-    Plan plan = plan_of(100, kNoCount, 20);
+    TikvPhasePlan plan = plan_of(100, kNoCount, 20);
     plan.deadline_ns = kStart + 3 * kSecond;
     const Ran ran = run(world, plan);
     check_run(ran, plan, expected(plan, stall));
@@ -511,7 +512,7 @@ struct Leader {
 /// There are ten Regions, one for each first digit of the records' keys. Like PD, tell the leaders of those that were
 /// asked about.
 template <class LeaderOf>
-void tell_some(Shared& shared, const PdQueries& wanted, LeaderOf&& leader_of) {
+void tell_some(SharedEngineState& shared, const PdQueries& wanted, LeaderOf&& leader_of) {
     const auto bound = [](std::uint64_t digit) {
         return digit == 0 || digit == 10 ? std::string() : "usertable:user" + std::to_string(digit);
     };
@@ -524,7 +525,7 @@ void tell_some(Shared& shared, const PdQueries& wanted, LeaderOf&& leader_of) {
             const Leader leader = leader_of(digit);
             const kvproto::Peer peer{2, leader.store_id, kvproto::PeerRole::voter, false};
             shared.regions.update_regions({{{digit + 1, start, end, {1, 1}, {peer}}, peer}});
-            shared.regions.set_address(leader.store_id, leader.address);
+            shared.regions.set_store_address(leader.store_id, leader.address);
         }
     }
 }
@@ -535,7 +536,7 @@ void a_store_that_answers_only_pings_is_left(std::uint64_t clients) {
     World world;
     const std::string hung = local(world.add_store({3600 * kSecond, 0, 0, 0}));
     const std::int64_t moved_ns = kStart + 10 * kSecond;
-    const Ran ran = run_with(world, plan_of(clients, 1000, 0), [&](Shared& shared, const PdQueries& wanted) {
+    const Ran ran = run_with(world, plan_of(clients, 1000, 0), [&](SharedEngineState& shared, const PdQueries& wanted) {
         const bool has_moved = world.now_ns() >= moved_ns;
         tell_some(shared, wanted, [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, hung}; });
     });
@@ -551,11 +552,11 @@ void a_store_that_answers_only_pings_is_left(std::uint64_t clients) {
 void a_forgotten_region_is_no_failed_attempt() {
     World world;
     int pd_queries = 0;
-    const Ran ran = run_with(world, plan_of(4, 20, 0), [&](Shared& shared, const PdQueries&) {
+    const Ran ran = run_with(world, plan_of(4, 20, 0), [&](SharedEngineState& shared, const PdQueries&) {
         tell(shared.regions, local(world.port()));
         if (++pd_queries <= 2) {  // the first one comes before the clients start
             const std::string key = "usertable:user1";
-            CHECK(shared.regions.forget(key, shared.regions.latest().first->find(key)->revision));
+            CHECK(shared.regions.evict_region(key, shared.regions.latest_snapshot().first->find(key)->revision));
         }
     });
     CHECK(pd_queries == 3 && ran.samples.size() == 20 && ran.errors == 0 && ran.attempts.empty());
@@ -565,9 +566,9 @@ void a_forgotten_region_is_no_failed_attempt() {
 /// asked for all of its Regions.
 void a_slow_store_is_not_lost() {
     World world({}, {2100 * kMs, 0, 0, 0});
-    Plan plan = plan_of(2, 2, 1);
+    TikvPhasePlan plan = plan_of(2, 2, 1);
     plan.schedule = pacing::Schedule(1200 * kMs, 1);
-    const Ran ran = run_with(world, plan, [&](Shared& shared, const PdQueries& wanted) {
+    const Ran ran = run_with(world, plan, [&](SharedEngineState& shared, const PdQueries& wanted) {
         CHECK(wanted.stores.empty());
         tell(shared.regions, local(world.port()));
     });
@@ -580,7 +581,7 @@ void writes_to_a_slow_store_are_waited_for() {
     const std::string slow = local(world.add_store({2 * kSecond, 0, 0, 0}));
     WorkloadSpec spec = workload();
     spec.proportions = {0, 0, 1, 0, 0, 0};
-    const auto directory = [&](Shared& shared, const PdQueries& wanted) {
+    const auto directory = [&](SharedEngineState& shared, const PdQueries& wanted) {
         const bool has_moved = world.now_ns() >= kStart + 5 * kSecond;
         tell_some(shared, wanted, [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, slow}; });
     };
@@ -593,7 +594,7 @@ void writes_to_a_slow_store_are_waited_for() {
 void commands_that_were_held_back_go_to_the_new_leader() {
     const DeadPort stopped(true);
     World world;
-    const Ran ran = run_with(world, plan_of(16, 1000, 0), [&](Shared& shared, const PdQueries& wanted) {
+    const Ran ran = run_with(world, plan_of(16, 1000, 0), [&](SharedEngineState& shared, const PdQueries& wanted) {
         const bool has_moved = world.now_ns() != kStart;
         tell_some(shared, wanted,
                   [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, local(stopped.port())}; });
@@ -609,12 +610,12 @@ void a_store_without_regions_can_be_found_again(bool is_removed) {
     const DeadPort dead;
     World world;
     const std::string other_address = is_removed ? "" : local(world.add_store({}));
-    const Ran ran = run_with(world, plan_of(4, 5000, 1000), [&](Shared& shared, const PdQueries& wanted) {
+    const Ran ran = run_with(world, plan_of(4, 5000, 1000), [&](SharedEngineState& shared, const PdQueries& wanted) {
         const bool has_moved = world.now_ns() >= kStart + 2 * kSecond;
         tell_some(shared, wanted,
                   [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, local(dead.port())}; });
         if (has_moved && std::ranges::count(wanted.stores, 3U) != 0) {
-            shared.regions.set_address(3, other_address);
+            shared.regions.set_store_address(3, other_address);
         }
     });
     CHECK(ran.samples.size() == 5000 && ran.errors == 0);
@@ -637,9 +638,9 @@ std::string by_name(const World& world) {
 void a_slow_name_delays_only_its_store() {
     World world;
     names_are_slow = true;
-    Plan plan = plan_of(16, 500, 0);
+    TikvPhasePlan plan = plan_of(16, 500, 0);
     plan.timeout_ns = 300 * kMs;
-    const Ran ran = run_with(world, plan, [&](Shared& shared, const PdQueries& wanted) {
+    const Ran ran = run_with(world, plan, [&](SharedEngineState& shared, const PdQueries& wanted) {
         tell_some(shared, wanted, [&](std::uint64_t digit) {
             return digit < 5 ? Leader{3, by_name(world)} : Leader{4, local(world.port())};
         });
@@ -657,10 +658,10 @@ void a_slow_name_delays_only_its_store() {
 void nothing_is_sent_after_its_time() {
     World world;
     names_are_slow = true;
-    Plan plan = plan_of(16, 1000, 0);
+    TikvPhasePlan plan = plan_of(16, 1000, 0);
     plan.connections = 1;  // the clock does not stand still during a later lookup
     plan.timeout_ns = 300 * kMs;
-    const Ran ran = run_with(world, plan, [&](Shared& shared, const PdQueries&) {
+    const Ran ran = run_with(world, plan, [&](SharedEngineState& shared, const PdQueries&) {
         tell(shared.regions, by_name(world));
         if (world.now_ns() >= kStart + 2 * kSecond && names_are_slow.exchange(false)) {
             const auto lookup = shared.resolver.look_up(by_name(world), std::make_shared<const loop::Waker>());

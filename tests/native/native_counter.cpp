@@ -26,7 +26,7 @@ void follows_the_model(std::uint64_t seed, std::size_t inserts, std::size_t in_f
     std::mt19937_64 random(seed);
     std::vector<char> ended;  // 0 outstanding, 1 acknowledged, 2 failed
     std::vector<std::uint64_t> outstanding;
-    std::uint64_t prefix = 0;
+    std::uint64_t completed_prefix_length = 0;
     const auto mark_completed = [&](std::size_t place) {
         const std::uint64_t offset = outstanding[place];
         outstanding[place] = outstanding.back();
@@ -34,14 +34,14 @@ void follows_the_model(std::uint64_t seed, std::size_t inserts, std::size_t in_f
         const bool ok = random() % 8 != 0;
         counter.mark_completed(offset, ok);
         ended[offset] = ok ? 1 : 2;
-        while (prefix < ended.size() && ended[prefix] != 0) {
-            ++prefix;
+        while (completed_prefix_length < ended.size() && ended[completed_prefix_length] != 0) {
+            ++completed_prefix_length;
         }
-        CHECK(counter.prefix() == prefix);
+        CHECK(counter.completed_prefix_length() == completed_prefix_length);
         CHECK(counter.failed(offset) == !ok);
     };
     while (ended.size() < inserts) {
-        CHECK(counter.issue() == ended.size());
+        CHECK(counter.next_insert_number() == ended.size());
         outstanding.push_back(ended.size());
         ended.push_back(0);
         while (outstanding.size() > in_flight) {
@@ -53,7 +53,7 @@ void follows_the_model(std::uint64_t seed, std::size_t inserts, std::size_t in_f
     while (!outstanding.empty()) {
         mark_completed(random() % outstanding.size());
     }
-    CHECK(counter.prefix() == inserts && counter.issued() == inserts);
+    CHECK(counter.completed_prefix_length() == inserts && counter.issued_insert_count() == inserts);
     bool any = false;
     for (std::uint64_t offset = 0; offset < inserts; ++offset) {
         CHECK(counter.failed(offset) == (ended[offset] == 2));
@@ -66,12 +66,12 @@ void nonsense_changes_nothing() {
     BasicAcknowledgedCounter<1> counter;
     counter.mark_completed(0, true);  // never issued
     counter.mark_completed(~std::uint64_t{0}, false);
-    CHECK(counter.prefix() == 0 && !counter.any_failed());
+    CHECK(counter.completed_prefix_length() == 0 && !counter.any_failed());
     for (int i = 0; i < 200; ++i) {
-        counter.mark_completed(counter.issue(), true);
+        counter.mark_completed(counter.next_insert_number(), true);
     }
     counter.mark_completed(5, false);  // ended long ago
-    CHECK(counter.prefix() == 200 && !counter.any_failed());
+    CHECK(counter.completed_prefix_length() == 200 && !counter.any_failed());
 }
 
 /// Several threads begin and end inserts while another one reads. The count only grows and never includes an insert
@@ -93,7 +93,7 @@ void threads_lose_nothing(std::size_t writers, std::uint64_t inserts, std::size_
             counter.mark_completed(offset, ok);
         };
         for (;;) {
-            const std::uint64_t offset = counter.issue();
+            const std::uint64_t offset = counter.next_insert_number();
             if (offset >= inserts) {
                 counter.mark_completed(offset, true);
                 break;
@@ -115,9 +115,9 @@ void threads_lose_nothing(std::size_t writers, std::uint64_t inserts, std::size_
     std::uint64_t seen = 0;
     for (bool last = false; !last;) {
         last = writing.load() == 0;
-        const std::uint64_t prefix = counter.prefix();
-        CHECK(prefix >= seen);
-        for (; seen < std::min(prefix, inserts); ++seen) {
+        const std::uint64_t completed_prefix_length = counter.completed_prefix_length();
+        CHECK(completed_prefix_length >= seen);
+        for (; seen < std::min(completed_prefix_length, inserts); ++seen) {
             CHECK(ended[seen].load() != 0);
             CHECK(counter.failed(seen) == (ended[seen].load() == 2));
         }
@@ -125,8 +125,9 @@ void threads_lose_nothing(std::size_t writers, std::uint64_t inserts, std::size_
     for (std::thread& thread : threads) {
         thread.join();
     }
-    CHECK(counter.issued() == inserts + writers && counter.prefix() == counter.issued());
-    CHECK(seen == inserts || counter.prefix() >= inserts);
+    CHECK(counter.issued_insert_count() == inserts + writers &&
+          counter.completed_prefix_length() == counter.issued_insert_count());
+    CHECK(seen == inserts || counter.completed_prefix_length() >= inserts);
 }
 
 /// Two threads end neighbouring inserts at the same time. After each pair, the count must include both. (In a longer
@@ -147,7 +148,7 @@ void neighbours_lose_nothing(std::uint64_t rounds, std::uint64_t distance) {
             const std::uint64_t start = round * in_round;
             if (first) {
                 for (std::uint64_t i = 0; i < in_round; ++i) {
-                    CHECK(counter.issue() == start + i);
+                    CHECK(counter.next_insert_number() == start + i);
                 }
                 for (std::uint64_t i = 1; i < distance; ++i) {
                     counter.mark_completed(start + i, true);
@@ -156,7 +157,7 @@ void neighbours_lose_nothing(std::uint64_t rounds, std::uint64_t distance) {
             meet(3 * round + 1);
             counter.mark_completed(first ? start : start + distance, true);
             meet(3 * round + 2);
-            CHECK(counter.prefix() == start + in_round);
+            CHECK(counter.completed_prefix_length() == start + in_round);
             meet(3 * round + 3);
         }
     };
@@ -197,8 +198,8 @@ void threads_agree_on_the_inserts_of_a_shard() {
     spec.shard = 1;
     spec.shards = 3;
     constexpr std::uint64_t kInserts = 20'000;
-    ShardInserts shared(spec);
-    ShardInserts alone(spec);
+    ShardInsertNumbering shared(spec);
+    ShardInsertNumbering alone(spec);
     std::vector<std::uint64_t> expected;
     for (std::uint64_t local = 0; local < kInserts; ++local) {
         expected.push_back(alone.global_number(local));

@@ -57,8 +57,8 @@ WorkloadSpec workload() {
     return spec;
 }
 
-Plan plan_of(std::uint64_t count) {
-    Plan plan;
+TikvPhasePlan plan_of(std::uint64_t count) {
+    TikvPhasePlan plan;
     plan.threads = 3;
     plan.clients = 24;
     plan.connections = 6;
@@ -69,14 +69,15 @@ Plan plan_of(std::uint64_t count) {
 }
 
 struct Outcomes {
-    Totals totals;
+    PhaseTotals totals;
     std::uint64_t moved = 0;
 };
 
 /// Run the plan, with one thread that answers questions and one that keeps asking for counts. `disturb(engine)` is
 /// called once, while it runs.
 template <class Disturb>
-Outcomes run(const Plan& plan, const std::string& address, Disturb&& disturb, const WorkloadSpec& spec = workload()) {
+Outcomes run(const TikvPhasePlan& plan, const std::string& address, Disturb&& disturb,
+             const WorkloadSpec& spec = workload()) {
     const OperationSource source = plan.queue == nullptr ? OperationSource(spec) : plan.queue->source();
     Engine engine(plan, source);
     Outcomes outcomes;
@@ -104,8 +105,8 @@ Outcomes run(const Plan& plan, const std::string& address, Disturb&& disturb, co
     engine.merge_into(all);
     outcomes.totals = engine.totals();
     outcomes.moved = all.recorded();
-    CHECK(engine.broken().empty());
-    for (const ThreadLoad& load : engine.loads()) {
+    CHECK(engine.thread_error().empty());
+    for (const ThreadCpuUsage& load : engine.thread_cpu_times()) {
         CHECK(load.lifetime_ns > 0 && load.cpu_ns > 0);
     }
     return outcomes;
@@ -131,7 +132,7 @@ void given_operations_are_done_once(std::uint64_t rows) {
     constexpr OpKind kKinds[] = {OpKind::read, OpKind::update, OpKind::insert, OpKind::read_modify_write,
                                  OpKind::remove};
     OperationQueue queue({.fields = {"field0", "field1"}, .keeps_key_order = rows == 1});
-    Plan plan = plan_of(kCount * rows);
+    TikvPhasePlan plan = plan_of(kCount * rows);
     plan.queue = &queue;
     plan.batch_size = rows;
     const Outcomes done = run(plan, local(stores.ports()[0]), [&](Engine&) {
@@ -160,7 +161,7 @@ void all_transactions_are_done_once(bool one_pc, bool async_commit, std::uint64_
     nullstore::NullStores stores(1, row_of_two(), 2'000);  // connections are lost in between
     std::thread server([&] { stores.run(); });
     constexpr std::uint64_t kCount = 20'000;
-    Plan plan = plan_of(kCount);
+    TikvPhasePlan plan = plan_of(kCount);
     plan.transactions = {true, one_pc, async_commit, 0};
     plan.batch_size = rows;
     WorkloadSpec spec = workload();
@@ -190,7 +191,7 @@ void a_pass_is_one_message_and_one_write() {
     const std::uint64_t made = writes.load() - before;
     stores.stop();
     server.join();
-    const nullstore::Counts counts = stores.counts();
+    const nullstore::TrafficCounters counts = stores.counts();
     CHECK(done.totals.begun == kCount && counts.commands >= kCount);
     CHECK(made >= counts.batches);
     CHECK(made <= counts.batches + kGreetings * counts.connections);
@@ -201,7 +202,7 @@ void a_pass_is_one_message_and_one_write() {
 void connections_are_made_before_the_start() {
     nullstore::NullStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
-    const Plan plan = plan_of(100);
+    const TikvPhasePlan plan = plan_of(100);
     Engine engine(plan, OperationSource(workload()));
     tell(engine.regions(), local(stores.ports()[0]));
     engine.connect(loop::now_ns() + 60'000'000'000);
@@ -221,7 +222,7 @@ void connections_leave_room_for_other_files() {
     CHECK(::getrlimit(RLIMIT_NOFILE, &usual) == 0);
     const rlimit low{256, usual.rlim_max};
     CHECK(::setrlimit(RLIMIT_NOFILE, &low) == 0);
-    Plan plan = plan_of(100);
+    TikvPhasePlan plan = plan_of(100);
     plan.connections = 1000;
     {
         Engine engine(plan, OperationSource(workload()));
@@ -236,7 +237,7 @@ void connections_leave_room_for_other_files() {
 void threads_have_enough_clients_for_all_stores() {
     for (const std::uint32_t fewest : {1, 8}) {
         for (const std::uint64_t stores : {1, 2, 100}) {
-            Plan plan = plan_of(100);
+            TikvPhasePlan plan = plan_of(100);
             plan.clients_per_store = fewest;
             Engine engine(plan, OperationSource(workload()));
             for (std::uint64_t i = 1; i <= stores; ++i) {
@@ -246,36 +247,36 @@ void threads_have_enough_clients_for_all_stores() {
                     {{{i, i == 1 ? "" : std::to_string(999 + i), end, {1, 1}, {leader}}, leader}});
             }
             engine.connect(0);
-            CHECK(engine.loads().size() == (stores * fewest > 8 ? 1 : plan.threads));
+            CHECK(engine.thread_cpu_times().size() == (stores * fewest > 8 ? 1 : plan.threads));
         }
     }
 }
 
 void counts_of_stores_start_from_zero() {
-    StoreCounts counts;
+    StoreRequestStats counts;
     counts.on_response(1, 5'000'000);
     counts.failed(1);
-    StoreCounts first;
-    counts.move_to(first);
+    StoreRequestStats first;
+    counts.drain_into(first);
     CHECK(first.rows().size() == 1 && first.rows()[0].failed == 1);
 
     counts.on_response(1, 1'000);
-    StoreCounts second;
-    counts.move_to(second);
-    StoreCounts only;
+    StoreRequestStats second;
+    counts.drain_into(second);
+    StoreRequestStats only;
     only.on_response(1, 1'000);
     CHECK(second.rows().size() == 1 && second.rows()[0].failed == 0);
     CHECK(second.rows()[0].service == only.rows()[0].service);
 
-    StoreCounts third;
-    counts.move_to(third);
+    StoreRequestStats third;
+    counts.drain_into(third);
     CHECK(third.rows().empty());
 }
 
 void batches_are_done_once(std::uint64_t drop_after) {
     nullstore::NullStores stores(1, row_of_two(), drop_after);
     std::thread server([&] { stores.run(); });
-    Plan plan = plan_of(9'999);
+    TikvPhasePlan plan = plan_of(9'999);
     plan.batch_size = 700;  // more than one request carries
     WorkloadSpec spec = workload();
     spec.proportions = {0.4, 0.3, 0.1, 0, 0.1, 0.1};
@@ -302,7 +303,7 @@ void connections_that_are_lost_lose_no_operation() {
 void a_lost_connection_is_no_question_for_pd() {
     nullstore::NullStores stores(1, row_of_two(), 40);
     std::thread server([&] { stores.run(); });
-    Plan plan = plan_of(3'000);
+    TikvPhasePlan plan = plan_of(3'000);
     plan.connections = plan.threads;  // with more, commands go to another one by the time that one is closed
     Engine engine(plan, OperationSource(workload()));
     tell(engine.regions(), local(stores.ports()[0]));
@@ -315,7 +316,7 @@ void a_lost_connection_is_no_question_for_pd() {
 }
 
 /// Stop the engine after `enough` operations. Returns how many had begun.
-std::uint64_t begun_before_a_stop(const Plan& plan, std::uint64_t enough, bool at_once) {
+std::uint64_t begun_before_a_stop(const TikvPhasePlan& plan, std::uint64_t enough, bool at_once) {
     nullstore::NullStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
     const Outcomes done = run(plan, local(stores.ports()[0]), [&](Engine& engine) {
@@ -329,7 +330,7 @@ std::uint64_t begun_before_a_stop(const Plan& plan, std::uint64_t enough, bool a
 }
 
 void a_stop_from_outside_ends_it(bool at_once) {
-    Plan plan = plan_of(kNoCount);
+    TikvPhasePlan plan = plan_of(kNoCount);
     CHECK(begun_before_a_stop(plan, 1000, at_once) >= 1000);
     plan.paced = true;
     plan.schedule = pacing::Schedule(1'000'000'000'000, 1);  // the second operation is due after 1,000 s
@@ -375,7 +376,7 @@ void a_writer_that_stands_still_does_not_keep_the_run_from_ending() {
     while (!samples.is_full()) {
         samples.put(SampleQueue::Block(1));
     }
-    Plan plan = plan_of(kNoCount);
+    TikvPhasePlan plan = plan_of(kNoCount);
     plan.samples = &samples;
     const Outcomes done = run(plan, local(stores.ports()[0]), [&](Engine& engine) {
         wait_until([&] { return samples.blocked_ns() != 0; });

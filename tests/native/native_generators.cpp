@@ -94,7 +94,7 @@ void remainders_are_exact() {
     std::mt19937_64 random(9);
     for (int i = 0; i < 200'000; ++i) {
         const std::uint64_t divisor = std::max<std::uint64_t>(1, (random() >> 2) >> (random() % 62));
-        const Modulo modulo(divisor);
+        const FastModulo modulo(divisor);
         const std::uint64_t x = random() >> (random() % 64);
         for (const std::uint64_t y : {x, x / divisor * divisor, x / divisor * divisor - 1, ~std::uint64_t{0},
                                       std::uint64_t{1} << 63, std::uint64_t{0}}) {
@@ -153,7 +153,7 @@ void digits_are_those_of_printf() {
     }
     for (const std::uint64_t number : numbers) {
         char buffer_space[decimal::kBufferBytes];
-        const decimal::Digits digits(number);
+        const decimal::DecimalDigits digits(number);
         char* const end = digits.write(buffer_space);
         CHECK(std::string(buffer_space, end) == std::to_string(number) &&
               digits.count() == std::to_string(number).size());
@@ -162,7 +162,7 @@ void digits_are_those_of_printf() {
 
 void keys_are_those_of_java_ycsb() {
     const auto key = [](std::uint64_t record, std::size_t padding, bool hashed, const std::string& prefix) {
-        const KeyNames names(prefix, padding, hashed ? KeyOrder::hashed : KeyOrder::ordered);
+        const KeyFormatter names(prefix, padding, hashed ? KeyOrder::hashed : KeyOrder::ordered);
         std::vector<char> buffer_space(names.buffer_space());
         return std::string(buffer_space.data(), names.write(record, buffer_space.data()));
     };
@@ -219,7 +219,7 @@ void operations_are_well_formed() {
                 std::vector<char> row(OperationSource::row_size(op));
                 CHECK(source.write_row(op, {key.data(), key_size}, row.data()) == row.data() + row.size());
                 row::Reader reader({reinterpret_cast<const unsigned char*>(row.data()), row.size()});
-                for (const ValuePlan& plan : op.values) {
+                for (const FieldValueSpec& plan : op.values) {
                     const row::Field field = reader.next();
                     CHECK(field.column == plan.field && field.value.size() == plan.length);
                 }
@@ -258,7 +258,7 @@ void copies_share_the_counters() {
     first.draw(Domain::run, 0, op);
     CHECK(op.record == 1000);
     second.draw(Domain::run, 0, op);
-    CHECK(op.record == 1001 && first.keys().inserted() == 2);
+    CHECK(op.record == 1001 && first.keys().issued_insert_count() == 2);
     second.keys().acknowledge(1000, true);
     CHECK(first.keys().limit() == 1001);
 }
@@ -297,7 +297,7 @@ void hostile_rows_are_refused() {
     for (std::uint64_t i = 0; i < 20'000; ++i) {
         source.draw(Domain::load, i % 1000, op);
         op.values.resize(1 + random() % 3);
-        for (ValuePlan& plan : op.values) {
+        for (FieldValueSpec& plan : op.values) {
             plan.length = static_cast<std::uint32_t>(random() % 20);
         }
         std::vector<unsigned char> row(OperationSource::row_size(op));

@@ -53,7 +53,7 @@ void keeps_the_possible_last_writes(std::uint64_t seed, std::uint64_t records, i
     for (int i = 0; i != count; ++i) {
         const std::int64_t began = static_cast<std::int64_t>(random() % 10'000) * 4 * kUnit;
         const std::int64_t length = static_cast<std::int64_t>(random() % static_cast<std::uint64_t>(longest));
-        const std::uint64_t number = write_number(static_cast<std::uint64_t>(i), Domain::run);
+        const std::uint64_t number = make_write_id(static_cast<std::uint64_t>(i), Domain::run);
         writes.push_back({100 + random() % records, number, began, began + length * 4 * kUnit, random() % 50 != 0});
     }
     std::ranges::sort(writes, {}, &Write::ended);  // they are logged when they end
@@ -63,10 +63,10 @@ void keeps_the_possible_last_writes(std::uint64_t seed, std::uint64_t records, i
     }
     log.save(kFile, 7, 1, 2);
     ExpectedWrites expected;
-    expected.add(SavedLog(kFile));
+    expected.add(SavedWriteLog(kFile));
     for (std::uint64_t record = 100; record != 100 + records; ++record) {
         std::set<std::uint64_t> kept;
-        for (const Stamp& stamp : expected.allowed(record).writes) {
+        for (const IntegrityHeader& stamp : expected.allowed_writes(record).writes) {
             CHECK(stamp.writer == 7 && stamp.record == record);
             kept.insert(stamp.number);
         }
@@ -94,7 +94,7 @@ void threads_lose_nothing() {
         thread.join();
     }
     log.save(kFile, 1, 1, 2);
-    const SavedLog saved(kFile);
+    const SavedWriteLog saved(kFile);
     CHECK(saved.end() == kThreads * kWrites);
     for (std::uint64_t record = 7; record != kThreads * kWrites; ++record) {
         CHECK(saved.last(record).number() == record / kThreads + 1);
@@ -111,11 +111,11 @@ void later_runs_replace_earlier_ones() {
         WriteLog log(0, 0);
         log.add(5, 9, 0, kUnit, is_acknowledged);
         log.save(kFile, writer, began, ended);
-        expected.add(SavedLog(kFile));
+        expected.add(SavedWriteLog(kFile));
     };
     const auto writers = [&] {
         std::vector<std::uint64_t> all;
-        for (const Stamp& stamp : expected.allowed(5).writes) {
+        for (const IntegrityHeader& stamp : expected.allowed_writes(5).writes) {
             all.push_back(stamp.writer);
         }
         return all;
@@ -128,7 +128,7 @@ void later_runs_replace_earlier_ones() {
     CHECK((writers() == std::vector<std::uint64_t>{3, 4}));
     add(2, 250, 260, false);  // its outcome is unknown, so it may still take effect
     CHECK((writers() == std::vector<std::uint64_t>{2, 3, 4}));
-    CHECK(!expected.allowed(6).is_written && expected.allowed(6).writes.empty());
+    CHECK(!expected.allowed_writes(6).is_written && expected.allowed_writes(6).writes.empty());
 }
 
 std::string row_of(std::size_t fields, std::size_t length) {
@@ -144,28 +144,29 @@ std::string row_of(std::size_t fields, std::size_t length) {
 void each_changed_byte_is_found() {
     for (const std::size_t length : {32, 33, 100}) {
         std::string row = row_of(3, length);
-        write_stamp({1, 2, 3}, row.data(), row.size());
-        CHECK(read_stamp(row) == Stamp{1, 2, 3});
+        write_integrity_header({1, 2, 3}, row.data(), row.size());
+        CHECK(read_integrity_header(row) == IntegrityHeader{1, 2, 3});
         for (std::size_t at = 0; at != row.size(); ++at) {
             for (int bit = 0; bit != 8; ++bit) {
                 row[at] = static_cast<char>(row[at] ^ (1 << bit));
-                CHECK(!read_stamp(row));
+                CHECK(!read_integrity_header(row));
                 row[at] = static_cast<char>(row[at] ^ (1 << bit));
             }
         }
     }
-    CHECK(!read_stamp(row_of(2, 31)) && !read_stamp(std::string(1, row::kEmptyRow)) && !read_stamp(""));
+    CHECK(!read_integrity_header(row_of(2, 31)) && !read_integrity_header(std::string(1, row::kEmptyRow)) &&
+          !read_integrity_header(""));
 }
 
 void bad_files_are_refused() {
-    CHECK_THROWS(std::runtime_error, SavedLog(kFile + ".none"));
+    CHECK_THROWS(std::runtime_error, SavedWriteLog(kFile + ".none"));
     WriteLog log(0, 0);
     log.add(1, 5, 0, kUnit, true);
     log.save(kFile, 1, 1, 2);
     const auto size = std::filesystem::file_size(kFile);
     for (std::uintmax_t cut = 0; cut != size; ++cut) {
         std::filesystem::resize_file(kFile, size - cut - 1);
-        CHECK_THROWS(std::runtime_error, static_cast<void>(SavedLog(kFile)));
+        CHECK_THROWS(std::runtime_error, static_cast<void>(SavedWriteLog(kFile)));
     }
     CHECK_THROWS(std::runtime_error, log.save("/no/such/folder/file", 1, 1, 2));
 }

@@ -57,7 +57,7 @@ void test_varints() {
 }
 
 void test_context() {
-    kvproto::ContextSpec spec;
+    kvproto::RequestContextFields spec;
     spec.region_id = 2;
     spec.epoch = {1, 1};
     spec.peer = {3, 1, kvproto::PeerRole::voter, false};
@@ -92,7 +92,7 @@ void test_batch() {
 void test_options() {
     const kvproto::RawOptions options{"lock", 300};
     http2::Buffer batch;
-    const std::vector<kvproto::SplitKey> keys{{"t:", "a"}, {"t:", "b"}};
+    const std::vector<kvproto::PrefixedKey> keys{{"t:", "a"}, {"t:", "b"}};
     const auto key_at = [&](std::size_t i) { return keys[i]; };
     const std::string values[] = {"v1", ""};
     kvproto::commands::raw_batch_get_or_delete(batch, kvproto::Command::raw_batch_get, "", 2, key_at, options);
@@ -113,7 +113,7 @@ void test_options() {
 void test_memcomparable() {
     const auto is = [](std::string_view key, std::string_view hex) {
         std::string back;
-        return tikv::memcomparable(key) == from_hex(hex) && tikv::from_memcomparable(from_hex(hex), back) &&
+        return tikv::encode_memcomparable(key) == from_hex(hex) && tikv::decode_memcomparable(from_hex(hex), back) &&
                back == key;
     };
     CHECK(is("", "0000000000000000f7"));
@@ -125,7 +125,7 @@ void test_memcomparable() {
     for (const char* hex :
          {"", "00", "61000000000000f8", "6100000000000000f6", "6100000000000001f8", "6162000000000000f8",
           "3132333435363738ff", "6100000000000000f800", "0000000000000000f70000000000000000f7"}) {
-        CHECK(!tikv::from_memcomparable(from_hex(hex), key));
+        CHECK(!tikv::decode_memcomparable(from_hex(hex), key));
     }
     std::uint64_t state = 5;
     std::string last;
@@ -134,14 +134,14 @@ void test_memcomparable() {
         for (char& c : next) {
             c = static_cast<char>(mix64(++state) % 4 == 0 ? 0 : mix64(state));
         }
-        CHECK(tikv::from_memcomparable(tikv::memcomparable(next), key) && key == next);
-        CHECK((last < next) == (tikv::memcomparable(last) < tikv::memcomparable(next)));
+        CHECK(tikv::decode_memcomparable(tikv::encode_memcomparable(next), key) && key == next);
+        CHECK((last < next) == (tikv::encode_memcomparable(last) < tikv::encode_memcomparable(next)));
         last = next;
     }
 }
 
 void test_answers() {
-    kvproto::BatchReader reader;
+    kvproto::BatchResponseReader reader;
     std::map<std::uint64_t, kvproto::Response> found;
     const auto take = [&](std::uint64_t id, const kvproto::Response& response) { found[id] = response; };
     const std::string both = from_hex("0a027a000a066a041a02763112020001");
@@ -168,7 +168,7 @@ void test_answers() {
 
 void test_hostile_bytes() {
     const std::string both = from_hex("0a027a000a066a041a02763112020001");
-    kvproto::BatchReader reader;
+    kvproto::BatchResponseReader reader;
     const auto ignore = [](std::uint64_t, const kvproto::Response&) {};
     for (std::size_t size = 1; size < both.size(); ++size) {
         const std::vector<char> cut(both.begin(), both.begin() + static_cast<std::ptrdiff_t>(size));  // for ASan
@@ -205,12 +205,12 @@ void test_pairs() {
     kvproto::Response response;
     CHECK(kvproto::read_response_body(19, std::string_view(body).substr(0, body.size() - 4), response));
     std::string seen;
-    CHECK(kvproto::for_each_pair(response, [&](const kvproto::Pair& pair) {
+    CHECK(kvproto::for_each_pair(response, [&](const kvproto::KvPair& pair) {
         seen += std::string(pair.key) + "=" + std::string(pair.value) + (pair.has_error ? "!" : "") + " ";
     }));
     CHECK(seen == "k1=v1 k2=! ");
     CHECK(kvproto::read_response_body(19, body, response));
-    CHECK(!kvproto::for_each_pair(response, [](const kvproto::Pair&) {}));
+    CHECK(!kvproto::for_each_pair(response, [](const kvproto::KvPair&) {}));
 }
 
 void test_region_errors() {
@@ -242,13 +242,13 @@ void test_region_errors() {
 
 void test_verdicts() {
     using enum kvproto::RegionErrorKind;
-    CHECK(tikv::verdict_for(raft_entry_too_large).guarantee == tikv::ApplyGuarantee::always_rejected);
-    CHECK(tikv::verdict_for(not_leader).guarantee == tikv::ApplyGuarantee::not_applied);
-    CHECK(tikv::verdict_for(stale_command).guarantee == tikv::ApplyGuarantee::nothing);
-    CHECK(tikv::verdict_for(undetermined_result).guarantee == tikv::ApplyGuarantee::nothing);
-    CHECK(tikv::verdict_for(server_is_busy).next == tikv::RetryAction::long_pause);
-    CHECK(tikv::store_error("max key size exceeded, size: 9000, limit: 8192").name == "key_too_large");
-    CHECK(tikv::store_error("oh").name == "store_error");
+    CHECK(tikv::retry_verdict_for(raft_entry_too_large).guarantee == tikv::ApplyGuarantee::always_rejected);
+    CHECK(tikv::retry_verdict_for(not_leader).guarantee == tikv::ApplyGuarantee::not_applied);
+    CHECK(tikv::retry_verdict_for(stale_command).guarantee == tikv::ApplyGuarantee::nothing);
+    CHECK(tikv::retry_verdict_for(undetermined_result).guarantee == tikv::ApplyGuarantee::nothing);
+    CHECK(tikv::retry_verdict_for(server_is_busy).next == tikv::RetryAction::long_pause);
+    CHECK(tikv::classify_store_error("max key size exceeded, size: 9000, limit: 8192").name == "key_too_large");
+    CHECK(tikv::classify_store_error("oh").name == "store_error");
     CHECK(tikv::busy_backoff_ns(30, 1, 0) == 30'000'000 && tikv::busy_backoff_ns(30, 1, 15'000'000) == 45'000'000);
     CHECK(tikv::busy_backoff_ns(0, 1, 7) == tikv::pause_ns(tikv::BackoffKind::busy, 1, 7));
     CHECK(tikv::busy_backoff_ns(~std::uint64_t{0}, 1, ~std::uint64_t{0}) >= 3'600'000'000'000);
@@ -275,10 +275,10 @@ std::string row_of(std::initializer_list<std::pair<int, std::string>> fields) {
     return row;
 }
 
-std::string changed_row(std::string_view row, engine::RowLayout& layout, const std::vector<ValuePlan>& plans) {
+std::string changed_row(std::string_view row, engine::RowLayout& layout, const std::vector<FieldValueSpec>& plans) {
     const engine::RowUpdate update(row, layout, plans);
     std::vector<char> out(update.size());  // exactly, for ASan
-    update.write(out.data(), [](const ValuePlan& plan, char* place) {
+    update.write(out.data(), [](const FieldValueSpec& plan, char* place) {
         std::memset(place, 'N', plan.length);
         return place + plan.length;
     });
@@ -287,7 +287,7 @@ std::string changed_row(std::string_view row, engine::RowLayout& layout, const s
 
 void test_row_update() {
     engine::RowLayout layout;
-    const auto changed = [&](std::string_view row, const std::vector<ValuePlan>& plans) {
+    const auto changed = [&](std::string_view row, const std::vector<FieldValueSpec>& plans) {
         return changed_row(row, layout, plans);
     };
     const std::string old = row_of({{0, "zero"}, {1, ""}, {9, "kept"}});
@@ -301,10 +301,11 @@ void test_row_update() {
     CHECK(changed(std::string(1, '\0'), {{0, 0, 1}}) == row_of({{0, "N"}}));
 
     const auto with_named = [&](std::string_view row, const std::string& given) {
-        const std::vector<ValuePlan> plans{{0, row::kFirstNamedColumn, static_cast<std::uint32_t>(given.size())}};
+        const std::vector<FieldValueSpec> plans{{0, row::kFirstNamedColumn, static_cast<std::uint32_t>(given.size())}};
         const engine::RowUpdate update(row, layout, plans, given);
         std::vector<char> out(update.size());
-        update.write(out.data(), [&](const ValuePlan&, char* place) { return std::ranges::copy(given, place).out; });
+        update.write(out.data(),
+                     [&](const FieldValueSpec&, char* place) { return std::ranges::copy(given, place).out; });
         return std::string(out.begin(), out.end());
     };
     constexpr int kFirstNamedColumn = row::kFirstNamedColumn;

@@ -72,7 +72,7 @@ class Trial {
         }
         fill();
         threads.clear();
-        CHECK(_queue.is_used_up());
+        CHECK(_queue.is_exhausted());
         for (const std::atomic<int>& times : _times_done) {
             CHECK(times == 1);
         }
@@ -139,7 +139,7 @@ class Trial {
         const Planned& planned = _planned.at(client.head.number);
         const OperationSource& source = _queue.source();
         CHECK(source.key_of(client.op, nullptr) == key_text(planned.key));
-        const ValuePlan& plan = client.op.values.at(0);
+        const FieldValueSpec& plan = client.op.values.at(0);
         std::string value(plan.length, '?');
         source.write_value(client.op, plan, {}, value.data());
         CHECK(value == planned.value);

@@ -41,21 +41,21 @@ void index_is_hdr_histograms() {
         values.push_back((random() >> 22) >> (random() % 42));
     }
     for (const std::uint64_t value : values) {
-        const std::size_t index = hdr::index_of(value);
+        const std::size_t index = hdr::bucket_index_of(value);
         CHECK(index == index_by_definition(value));
         CHECK(hdr::lowest_equivalent(index) <= value && value <= hdr::highest_equivalent(index));
         CHECK(hdr::highest_equivalent(index) - hdr::lowest_equivalent(index) <= value / 1024);
     }
-    for (std::size_t index = 0; index < hdr::kCounts; ++index) {
-        CHECK(hdr::index_of(hdr::lowest_equivalent(index)) == index);
-        CHECK(hdr::index_of(hdr::highest_equivalent(index)) == index);
+    for (std::size_t index = 0; index < hdr::kBucketCount; ++index) {
+        CHECK(hdr::bucket_index_of(hdr::lowest_equivalent(index)) == index);
+        CHECK(hdr::bucket_index_of(hdr::highest_equivalent(index)) == index);
     }
 }
 
 bool same(const HdrCounts& a, const HdrCounts& b) {
-    return std::equal(a.counts(), a.counts() + hdr::kCounts, b.counts()) && a.total() == b.total() &&
+    return std::equal(a.counts(), a.counts() + hdr::kBucketCount, b.counts()) && a.total() == b.total() &&
            a.sum().low == b.sum().low && a.sum().high == b.sum().high && a.min() == b.min() && a.max() == b.max() &&
-           a.saturated() == b.saturated();
+           a.out_of_range_count() == b.out_of_range_count();
 }
 
 void merging_is_concatenating() {
@@ -74,10 +74,10 @@ void merging_is_concatenating() {
         }
         CHECK(same(merged, whole) && same(HdrCounts(whole), whole));
         HdrCounts foreign;
-        foreign.add(std::span<const std::uint64_t, hdr::kCounts>(whole.counts(), hdr::kCounts), whole.sum(),
+        foreign.add(std::span<const std::uint64_t, hdr::kBucketCount>(whole.counts(), hdr::kBucketCount), whole.sum(),
                     whole.min(), whole.max());
         CHECK(foreign.total() == whole.total() &&
-              std::equal(foreign.counts(), foreign.counts() + hdr::kCounts, whole.counts()));
+              std::equal(foreign.counts(), foreign.counts() + hdr::kBucketCount, whole.counts()));
         merged.reset();
         CHECK(same(merged, HdrCounts()));
         whole.add(whole);
@@ -99,9 +99,10 @@ void sums_carry() {
     counts.record(huge, 1000);
     counts.record(7, 0);
     CHECK(counts.sum().high == 1001 && counts.sum().low == 0 - std::uint64_t{1002});
-    CHECK(counts.total() == 1002 && counts.saturated() == 1002 && counts.min() == huge && counts.max() == huge);
-    CHECK(counts.counts()[hdr::index_of(hdr::kHighest)] == 1002);
-    CHECK(counts.value_at_percentile(50) == hdr::highest_equivalent(hdr::index_of(hdr::kHighest)));
+    CHECK(counts.total() == 1002 && counts.out_of_range_count() == 1002 && counts.min() == huge &&
+          counts.max() == huge);
+    CHECK(counts.counts()[hdr::bucket_index_of(hdr::kMaxTrackableNs)] == 1002);
+    CHECK(counts.value_at_percentile(50) == hdr::highest_equivalent(hdr::bucket_index_of(hdr::kMaxTrackableNs)));
 }
 
 void recorders_keep_cells_apart() {

@@ -169,8 +169,9 @@ void a_batch_keeps_its_own_changes() {
 }
 
 void redirections() {
-    CHECK(redis::Slots::of("123456789") == 0x31C3 && redis::Slots::of("a{123456789}b") == 0x31C3);
-    CHECK(redis::Slots::of("a{}b{c}") != redis::Slots::of("c") && redis::Slots::of("{{x}}") == redis::Slots::of("{x"));
+    CHECK(redis::Slots::slot_of_key("123456789") == 0x31C3 && redis::Slots::slot_of_key("a{123456789}b") == 0x31C3);
+    CHECK(redis::Slots::slot_of_key("a{}b{c}") != redis::Slots::slot_of_key("c") &&
+          redis::Slots::slot_of_key("{{x}}") == redis::Slots::slot_of_key("{x"));
     CHECK(result(redis_setup(true), OpKind::update, "-MOVED 1 known:1\r\n") == "failed: MOVED");
 
     const Setup setup = redis_setup(true, true);

@@ -18,8 +18,8 @@
 #include "tikv/regions/region_map.hpp"
 
 using namespace ycsbpy;
+using tikv::RegionCacheReader;
 using tikv::RegionMap;
-using tikv::RegionReader;
 using tikv::RegionWithLeader;
 
 namespace {
@@ -30,13 +30,13 @@ RegionWithLeader region(std::uint64_t id, std::string_view start, std::string_vi
 }
 
 std::uint64_t holder(const RegionMap& map, std::string_view key) {
-    RegionReader reader(map);
+    RegionCacheReader reader(map);
     const tikv::CachedRegion* const known = reader.find(key);
     return known == nullptr ? 0 : known->id;
 }
 
 std::uint64_t revision(const RegionMap& map, std::string_view key) {
-    return RegionReader(map).find(key)->revision;
+    return RegionCacheReader(map).find(key)->revision;
 }
 
 void what_is_newer_stays() {
@@ -48,7 +48,7 @@ void what_is_newer_stays() {
     CHECK(holder(map, "") == 1 && holder(map, "zzz") == 1);
     CHECK(map.update_regions({region(2, "", "m", 2)}));  // a split: the rest is not known
     CHECK(holder(map, "a") == 2 && holder(map, "m") == 0);
-    CHECK((map.latest().first->gap_around("x") == tikv::KeyRange{"m", ""}));
+    CHECK((map.latest_snapshot().first->uncached_range_around("x") == tikv::KeyRange{"m", ""}));
     CHECK(map.update_regions({region(1, "m", "", 2)}));
     CHECK(holder(map, "l") == 2 && holder(map, "m") == 1);
     CHECK(!map.update_regions({region(1, "", "", 1)}));      // from before the split
@@ -62,16 +62,16 @@ void a_change_is_for_what_was_known() {
     map.update_regions({region(1, "", "m", 1), region(2, "m", "", 1)});
     const std::uint64_t before = revision(map, "x");
     CHECK(map.set_leader("x", before, {21, 7, {}, false}));
-    CHECK(RegionReader(map).find("x")->store_id == 7 && RegionReader(map).find("a")->store_id == 1);
-    CHECK(!map.set_leader("x", before, {22, 8, {}, false}) && !map.forget("x", before));
+    CHECK(RegionCacheReader(map).find("x")->store_id == 7 && RegionCacheReader(map).find("a")->store_id == 1);
+    CHECK(!map.set_leader("x", before, {22, 8, {}, false}) && !map.evict_region("x", before));
     CHECK(holder(map, "x") == 2);
-    CHECK((map.latest().first->ranges_led_by(7) == std::vector<tikv::KeyRange>{{"m", ""}}));
-    CHECK(map.forget("x", revision(map, "x")) && holder(map, "x") == 0 && holder(map, "a") == 1);
-    CHECK(map.forget("a", revision(map, "a")) && holder(map, "a") == 0);
-    RegionReader reader(map);
-    map.set_address(1, "127.0.0.1:20160");
+    CHECK((map.latest_snapshot().first->ranges_led_by(7) == std::vector<tikv::KeyRange>{{"m", ""}}));
+    CHECK(map.evict_region("x", revision(map, "x")) && holder(map, "x") == 0 && holder(map, "a") == 1);
+    CHECK(map.evict_region("a", revision(map, "a")) && holder(map, "a") == 0);
+    RegionCacheReader reader(map);
+    map.set_store_address(1, "127.0.0.1:20160");
     CHECK(reader.find("a") == nullptr && *reader.address(1) == "127.0.0.1:20160");
-    map.set_address(1, "");
+    map.set_store_address(1, "");
     CHECK(reader.find("a") == nullptr && reader.address(1) == nullptr);
 }
 
@@ -88,27 +88,28 @@ void only_news_is_copied() {
         all.push_back(reported(i, 1));
     }
     map.update_regions(all);
-    const auto before = map.latest();
-    CHECK(!map.update_regions(all) && map.latest() == before);
+    const auto before = map.latest_snapshot();
+    CHECK(!map.update_regions(all) && map.latest_snapshot() == before);
     all.front() = reported(0, 2);
     all.back() = reported(kRegions - 1, 2);
     CHECK(map.update_regions(all));
-    const auto after = map.latest().first;
+    const auto after = map.latest_snapshot().first;
     const auto& old = before.first->leaves();
     const auto copied = std::ranges::count_if(
         after->leaves(), [&](const auto& leaf) { return std::ranges::find(old, leaf) == old.end(); });
-    CHECK(copied == 2 && RegionReader(map).find("0")->version == 2 && RegionReader(map).find("x")->version == 2);
+    CHECK(copied == 2 && RegionCacheReader(map).find("0")->version == 2 &&
+          RegionCacheReader(map).find("x")->version == 2);
 }
 
 /// With API V2, Regions have encoded keys. A Region with invalid keys is ignored.
 void keys_of_a_keyspace_are_decoded() {
     RegionMap map(30000, 2, 7);
-    const std::string start = tikv::memcomparable("r...m");
+    const std::string start = tikv::encode_memcomparable("r...m");
     CHECK(map.update_regions({region(1, start, "", 2)}));
     CHECK(holder(map, "r...l") == 0 && holder(map, "r...m") == 1);
     CHECK(!map.update_regions({region(2, "r...a", start, 3)}));
     CHECK(holder(map, "r...b") == 0);
-    CHECK(RegionReader(map).find("r...m")->context().ends_with("\xa8\x01\x02\x80\x02\x07"));
+    CHECK(RegionCacheReader(map).find("r...m")->context().ends_with("\xa8\x01\x02\x80\x02\x07"));
 }
 
 /// A context is stored next to the Region if it is short, and with the keys if its numbers are large.
@@ -117,11 +118,11 @@ void contexts_of_any_size_are_kept() {
     RegionMap map(30000, 0);
     for (const std::uint64_t number : {std::uint64_t{3}, kLarge}) {
         CHECK(map.update_regions({region(number, "", "", number, number, number)}));
-        const kvproto::ContextSpec spec{number, {number, number}, {number * 10, number, {}, false}, 30000};
-        CHECK(RegionReader(map).find("k")->context() == kvproto::encode_context(spec));
+        const kvproto::RequestContextFields spec{number, {number, number}, {number * 10, number, {}, false}, 30000};
+        CHECK(RegionCacheReader(map).find("k")->context() == kvproto::encode_context(spec));
         CHECK(map.set_leader("k", revision(map, "k"), {5, 6, {}, false}));
-        const kvproto::ContextSpec moved{number, {number, number}, {5, 6, {}, false}, 30000};
-        CHECK(RegionReader(map).find("k")->context() == kvproto::encode_context(moved));
+        const kvproto::RequestContextFields moved{number, {number, number}, {5, 6, {}, false}, 30000};
+        CHECK(RegionCacheReader(map).find("k")->context() == kvproto::encode_context(moved));
     }
 }
 
@@ -182,24 +183,25 @@ void it_does_what_the_model_does() {
             map.update_regions(reported);
             const std::string key = key_of(random_bits.next() % kKeys, spread);
             if (step % 5 == 0 && model.holder(key) != 0) {
-                CHECK(map.forget(key, revision(map, key)));
+                CHECK(map.evict_region(key, revision(map, key)));
                 model.known.erase(std::prev(model.known.upper_bound(key)));
             }
             std::vector<std::string> names;
             for (std::uint64_t i = 0; i < kKeys; i += 1 + step % 11) {
                 names.push_back(key_of(i, spread));
             }
-            RegionReader reader(map);
+            RegionCacheReader reader(map);
             const std::vector<std::string_view> keys(names.begin(), names.end());
             std::vector<const tikv::CachedRegion*> holders(keys.size());
             reader.find(keys, holders);
             for (std::size_t i = 0; i != keys.size(); ++i) {
                 CHECK((holders[i] == nullptr ? 0 : holders[i]->id) == model.holder(names[i]));
                 CHECK(reader.find(keys[i]) == holders[i]);
-                CHECK(holders[i] != nullptr || map.latest().first->gap_around(keys[i]).contains(keys[i]));
+                CHECK(holders[i] != nullptr ||
+                      map.latest_snapshot().first->uncached_range_around(keys[i]).contains(keys[i]));
             }
             std::size_t count = 0;
-            for (const auto& leaf : map.latest().first->leaves()) {
+            for (const auto& leaf : map.latest_snapshot().first->leaves()) {
                 CHECK(!leaf->regions().empty());
                 count += leaf->regions().size();
             }
@@ -220,7 +222,7 @@ void threads_read_while_others_write() {
     std::vector<std::thread> threads;
     for (std::uint64_t thread = 0; thread < 3; ++thread) {
         threads.emplace_back([&, thread] {
-            RegionReader reader(map);
+            RegionCacheReader reader(map);
             for (std::uint64_t i = thread; !is_over.load(); i = (i + 7) % (kRegions - 1)) {
                 const std::array names{key_of(i, 0), key_of(i + 1, 0)};
                 const std::array<std::string_view, 2> keys{names[0], names[1]};
@@ -245,7 +247,7 @@ void threads_read_while_others_write() {
                     some.push_back(reported(i, version));
                 }
                 map.update_regions(std::move(some));
-                map.set_address(thread, std::to_string(version));
+                map.set_store_address(thread, std::to_string(version));
             }
         });
     }
@@ -255,7 +257,7 @@ void threads_read_while_others_write() {
     for (std::size_t i = 0; i < 3; ++i) {
         threads[i].join();
     }
-    CHECK(map.latest().first->ranges_led_by(kRounds).size() == 1);
+    CHECK(map.latest_snapshot().first->ranges_led_by(kRounds).size() == 1);
 }
 
 }  // namespace

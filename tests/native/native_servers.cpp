@@ -41,7 +41,7 @@ class ByteSession final : public servers::Session {
             servers::expect(!_calls.empty() && (reply == 'y' || reply == 'n'), "nonsense");
             Call& call = *_calls.front();
             for (servers::Row& row : call.rows) {
-                reply == 'y' ? call.done(row) : call.on_error({&row, 1}, "no", "");
+                reply == 'y' ? call.mark_succeeded(row) : call.on_error({&row, 1}, "no", "");
             }
             _calls.pop_front();
             end(call);
@@ -119,7 +119,7 @@ struct Phase {
     /// The errors of the whole phase, such as "2 unknown timeout".
     std::string errors() {
         engine.join();
-        CHECK(engine.broken().empty() && engine.totals().recorded == engine.totals().begun);
+        CHECK(engine.thread_error().empty() && engine.totals().recorded == engine.totals().begun);
         std::string text;
         for (const engine::ErrorRow& row : engine.errors()) {
             text += text.empty() ? "" : ", ";
@@ -160,8 +160,8 @@ void a_lost_connection_is_reported_and_replaced(std::uint64_t clients) {
     Phase phase(OpKind::update, 1, clients, 20);
     phase.connect(0U, "own", "y", 5U);
     phase.start();
-    pollfd lost{phase.engine.lost_fd(), POLLIN, 0};
-    CHECK(poll(&lost, 1, -1) == 1 && phase.engine.take_lost().size() == 1);
+    pollfd lost{phase.engine.lost_connection_event_fd(), POLLIN, 0};
+    CHECK(poll(&lost, 1, -1) == 1 && phase.engine.take_lost_connections().size() == 1);
     const Peer& second = phase.connect(0U, "own", "y");
     CHECK(phase.errors() == "1 unknown connection_lost" && second.served == 15);
 }
@@ -191,7 +191,7 @@ void a_connection_that_does_not_get_ready_is_closed() {
     Phase phase(OpKind::read, 1, 1, 1, 20);
     phase.connect(0U, "never ready", "");
     phase.engine.connect(loop::now_ns() + 600'000'000'000);
-    CHECK(phase.engine.take_lost().size() == 1);
+    CHECK(phase.engine.take_lost_connections().size() == 1);
 }
 
 void a_forced_stop_ends_each_wait() {

@@ -24,11 +24,11 @@ inline std::string parsed(std::string_view bytes, std::size_t step) {
         std::string_view left = arrived;
         while (parser.take(left)) {
             CHECK(parser.depth <= open_arrays);  // the bindings look up the array around a value by this
-            open_arrays = parser.has_ended() ? 0 : parser.depth + (parser.kind == Kind::array ? 1 : 0);
+            open_arrays = parser.is_reply_complete() ? 0 : parser.depth + (parser.kind == Kind::array ? 1 : 0);
             const bool is_number = parser.kind == Kind::integer || parser.kind == Kind::array;
             seen += std::to_string(parser.depth) + static_cast<char>(parser.kind);
             seen += is_number ? std::to_string(parser.number) : std::string(parser.text);
-            seen += parser.has_ended() ? ". " : " ";
+            seen += parser.is_reply_complete() ? ". " : " ";
         }
         return arrived.size() - left.size();
     };

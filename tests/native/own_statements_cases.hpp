@@ -61,7 +61,7 @@ inline std::string result_of(std::unique_ptr<sql::StatementCodec>& codec, const 
         result = "bad reply";
     } catch (const servers::ConnectionLost&) {
         result = "lost";
-    } catch (const sql::TooLarge&) {
+    } catch (const sql::ReplyTooLarge&) {
         result = "too large";
     }
     codec.reset();

@@ -28,7 +28,7 @@ def test_any_order_of_completion(data: st.DataObject, distribution: str) -> None
                 limit += 1
             assert drawn.limit == limit
             if op.kind == INSERT:
-                assert op.key_number == LOADED + drawn.inserted - 1
+                assert op.key_number == LOADED + drawn.issued_insert_count - 1
                 outstanding.append(op.key_number)
             else:
                 assert op.kind == READ
@@ -91,4 +91,4 @@ def test_words_that_mean_nothing_are_ignored() -> None:
     drawn.acknowledge(10, ok=True)
     drawn.acknowledge(10, ok=False)  # it has ended
     assert drawn.limit == 11
-    assert drawn.inserted == 1
+    assert drawn.issued_insert_count == 1

@@ -60,7 +60,7 @@ class Both:
             self.natives[key_number % 3].acknowledge(key_number, ok)
         for native in self.natives:
             assert native.limit == self.model.limit
-            assert native.inserted == self.model.inserted
+            assert native.issued_insert_count == self.model.inserted
 
 
 @pytest.mark.long
@@ -191,7 +191,7 @@ def test_each_parameter(changes: dict[str, Any]) -> None:
 def test_the_seed_of_values(lengths: str) -> None:
     given = parameters(proportions=EVERY_KIND, fieldlengthdistribution=lengths)
     source, expected = OperationSource(**given), Oracle(**given, valueseed=7)
-    source.seed_values(7)
+    source.set_value_seed(7)
     for number in range(100):
         assert seen(source.clone().draw(RUN, number)) == seen(expected.draw(RUN, number))
 

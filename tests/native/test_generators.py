@@ -492,6 +492,6 @@ def test_inserts_are_numbered_in_order_over_clones() -> None:
     second = first.clone()
     numbers = [(first if i % 3 else second).draw(DOMAIN_RUN, i).key_number for i in range(100)]
     assert numbers == list(range(10, 110))
-    assert first.inserted == second.inserted == 100
+    assert first.issued_insert_count == second.issued_insert_count == 100
     second.acknowledge(10, ok=True)
     assert first.limit == 11

@@ -370,7 +370,7 @@ def test_an_empty_table_gives_the_first_record_that_will_be(distribution: str) -
     drawn = source(0, requestdistribution=distribution, proportions=READ_AND_INSERT)
     assert set(reads_only(drawn, 100, 0)) == {0}
     first = next(op for op in (drawn.draw(DOMAIN_RUN, i) for i in range(100)) if op.kind == INSERT)
-    drawn.acknowledge(first.key_number - drawn.inserted + 1, ok=True)
+    drawn.acknowledge(first.key_number - drawn.issued_insert_count + 1, ok=True)
     assert drawn.limit == 1
 
 

@@ -16,16 +16,16 @@ if TYPE_CHECKING:
 
 def test_a_missing_module_is_reported_in_one_line(tmp_path: Path) -> None:
     with pytest.raises(ImportError, match=r"workload is not built for \S+; .*pip install -e \.") as caught:
-        _native._check_built(tmp_path)
+        _native._check_modules_built(tmp_path)
     assert "\n" not in str(caught.value)
     (tmp_path / "workload.cpython-39-x86_64-linux-gnu.so").touch()
     with pytest.raises(_native.NativeModuleMissingError, match="only for cpython-39-x86_64-linux-gnu; "):
-        _native._check_built(tmp_path)
+        _native._check_modules_built(tmp_path)
     (tmp_path / f"workload{EXTENSION_SUFFIXES[0]}").touch()
     with pytest.raises(_native.NativeModuleMissingError, match="recording is not built"):
-        _native._check_built(tmp_path)
+        _native._check_modules_built(tmp_path)
     (tmp_path / f"recording{EXTENSION_SUFFIXES[0]}").touch()
-    _native._check_built(tmp_path)
+    _native._check_modules_built(tmp_path)
 
 
 def test_shipped_workloads() -> None:

@@ -14,9 +14,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ycsbpy._native.recording import (
-    COUNTS_LEN,
-    HIGHEST_NS,
-    LOWEST_NS,
+    BUCKET_COUNT,
+    MAX_TRACKABLE_NS,
+    MIN_TRACKABLE_NS,
     SIGNIFICANT_DIGITS,
     CoarseCounts,
     LatencyCounts,
@@ -25,9 +25,9 @@ from ycsbpy._native.recording import (
 
 PERCENTILES = [0.0, 0.001, 1.0, 10.0, 50.0, 90.0, 95.0, 99.0, 99.9, 99.99, 99.999, 100.0]
 values_ns = st.one_of(
-    st.integers(0, HIGHEST_NS),
-    st.integers(0, 41).flatmap(lambda power: st.integers(max(0, 2**power - 2), min(HIGHEST_NS, 2**power + 2))),
-    st.floats(0, math.log(HIGHEST_NS)).map(lambda x: int(math.exp(x))),
+    st.integers(0, MAX_TRACKABLE_NS),
+    st.integers(0, 41).flatmap(lambda power: st.integers(max(0, 2**power - 2), min(MAX_TRACKABLE_NS, 2**power + 2))),
+    st.floats(0, math.log(MAX_TRACKABLE_NS)).map(lambda x: int(math.exp(x))),
 )
 
 
@@ -39,12 +39,12 @@ def counted(values: list[int]) -> LatencyCounts:
 
 
 def hdr() -> Any:
-    return HdrHistogram(LOWEST_NS, HIGHEST_NS, SIGNIFICANT_DIGITS)
+    return HdrHistogram(MIN_TRACKABLE_NS, MAX_TRACKABLE_NS, SIGNIFICANT_DIGITS)
 
 
 def facts(counts: LatencyCounts) -> tuple[Any, ...]:
     """All values of a histogram."""
-    numbers = (counts.total, counts.sum_ns, counts.min_ns, counts.max_ns, counts.saturated)
+    numbers = (counts.total, counts.sum_ns, counts.min_ns, counts.max_ns, counts.out_of_range_count)
     return (*numbers, bytes(memoryview(counts)))
 
 
@@ -53,7 +53,7 @@ def used(counts: LatencyCounts) -> dict[int, int]:
 
 
 def test_the_packages_agree_on_the_shape() -> None:
-    assert hdr().counts_len == COUNTS_LEN == 33792
+    assert hdr().counts_len == BUCKET_COUNT == 33792
 
 
 @given(st.lists(values_ns, max_size=50))
@@ -140,8 +140,8 @@ def test_a_decoded_histogram_is_merged() -> None:
     for value in values:
         reference.record_value(value)
     decoded = HdrHistogram.decode(reference.encode())
-    counters = array("Q", bytes(8 * COUNTS_LEN))
-    for index in range(COUNTS_LEN):
+    counters = array("Q", bytes(8 * BUCKET_COUNT))
+    for index in range(BUCKET_COUNT):
         counters[index] = decoded.get_count_at_index(index)
     counts = LatencyCounts()
     counts.add_counts(counters, sum(values), decoded.get_min_value(), decoded.get_max_value())
@@ -150,17 +150,17 @@ def test_a_decoded_histogram_is_merged() -> None:
 
 
 def test_values_past_the_end_are_kept_and_said() -> None:
-    counts = counted([HIGHEST_NS, HIGHEST_NS + 1, 2**62])
+    counts = counted([MAX_TRACKABLE_NS, MAX_TRACKABLE_NS + 1, 2**62])
     assert counts.total == 3
-    assert counts.saturated == 2
+    assert counts.out_of_range_count == 2
     assert counts.max_ns == 2**62
-    assert counts.sum_ns == 2 * HIGHEST_NS + 1 + 2**62
+    assert counts.sum_ns == 2 * MAX_TRACKABLE_NS + 1 + 2**62
     assert list(used(counts).values()) == [3]
     reference = hdr()
-    reference.record_value(HIGHEST_NS + 2**35)  # its last bucket goes on for a while
+    reference.record_value(MAX_TRACKABLE_NS + 2**35)  # its last bucket goes on for a while
     merged = LatencyCounts()
-    merged.add_counts(reference.counts, HIGHEST_NS + 2**35, HIGHEST_NS + 2**35, HIGHEST_NS + 2**35)
-    assert facts(merged) == facts(counted([HIGHEST_NS + 2**35]))
+    merged.add_counts(reference.counts, MAX_TRACKABLE_NS + 2**35, MAX_TRACKABLE_NS + 2**35, MAX_TRACKABLE_NS + 2**35)
+    assert facts(merged) == facts(counted([MAX_TRACKABLE_NS + 2**35]))
 
 
 def test_sums_past_64_bits() -> None:
@@ -174,7 +174,7 @@ def test_sums_past_64_bits() -> None:
 def test_the_buffer_is_read_only_and_live() -> None:
     counts = LatencyCounts()
     view = memoryview(counts)
-    assert (view.format, view.shape, view.nbytes, view.readonly) == ("Q", (COUNTS_LEN,), 8 * COUNTS_LEN, True)
+    assert (view.format, view.shape, view.nbytes, view.readonly) == ("Q", (BUCKET_COUNT,), 8 * BUCKET_COUNT, True)
     counts.record(3)
     assert view[3] == 1
     with pytest.raises(TypeError):
@@ -201,7 +201,7 @@ def test_invalid_latencies() -> None:
         with pytest.raises(ValueError, match="min_ns and max_ns"):
             counts.add_counts(memoryview(counted([1, 2])), 3, low, high)
     with pytest.raises((ValueError, TypeError)):
-        counts.add_counts(array("I", [0] * COUNTS_LEN), 0, 0, 0)
+        counts.add_counts(array("I", [0] * BUCKET_COUNT), 0, 0, 0)
     assert facts(counts) == facts(LatencyCounts())
 
 
@@ -264,7 +264,7 @@ def test_coarse_counts_keep_totals_and_come_close_to_percentiles(values: list[in
         assert coarse.value_at_percentile(percentile) == pytest.approx(
             exact.value_at_percentile(percentile), rel=0.07, abs=63
         )
-    assert coarse.at_or_below(HIGHEST_NS) == exact.total
+    assert coarse.at_or_below(MAX_TRACKABLE_NS) == exact.total
 
 
 def test_coarse_counts_interpolate() -> None:

@@ -19,7 +19,7 @@ NO_WAIT = 0
 
 def queue(*, wide: bool = False, totals: bool = False, paced: bool = False, offset_ns: int = 0) -> SampleQueue:
     made = SampleQueue(NAMES, wide=wide, totals=totals)
-    made.begin(offset_ns, paced=paced)
+    made.configure_timestamps(offset_ns, paced=paced)
     return made
 
 

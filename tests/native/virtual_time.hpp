@@ -81,7 +81,7 @@ class Traffic {
 inline Traffic traffic;
 
 /// Answers questions to PD by updating the map of Regions. The first question has one range without bounds.
-using Directory = std::function<void(engine::Shared&, const engine::PdQueries&)>;
+using Directory = std::function<void(engine::SharedEngineState&, const engine::PdQueries&)>;
 
 /// A time in which the stores do not respond, in nanoseconds.
 struct Stall {
@@ -94,7 +94,7 @@ struct Stall {
 
 class World {
   public:
-    explicit World(const Stall& stall = {}, const nullstore::Delay& delay = {}) : _stall(stall) {
+    explicit World(const Stall& stall = {}, const nullstore::DelayConfig& delay = {}) : _stall(stall) {
         CHECK(std::exchange(_present, this) == nullptr);
         traffic = {};
         static_cast<void>(add_store(delay));
@@ -116,7 +116,7 @@ class World {
     [[nodiscard]] std::uint64_t requests() { return _stores.front().counts().commands; }
 
     /// Add a store, and return its port. It answers PINGs at once, but requests after a delay.
-    [[nodiscard]] std::uint16_t add_store(const nullstore::Delay& delay) {
+    [[nodiscard]] std::uint16_t add_store(const nullstore::DelayConfig& delay) {
         return _stores.emplace_back(1, row_of_two(), 0, delay).ports()[0];
     }
     [[nodiscard]] bool has_store_at(std::uint16_t port) const {
@@ -124,7 +124,7 @@ class World {
     }
 
     /// Run the worker until it ends.
-    void run(engine::Shared& shared, engine::Worker& worker, Directory directory) {
+    void run(engine::SharedEngineState& shared, engine::Worker& worker, Directory directory) {
         _shared = &shared;
         _directory = std::move(directory);
         engine::PdQueries everything;
@@ -211,7 +211,7 @@ class World {
     std::list<nullstore::NullStores> _stores;
     Stall _stall;
     std::int64_t _now_ns = kStart;
-    engine::Shared* _shared = nullptr;
+    engine::SharedEngineState* _shared = nullptr;
     Directory _directory;
     std::int64_t _store_due_ns = -1;
     std::size_t _store_events = 0;

@@ -13,7 +13,7 @@ import pytest
 from click.testing import CliRunner
 
 import ycsbpy
-from ycsbpy._native.workload import StrictData
+from ycsbpy._native.workload import IntegrityChecker
 from ycsbpy.cli.app import app
 from ycsbpy.cli.flags.options import FILE_NAME_TYPE, PATH_TYPE
 from ycsbpy.config import PROPERTY_TABLE, make_config
@@ -187,7 +187,7 @@ def test_each_property_that_names_an_output_is_known(folder, name):
 
 def test_the_library_refuses_too(folder):
     driver = ycsbpy.MemoryDriver()
-    StrictData(writer=1, first_record=0, origin_ns=0).save_log(b"acks", began_ns=1, ended_ns=2)
+    IntegrityChecker(writer=1, first_record=0, origin_ns=0).save_log(b"acks", began_ns=1, ended_ns=2)
     before = contents(folder)
     for call in (
         lambda: ycsbpy.load("w", driver=driver, save="soft"),

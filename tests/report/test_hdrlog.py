@@ -14,7 +14,7 @@ import pytest
 from hdrh.histogram import HdrHistogram
 from hdrh.log import HistogramLogReader
 
-from ycsbpy._native.recording import HIGHEST_NS, LOWEST_NS, SIGNIFICANT_DIGITS, LatencyCounts
+from ycsbpy._native.recording import MAX_TRACKABLE_NS, MIN_TRACKABLE_NS, SIGNIFICANT_DIGITS, LatencyCounts
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.summary import TOTAL, Series
@@ -74,7 +74,7 @@ def written(path: Path) -> Path:
 
 def read(path: Path) -> list[HdrHistogram]:
     """Read all intervals with the package's reader, which ignores tags."""
-    reader = HistogramLogReader(str(path), HdrHistogram(LOWEST_NS, HIGHEST_NS, SIGNIFICANT_DIGITS))
+    reader = HistogramLogReader(str(path), HdrHistogram(MIN_TRACKABLE_NS, MAX_TRACKABLE_NS, SIGNIFICANT_DIGITS))
     found = []
     while (histogram := reader.get_next_interval_histogram()) is not None:
         found.append(histogram)

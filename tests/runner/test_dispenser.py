@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from ycsbpy._native import workload as native
 from ycsbpy.runner.dispenser import OperationDispenser, UnstartedCounts
-from ycsbpy.runner.pacing import LATE_NS, Schedule
+from ycsbpy.runner.pacing import LATE_THRESHOLD_NS, Schedule
 
 
 def per_second(rate: int) -> Schedule:
@@ -20,7 +20,7 @@ def test_numbers_go_out_once_and_in_order() -> None:
 def test_all_done_leaves_nothing() -> None:
     dispenser = OperationDispenser(2)
     while dispenser.take() is not None:
-        assert dispenser.begin(0)
+        assert dispenser.try_begin_operation(0)
     dispenser.stop("interrupt", 99)
     assert dispenser.stopped_by == ""
     assert dispenser.count_unstarted() == UnstartedCounts(2, 0, 0)
@@ -29,10 +29,10 @@ def test_all_done_leaves_nothing() -> None:
 def test_an_interrupt_without_a_schedule_drops_nothing() -> None:
     dispenser = OperationDispenser(10)
     dispenser.take()
-    dispenser.begin(0)
+    dispenser.try_begin_operation(0)
     dispenser.take()
     dispenser.stop("interrupt", 5)
-    assert not dispenser.begin(6)
+    assert not dispenser.try_begin_operation(6)
     assert dispenser.take() is None
     assert dispenser.count_unstarted() == UnstartedCounts(10, 0, 9)
 
@@ -41,9 +41,9 @@ def test_due_and_not_begun_is_dropped() -> None:
     dispenser = OperationDispenser(100, per_second(10), deadline_ns=1_000_000_000)
     for _ in range(4):
         dispenser.take()
-        assert dispenser.begin(900_000_000)
+        assert dispenser.try_begin_operation(900_000_000)
     dispenser.take()
-    assert not dispenser.begin(1_000_000_000)
+    assert not dispenser.try_begin_operation(1_000_000_000)
     assert dispenser.stopped_by == "time limit"
     assert dispenser.count_unstarted() == UnstartedCounts(100, 6, 90)
 
@@ -52,7 +52,7 @@ def test_without_a_count_what_was_due_is_what_was_planned() -> None:
     dispenser = OperationDispenser(None, per_second(10), deadline_ns=1_000_000_000)
     for _ in range(4):
         dispenser.take()
-        dispenser.begin(0)
+        dispenser.try_begin_operation(0)
     dispenser.stop("time limit", 1_000_000_000)
     assert dispenser.count_unstarted() == UnstartedCounts(10, 6, 0)
 
@@ -63,19 +63,19 @@ def test_late_operations_start_at_once_or_paced_or_never() -> None:
     now = 10**9
     for number in range(9):
         due = number * 10**8
-        assert burst.start_ns(number, due, now) == due
-        assert paced.start_ns(number, due, now) == now - LATE_NS + number * 10**8 // 2
-        assert none.start_ns(number, due, now) is None
+        assert burst.allowed_start_ns(number, due, now) == due
+        assert paced.allowed_start_ns(number, due, now) == now - LATE_THRESHOLD_NS + number * 10**8 // 2
+        assert none.allowed_start_ns(number, due, now) is None
     assert none.dropped == 9
     for dispenser in (paced, none):
-        assert dispenser.start_ns(20, now - LATE_NS, now) == now - LATE_NS
+        assert dispenser.allowed_start_ns(20, now - LATE_THRESHOLD_NS, now) == now - LATE_THRESHOLD_NS
 
 
 def test_given_up_operations_are_dropped() -> None:
     dispenser = OperationDispenser(3, per_second(10), catch_up="none")
     while (number := dispenser.take()) is not None:
-        if dispenser.start_ns(number, number * 10**8, 150_000_000) is not None:
-            assert dispenser.begin(200_000_000)
+        if dispenser.allowed_start_ns(number, number * 10**8, 150_000_000) is not None:
+            assert dispenser.try_begin_operation(200_000_000)
     assert dispenser.count_unstarted() == UnstartedCounts(3, 2, 0)
 
 
@@ -96,11 +96,11 @@ def test_what_begun_and_what_did_not_make_up_the_plan(
         now += step
         if dispenser.take() is None:
             break
-        begun += dispenser.begin(now)
+        begun += dispenser.try_begin_operation(now)
     if interrupt:
         dispenser.stop("interrupt", now)
     planned, dropped, not_started = dispenser.count_unstarted()
-    assert dispenser.begun == begun
+    assert dispenser.operations_begun == begun
     assert min(planned, dropped, not_started) >= 0
     assert planned == begun + dropped + not_started
     assert planned == count if count is not None else not_started == 0

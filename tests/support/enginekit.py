@@ -74,7 +74,7 @@ def run_engine(
     lookups.close()
     if locks is not None:
         locks.close()
-    assert engine.broken == ""
+    assert engine.thread_error == ""
     engine.merge_into(recorder)
     counts = Counter({(kind, outcome): latencies.total for (kind, outcome, _), latencies in recorder.take().items()})
     return Ended(engine.totals(), counts, engine.errors(), engine.attempts(), engine)

@@ -104,7 +104,7 @@ def test_reads_of_the_latest_records_avoid_a_long_outage():
 def test_the_failed_inserts_of_a_load():
     source = workload_with(recordcount=200).source
     for number in range(150):
-        source.acknowledge_loaded(number, not 60 <= number < 130 and number != 3)
+        source.acknowledge_load_insert(number, not 60 <= number < 130 and number != 3)
     assert (source.loaded, source.finished_load_inserts) == (3, 150)
     assert source.failed_load_inserts(0, 150) == [range(3, 4), range(60, 130)]
     assert source.failed_load_inserts(61, 128) == [range(61, 128)]

@@ -12,15 +12,15 @@ from pathlib import Path
 
 __all__ = ["NativeModuleMissingError"]
 
-_REQUIRED = ("workload", "recording")
+_REQUIRED_MODULES = ("workload", "recording")
 
 
 class NativeModuleMissingError(ImportError):
     """ycsbpy's native modules are not built for this Python version. The message says how to build them."""
 
 
-def _check_built(folder: Path) -> None:
-    for name in _REQUIRED:
+def _check_modules_built(folder: Path) -> None:
+    for name in _REQUIRED_MODULES:
         if any((folder / f"{name}{suffix}").is_file() for suffix in EXTENSION_SUFFIXES):
             continue
         others = sorted(path.name.split(".")[1] for path in folder.glob(f"{name}.*.so"))
@@ -32,4 +32,4 @@ def _check_built(folder: Path) -> None:
         )
 
 
-_check_built(Path(__file__).resolve().parent)
+_check_modules_built(Path(__file__).resolve().parent)

@@ -10,7 +10,7 @@ from types import ModuleType
 from typing import Self, final
 
 @final
-class Caller:
+class EngineCallSender:
     """Passes key-value calls from an asyncio event loop to the native TiKV engine.
 
     Give this object to the engine's constructor as ``source``. ``contract`` is the module ``ycsbpy.drivers.access``,
@@ -29,11 +29,11 @@ class Caller:
         """The number of pending calls, excluding rollbacks and heartbeats."""
 
     @property
-    def waited_ns(self) -> int:
+    def result_pickup_delay_ns(self) -> int:
         """The total time that completed calls have waited for Python to process their results."""
 
 @final
-class Access:
+class NativeTableAccess:
     """Reads and writes one TiKV table through the native engine.
 
     The table's stored keys begin with ``prefix`` and are below ``end``. ``ttl`` is the default time to live of puts.
@@ -41,7 +41,7 @@ class Access:
 
     def __new__(
         cls,
-        caller: Caller,
+        caller: EngineCallSender,
         prefix: bytes,
         end: bytes,
         *,
@@ -62,7 +62,7 @@ class Access:
     def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> Awaitable[tuple[bool, bytes | None]]: ...
-    def for_operation_kind(self, kind: int) -> Access: ...
+    def for_operation_kind(self, kind: int) -> NativeTableAccess: ...
     def begin(self, *, pessimistic: bool = False) -> Transaction: ...
 
 @final

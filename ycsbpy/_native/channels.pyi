@@ -7,7 +7,7 @@ from asyncio import Task
 from collections.abc import Awaitable, Callable, Generator, Iterable, Sequence
 from typing import Any, Self, final
 
-from ycsbpy._native.engine import Wire
+from ycsbpy._native.engine import NativeSocket
 from ycsbpy.drivers.access import Transaction
 
 class StatementCounter:
@@ -44,7 +44,7 @@ class Channel:
         """Close the connection immediately, and fail its pending calls."""
 
 @final
-class Outbox:
+class SqlSendBatcher:
     """Buffers the SQL statements of one event loop iteration, so that all connections write together. Internal."""
 
 class Rows(list[tuple[Any, ...]]):
@@ -75,7 +75,7 @@ class SqlStatement:
     - ``plain_value``: converts a value that the native code cannot encode, or raises ``TypeError``.
     - ``types``: on PostgreSQL, the ``ParameterTypes`` that looks up each placeholder's type.
     - ``origins``: for each parameter, the index of its placeholder in ``types``.
-    - ``shapes``: a ``StatementRewriter``, if some values require a different SQL text.
+    - ``rewriter``: a ``StatementRewriter``, if some values require a different SQL text.
     - ``is_uncached``: whether PostgreSQL should not keep the prepared statement.
     """
 
@@ -90,7 +90,7 @@ class SqlStatement:
     @property
     def types(self) -> Any: ...
     @property
-    def shapes(self) -> Any: ...
+    def rewriter(self) -> Any: ...
     def __new__(
         cls,
         *,
@@ -103,7 +103,7 @@ class SqlStatement:
         counts: StatementCounter,
         types: object = None,
         origins: Sequence[int] = (),
-        shapes: object = None,
+        rewriter: object = None,
         is_uncached: bool = False,
     ) -> Self: ...
 
@@ -123,13 +123,13 @@ class SqlChannel(Channel):
 
     has_committed: bool
     """Whether a statement on this connection may have committed a change."""
-    has_prepared: bool
+    has_prepared_statements: bool
     """Whether statements were already prepared on this connection, so that later phases need not prepare them again.
     Set by the caller of ``prepare``."""
 
     def __init__(
         self,
-        wire: Wire,
+        wire: NativeSocket,
         fd: int,
         server: str,
         *,
@@ -164,7 +164,7 @@ class SqlSender:
     sessions: Any
     guard: TransactionGuard | None
     _channel: SqlChannel | None
-    _connecting: Task[None] | None
+    _connect_task: Task[None] | None
     _has_committed: bool
     _is_released: bool
 
@@ -199,10 +199,10 @@ class TransactionSender(SqlSender):
     isolation: str
     is_pessimistic: bool
     has_ended: bool
-    _outer: Any
-    _on_keys: Transaction | None
+    _outer_session: Any
+    _key_value_transaction: Transaction | None
     _has_begun: bool
-    _has_restarted: bool
+    _has_implicitly_committed: bool
     """Whether a statement has implicitly committed this transaction's earlier work and begun a new transaction."""
 
     def __init__(self, outer: SqlSender, isolation: str) -> None: ...
@@ -214,7 +214,7 @@ class TransactionSender(SqlSender):
     def _ensure_begun(self) -> None:
         """Begin the transaction on the server if necessary. Raises if the transaction cannot accept statements."""
 
-    def _send_control(self, text: str) -> Awaitable[Rows]:
+    def _send_transaction_control(self, text: str) -> Awaitable[Rows]:
         """Send an internal transaction control statement, such as ``ROLLBACK``."""
 
 class BufferedInsert:
@@ -225,7 +225,7 @@ class BufferedInsert:
     row_bytes: int
     table: str | None
     """The target table, or ``None`` if the rows must not be reordered with rows for other tables."""
-    follows: frozenset[str] | None
+    prerequisite_tables: frozenset[str] | None
     """The tables that this insert depends on. Merging must not move a row ahead of its record's rows for these
     tables."""
     has_table_info: bool
@@ -318,7 +318,9 @@ class RedisChannel(Channel):
     exceptions; see ``databases/redis/channels.py``.
     """
 
-    def __init__(self, wire: Wire, fd: int, server: str, *, seconds: float, max_bytes: int, errors: Any) -> None: ...
+    def __init__(
+        self, wire: NativeSocket, fd: int, server: str, *, seconds: float, max_bytes: int, errors: Any
+    ) -> None: ...
     def send_commands(self, commands: bytes, count: int) -> RedisRequest:
         """Queue ``count`` encoded commands (at least one), and return an awaitable for their replies."""
 

@@ -7,9 +7,9 @@ them to PD. For other databases, Python opens the connections and hands them to 
 from collections.abc import Callable, Sequence
 from typing import Any, final
 
-from ycsbpy._native.calls import Caller
+from ycsbpy._native.calls import EngineCallSender
 from ycsbpy._native.recording import Recorder
-from ycsbpy._native.workload import OperationSource, StrictData
+from ycsbpy._native.workload import IntegrityChecker, OperationSource
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.engine_adapter import RecordConstraints
 
@@ -52,7 +52,9 @@ class OperationQueue:
     def rejected_operation(self) -> Any:
         """The operation that was not added because the engine cannot run it."""
 
-    def generate_block(self, draw: Callable[[Any, int], Any], phase: int, numbers: range, are_batches: bool) -> None:
+    def generate_operations(
+        self, draw: Callable[[Any, int], Any], phase: int, numbers: range, are_batches: bool
+    ) -> None:
         """Generate operations by calling ``draw(phase, number)`` for each of the ``numbers``, and buffer them.
 
         Stops early after about a millisecond or 64 KiB, to keep the event loop responsive. With ``are_batches``,
@@ -60,7 +62,7 @@ class OperationQueue:
         buffered.
         """
 
-    def put_block(self) -> int:
+    def submit_buffered_operations(self) -> int:
         """Pass the buffered operations to the engine.
 
         If a client is idle because the queue ran empty, return the time at which it began to wait. Otherwise return 0.
@@ -76,10 +78,10 @@ class OperationQueue:
         """
 
     def free_space_fd(self) -> int: ...
-    def is_used_up(self) -> bool:
+    def is_exhausted(self) -> bool:
         """Return whether the queue is exhausted: a client has requested an operation beyond the last one."""
 
-    def key_waits(self) -> int:
+    def same_key_wait_count(self) -> int:
         """Return how many operations were delayed by an earlier operation on the same key."""
 
 class PhaseEngine:
@@ -94,7 +96,7 @@ class PhaseEngine:
     - ``count``: number of operations; ``None``: unlimited.
     - ``shard``: (index, count) if several engines share the phase. The other arguments describe the whole phase.
     - ``schedule``: when operations are due; ``None``: as fast as possible.
-    - ``catch_up``: what happens to operations that are more than ``LATE_NS`` late: one of the ``CATCH_UP_...``
+    - ``catch_up``: what happens to operations that are more than ``LATE_THRESHOLD_NS`` late: one of the ``CATCH_UP_...``
       constants of ``ycsbpy._native.workload``.
     - ``timeout_ns``: timeout of an operation.
     - ``samples``: receives a sample of each operation. Threads wait while it is full. With ``samples_inner``, it also
@@ -129,7 +131,7 @@ class PhaseEngine:
         last operation) and ``worst_lag_ns`` (the longest delay of a scheduled start).
         """
 
-    def loads(self) -> list[tuple[int, int, int]]:
+    def thread_cpu_times(self) -> list[tuple[int, int, int]]:
         """Return (lifetime, CPU time, time waiting for a CPU) in nanoseconds for each thread, once it has ended."""
 
     def errors(self) -> list[tuple[int, int, str, int, str]]:
@@ -149,20 +151,20 @@ class PhaseEngine:
         Raises ``ValueError`` if the recorder has too few operation types.
         """
 
-    def merge_inner_into(self, recorder: Recorder) -> None:
+    def merge_rmw_latencies_into(self, recorder: Recorder) -> None:
         """Move the separate latencies of each read-modify-write's read step and write step into ``recorder``."""
 
     @property
     def running(self) -> bool: ...
     @property
-    def broken(self) -> str:
+    def thread_error(self) -> str:
         """The error that ended a thread unexpectedly; empty if there was none."""
 
 @final
 class Engine(PhaseEngine):
     """Runs one phase on TiKV with operations from ``source``.
 
-    If ``source`` is a ``Caller``, the clients run in Python and one thread serves their calls until ``stop``. The
+    If ``source`` is a ``EngineCallSender``, the clients run in Python and one thread serves their calls until ``stop``. The
     engine must then have no key range.
 
     - ``threads``: maximum number of threads. There are fewer if a thread would have less than ``clients_per_store``
@@ -188,7 +190,7 @@ class Engine(PhaseEngine):
 
     def __init__(
         self,
-        source: OperationSource | OperationQueue | Caller,
+        source: OperationSource | OperationQueue | EngineCallSender,
         *,
         clients_per_store: int = 1,
         connections: int,
@@ -201,7 +203,7 @@ class Engine(PhaseEngine):
         keyspace_id: int = 0,
         replica_read: str = "leader",
         ttl: int = 0,
-        strict: StrictData | None = None,
+        strict: IntegrityChecker | None = None,
         tls: tuple[bytes, bytes, bytes] = (b"", b"", b""),
         transactions: tuple[bool, bool, int] | None = None,
         txn_timestamps: int = 1,
@@ -215,7 +217,7 @@ class Engine(PhaseEngine):
         ``ValueError`` if the response is invalid.
         """
 
-    def set_address(self, store_id: int, address: str) -> None:
+    def set_store_address(self, store_id: int, address: str) -> None:
         """Set the address of a store. An empty address removes it."""
 
     def stores_without_address(self) -> list[int]:
@@ -228,10 +230,10 @@ class Engine(PhaseEngine):
         look up PD's leader again because timestamps fail). After the phase, an empty result is returned at once.
         """
 
-    def on_response(self, problem: str = "") -> None:
+    def complete_pd_queries(self, problem: str = "") -> None:
         """Notify the engine that its last PD queries are complete.
 
-        Pass the results to ``Engine.update_regions``, ``set_address`` and ``set_pd_leader`` first. ``problem`` is the
+        Pass the results to ``Engine.update_regions``, ``set_store_address`` and ``set_pd_leader`` first. ``problem`` is the
         error message if PD did not respond.
         """
 
@@ -295,7 +297,7 @@ class Engine(PhaseEngine):
         """Return a uniform sample of at most 256 requests since the last call, as (first key, Region id, store id)."""
 
 @final
-class Tls:
+class NativeTlsContext:
     """A TLS context for native connections. Raises ``RuntimeError`` if it cannot be set up.
 
     ``ca``, ``cert`` and ``key`` are the contents of PEM files, or empty. ``ca_folder`` has further CA certificates.
@@ -305,11 +307,11 @@ class Tls:
     def __init__(self, *, ca: bytes, ca_folder: bytes, cert: bytes, key: bytes, check: str, http2: bool) -> None: ...
 
 @final
-class Wire:
+class NativeSocket:
     """Owns a connected, non-blocking socket with optional TLS. Methods raise ``RuntimeError`` if it disconnects."""
 
     def __init__(self, fd: int) -> None: ...
-    def start_tls(self, tls: Tls, host: str) -> None: ...
+    def start_tls(self, tls: NativeTlsContext, host: str) -> None: ...
     def handshake(self) -> bool:
         """Continue the TLS handshake, and return whether it is done."""
 
@@ -342,14 +344,14 @@ class ServerEngine(PhaseEngine):
         max_message_bytes: int,
         **general: Any,
     ) -> None: ...
-    def add(self, thread: int, pool: int, slot_id: int, wire: Wire, login: Sequence[bytes | str | int]) -> None:
+    def add(self, thread: int, pool: int, slot_id: int, wire: NativeSocket, login: Sequence[bytes | str | int]) -> None:
         """Hand an authenticated connection to an engine thread. ``slot_id`` identifies it if it is later lost."""
 
-    def lost_fd(self) -> int:
+    def lost_connection_event_fd(self) -> int:
         """Return a file descriptor that becomes readable when a connection is lost."""
 
-    def take_lost(self) -> list[int]: ...
-    def take_unanswered(self) -> list[tuple[int, int]]:
+    def take_lost_connections(self) -> list[int]: ...
+    def take_interrupted_connections(self) -> list[tuple[int, int]]:
         """Return the connections that the engine gave up while a request was still in flight.
 
         Each is (the connection's ``slot_id``, its socket or -1). The caller must close the socket. A connection is

@@ -1,7 +1,7 @@
 """Latency histograms with the buckets of HdrHistogram (C++: ``ext/common/recording``).
 
 Histograms have a range from 1 ns to one hour and 3 significant digits. Larger values are counted as one hour, and also
-in `saturated`. The 33,792 counters have the same indexes as in the ``hdrhistogram`` package.
+in `out_of_range_count`. The 33,792 counters have the same indexes as in the ``hdrhistogram`` package.
 """
 
 from collections.abc import Sequence
@@ -9,15 +9,15 @@ from typing import Final, final
 
 from typing_extensions import Buffer
 
-LOWEST_NS: Final[int]
-HIGHEST_NS: Final[int]
+MIN_TRACKABLE_NS: Final[int]
+MAX_TRACKABLE_NS: Final[int]
 SIGNIFICANT_DIGITS: Final[int]
-COUNTS_LEN: Final[int]
+BUCKET_COUNT: Final[int]
 
 @final
 class LatencyCounts:
     """A histogram of latencies in nanoseconds, with the exact sum, minimum and maximum. Supports the buffer protocol
-    (read-only, ``COUNTS_LEN`` unsigned 64-bit integers)."""
+    (read-only, ``BUCKET_COUNT`` unsigned 64-bit integers)."""
 
     def __init__(self) -> None: ...
     def __buffer__(self, flags: int, /) -> memoryview: ...
@@ -33,12 +33,12 @@ class LatencyCounts:
     def reset(self) -> None: ...
     def copy(self) -> LatencyCounts: ...
     def add_counts(self, counts: object, sum_ns: int, min_ns: int, max_ns: int) -> None:
-        """Add a buffer of ``COUNTS_LEN`` unsigned 64-bit counters, for example decoded by ``hdrhistogram``. Raises
+        """Add a buffer of ``BUCKET_COUNT`` unsigned 64-bit counters, for example decoded by ``hdrhistogram``. Raises
         ``ValueError`` and changes nothing if `min_ns` and `max_ns` are not in the first and the last non-empty
         bucket."""
 
-    def sparse(self) -> bytes:
-        """Serialise the non-empty buckets in native byte order. ``add_sparse`` reads the result."""
+    def sparse_bytes(self) -> bytes:
+        """Serialise the non-empty buckets in native byte order. ``add_sparse_histogram`` reads the result."""
 
     def coarse(self) -> CoarseCounts:
         """Return a copy of the histogram with fewer, wider buckets."""
@@ -61,10 +61,10 @@ class LatencyCounts:
     @property
     def max_ns(self) -> int: ...
     @property
-    def saturated(self) -> int: ...
+    def out_of_range_count(self) -> int: ...
 
-def add_sparse(counters: Buffer, sparse: bytes) -> None:
-    """Add a histogram serialised by ``LatencyCounts.sparse`` to an array of ``COUNTS_LEN`` unsigned 64-bit counters.
+def add_sparse_histogram(counters: Buffer, sparse_bytes: bytes) -> None:
+    """Add a histogram serialised by ``LatencyCounts.sparse_bytes`` to an array of ``BUCKET_COUNT`` unsigned 64-bit counters.
 
     The cost depends only on the number of non-empty buckets.
     """
@@ -118,7 +118,7 @@ class SampleQueue:
         ``totals`` repeats each line that counts in the total under the name ``TOTAL``.
         """
 
-    def begin(self, offset_ns: int, *, paced: bool) -> None:
+    def configure_timestamps(self, offset_ns: int, *, paced: bool) -> None:
         """Configure the timestamps of the CSV lines. Call this before anything is recorded.
 
         ``offset_ns`` is the wall clock minus the recorder's clock. ``paced`` is whether operations have scheduled start

@@ -1,10 +1,10 @@
 """The native parts of a workload: generating operations, scheduling them, and verifying data.
 
 `OperationSource` generates the operations of YCSB workloads (C++: ``ext/common/generators``; specified in
-``drawing.md`` there). `Schedule` computes when each one is due (``ext/common/pacing``). `StrictData` checks that no
+``drawing.md`` there). `Schedule` computes when each one is due (``ext/common/pacing``). `IntegrityChecker` checks that no
 write was lost (``ext/common/integrity``).
 
-`DispenserBase`, `ClientLoop`, `OperationChooser`, `OperationCaller` and `DbCalls` are the fast path of clients that run
+`OperationDispenserBase`, `ClientLoop`, `OperationChooser`, `ScenarioFunctionCaller` and `DbCalls` are the fast path of clients that run
 as coroutines. Each has a Python subclass for the uncommon cases.
 
 This module does no network I/O. Objects are not thread-safe. Each thread needs its own copy of an `OperationSource`,
@@ -50,7 +50,7 @@ class Operation:
     """Fields to write."""
     scan_length: int
 
-ABSENT: Final[int]
+ABSENT_KEY_FLAG: Final[int]
 """A bit in ``Operation.key_number`` that marks a deliberate miss: a read of a nonexistent key next to the record's."""
 DOMAIN_LOAD: Final[int]
 DOMAIN_RUN: Final[int]
@@ -99,11 +99,11 @@ class OperationSource:
         - `gaps` are sorted record ranges from `insertstart` on that a run skips. They do not count in `insertcount`.
         - `shard` of `shards` is the part of the run to generate. It determines the keys of inserts.
         - `go_ycsb_values` selects go-ycsb's values for `dataintegrity`, which differ from Java YCSB's.
-        - `numbers` has all fields of `WorkloadNumbers` (`ext/common/generators/workload_spec.hpp`).
+        - `numbers` has all fields of `NumericProperties` (`ext/common/generators/workload_spec.hpp`).
         """
 
     def clone(self) -> OperationSource: ...
-    def seed_values(self, seed: int) -> None:
+    def set_value_seed(self, seed: int) -> None:
         """Set a separate seed that affects only the bytes of values. The default is 0, and clones inherit it."""
 
     def draw(self, domain: int, number: int) -> Operation:
@@ -127,7 +127,7 @@ class OperationSource:
         records that this generator did not insert.
         """
 
-    def acknowledge_loaded(self, number: int, ok: bool) -> None:
+    def acknowledge_load_insert(self, number: int, ok: bool) -> None:
         """Report whether the insert `number` of the load has succeeded."""
 
     @property
@@ -165,7 +165,7 @@ class OperationSource:
         """
 
     @property
-    def oldest(self) -> int:
+    def oldest_live_record(self) -> int:
         """The number of the oldest live record, which the next delete removes."""
 
     @property
@@ -177,13 +177,13 @@ class OperationSource:
         """
 
     @property
-    def inserted(self) -> int:
+    def issued_insert_count(self) -> int:
         """The number of inserts generated so far."""
 
     def expected_values(self, key: bytes, fields: Sequence[str]) -> dict[str, bytes]:
         """Return the values that a record's fields must have with ``dataintegrity``."""
 
-    def is_expected(self, key: bytes, field: str, value: bytes) -> bool:
+    def is_expected_value(self, key: bytes, field: str, value: bytes) -> bool:
         """Return whether a field's value passes the ``dataintegrity`` check. Values from earlier releases pass too."""
 
     def key(self, record: int) -> bytes:
@@ -279,7 +279,7 @@ def decode_row(
     """Decode a row. The result is in the order of `names`; unknown columns are omitted. With `fields`, returns only
     those. Raises ``ValueError`` with the position of the error if the row is invalid."""
 
-LATE_NS: Final[int]
+LATE_THRESHOLD_NS: Final[int]
 """The delay after its scheduled start beyond which an operation counts as late."""
 NEVER_NS: Final[int]
 """The due time that means "never", for operations beyond the end of the schedule."""
@@ -322,12 +322,12 @@ class Schedule:
     def end_ns(self) -> int:
         """The time at which the schedule ends, relative to its start; ``NEVER_NS`` for a constant rate."""
 
-STAMP_SIZE: Final[int]
+INTEGRITY_HEADER_BYTES: Final[int]
 """The bytes of write id and checksum that ``dataintegrity=strict`` embeds in each row. The row's first field must be at
 least this long."""
 
 @final
-class StrictData:
+class IntegrityChecker:
     """Detects lost and corrupted writes (``dataintegrity=strict``). The engine uses one object in all phases.
 
     It stamps each written row, logs which writes were acknowledged, and checks the rows that are read. ``writer`` is a
@@ -342,7 +342,7 @@ class StrictData:
         ``began_ns`` and ``ended_ns`` are the Unix times at which the load or run began and ended.
         """
 
-    def expect(self, path: bytes) -> None:
+    def load_write_log(self, path: bytes) -> None:
         """Load an earlier command's write log, and verify later reads against it.
 
         Raises ``RuntimeError`` if the file is not a log.
@@ -375,15 +375,15 @@ class ReadResultDecoder(Generic[_Item]):
     ) -> ReadResultDecoder[_Item]: ...
     def to_result(self, value: bytes | None, fields: Sequence[str] | None) -> _Item: ...
 
-class DispenserBase:
+class OperationDispenserBase:
     """Hands out operation numbers to the clients of a phase. The native base class of ``OperationDispenser``."""
 
     count: Final[int | None]
     shard: Any
     schedule: Any
     deadline_ns: Final[int | None]
-    taken: int
-    begun: int
+    operations_taken: int
+    operations_begun: int
     dropped: int
     """The number of operations that were dropped because they were late."""
     stopped_by: Final[str]
@@ -395,10 +395,10 @@ class DispenserBase:
     def take(self) -> int | None:
         """Return the next operation number, or ``None`` when the phase has ended."""
 
-    def start_ns(self, number: int, due_ns: int, now_ns: int) -> int | None:
+    def allowed_start_ns(self, number: int, due_ns: int, now_ns: int) -> int | None:
         """Return the time at which an operation may start, or ``None`` if it is dropped for being late."""
 
-    def begin(self, now_ns: int) -> bool:
+    def try_begin_operation(self, now_ns: int) -> bool:
         """Count an operation as started and return True, or return False if the phase is stopped or past its deadline.
 
         After True, the caller must start the operation.
@@ -444,7 +444,7 @@ class ClientLoop:
     """
 
     ended_ns: Final[int]
-    waiting: Final[set[Task[None]]]
+    sleeping_clients: Final[set[Task[None]]]
     """The tasks of the clients that sleep until their next operation is due. Cancelling such a task ends its client."""
 
     def __init__(
@@ -492,7 +492,7 @@ class ClientContext:
 
     db: DbCalls | None
 
-class OperationCaller:
+class ScenarioFunctionCaller:
     """Calls a scenario's operation function, each time with a new database handle and random generator.
 
     - ``db_type``: the class of the database handle.
@@ -501,7 +501,7 @@ class OperationCaller:
     - ``done``: the result of a successful call. After an exception, the subclass's ``_result_of_error`` builds one.
     """
 
-    tally: Final[CallCounters]
+    call_counters: Final[CallCounters]
 
     def __init__(
         self,
@@ -532,14 +532,14 @@ class DbCalls:
 
     _table: Any
     _calls: Any
-    _tally: CallCounters | None
+    _call_counters: CallCounters | None
     _outer: DbCalls | None
     _pending_calls: int
-    _writes: int
+    _possible_write_count: int
     _failure: Any
     _unawaited_error: Exception | None
-    _events: dict[str, int] | None
-    _expected: dict[str, int] | None
+    _pending_event_counts: dict[str, int] | None
+    _pending_expected_errors: dict[str, int] | None
 
     def __init__(self, table: object, calls: object) -> None: ...
     def get(self, key: bytes, *, lock: bool = True) -> Coroutine[Any, Any, bytes | None]:
@@ -574,7 +574,7 @@ class DbCalls:
 
     def _track_command(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _track_scan(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
-    def _track_composite(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
+    def _track_multi_call_helper(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
         """Wrap a helper that makes several database calls, so that a failure or a missing ``await`` is detected.
 
         Only the inner calls count in the statistics.

@@ -12,7 +12,7 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
-from ycsbpy._native.workload import STAMP_SIZE
+from ycsbpy._native.workload import INTEGRITY_HEADER_BYTES
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.config import Rank
 from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
@@ -575,9 +575,9 @@ def _check_dataintegrity_settings(config: Config) -> None:
 
 
 def _check_strict_integrity(config: Config) -> None:
-    if config.integer("fieldlength") < STAMP_SIZE:
+    if config.integer("fieldlength") < INTEGRITY_HEADER_BYTES:
         raise conflict_error(
-            config, f"stamps need values of {STAMP_SIZE} bytes or more", "dataintegrity", "fieldlength"
+            config, f"stamps need values of {INTEGRITY_HEADER_BYTES} bytes or more", "dataintegrity", "fieldlength"
         )
     if config.was_set("writeallfields") and not config.boolean("writeallfields"):
         raise conflict_error(config, "strict checks need writes of whole records", "dataintegrity", "writeallfields")

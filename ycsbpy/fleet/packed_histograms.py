@@ -9,7 +9,7 @@ import mmap
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
-from ycsbpy._native.recording import COUNTS_LEN, LatencyCounts, add_sparse
+from ycsbpy._native.recording import BUCKET_COUNT, LatencyCounts, add_sparse_histogram
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.summary import TOTAL, Series
 from ycsbpy.measure.windows import added
@@ -35,7 +35,7 @@ def pack_series(series: Mapping[str, Series]) -> PackedSeries:
     """Pack latency histograms for transfer. The total is skipped, because the receiver can compute it."""
     return {
         name: [
-            _PackedHistogram(counts.sparse(), counts.sum_ns, counts.min_ns, counts.max_ns)
+            _PackedHistogram(counts.sparse_bytes(), counts.sum_ns, counts.min_ns, counts.max_ns)
             for counts in (part.service, part.response)
             if counts is not None
         ]
@@ -66,13 +66,13 @@ class SeriesSum:
 
 class _HistogramSum:
     def __init__(self) -> None:
-        self._counters = mmap.mmap(-1, COUNTS_LEN * 8, mmap.MAP_PRIVATE)  # only the used pages take memory
+        self._counters = mmap.mmap(-1, BUCKET_COUNT * 8, mmap.MAP_PRIVATE)  # only the used pages take memory
         self._sum_ns = self._max_ns = 0
         self._min_ns: int | None = None
 
     def add(self, packed: _PackedHistogram) -> None:
         if packed.sparse:
-            add_sparse(self._counters, packed.sparse)
+            add_sparse_histogram(self._counters, packed.sparse)
             self._sum_ns += packed.sum_ns
             self._max_ns = max(self._max_ns, packed.max_ns)
             if self._min_ns is None or packed.min_ns < self._min_ns:

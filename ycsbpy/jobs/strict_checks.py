@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy._native.workload import StrictData
+from ycsbpy._native.workload import IntegrityChecker
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, RunError, UsageError
 from ycsbpy.formats import Format
@@ -67,10 +67,10 @@ def workload_from_write_logs(
         raise UsageError("--log: the table was not loaded with dataintegrity=strict, so its records have no stamps")
     loaded = WorkloadSettings.from_config(config)
     loaded_end = loaded.insertstart + loaded.insertcount
-    data = StrictData(writer=0, first_record=0, origin_ns=0)  # it only reads
+    data = IntegrityChecker(writer=0, first_record=0, origin_ns=0)  # it only reads
     for log in logs:
         try:
-            data.expect(os.fsencode(log))
+            data.load_write_log(os.fsencode(log))
         except RuntimeError as error:
             if os.path.isfile(log):  # noqa: PTH113  it raises nothing
                 _check_log_version(log)
@@ -125,7 +125,7 @@ class StrictVerificationResult(NamedTuple):
             raise ClusterError(f"{format_count(count - read, 'record')} could not be read{first}")
 
 
-def collect_verification_result(data: StrictData) -> StrictVerificationResult:
+def collect_verification_result(data: IntegrityChecker) -> StrictVerificationResult:
     """Collect the wrong and the uncertain records that the verification found."""
     wrong, uncertain = [], []
     for key, region, store, expected, found in data.findings():

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 
 from hdrh.histogram import HdrHistogram
 
-from ycsbpy._native.recording import COUNTS_LEN, HIGHEST_NS, LOWEST_NS, SIGNIFICANT_DIGITS, LatencyCounts
+from ycsbpy._native.recording import BUCKET_COUNT, MAX_TRACKABLE_NS, MIN_TRACKABLE_NS, SIGNIFICANT_DIGITS, LatencyCounts
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -28,16 +28,16 @@ __all__ = ["decode", "encode", "encode_microseconds", "percentiles", "to_hdr"]
 
 def to_hdr(counts: LatencyCounts) -> HdrHistogram:
     """Convert the counts to an ``HdrHistogram`` of nanoseconds (1 ns to 1 h, 3 digits)."""
-    histogram = HdrHistogram(LOWEST_NS, HIGHEST_NS, SIGNIFICANT_DIGITS)
+    histogram = HdrHistogram(MIN_TRACKABLE_NS, MAX_TRACKABLE_NS, SIGNIFICANT_DIGITS)
     if not _supports_bulk_copy(histogram):
         for index, count in _nonempty_buckets(counts):
             histogram.record_value(histogram.get_value_from_index(index), count)
         return histogram
-    ctypes.memmove(histogram.counts, bytes(memoryview(counts)), COUNTS_LEN * 8)
+    ctypes.memmove(histogram.counts, bytes(memoryview(counts)), BUCKET_COUNT * 8)
     histogram.total_count = counts.total
     if counts.total:
         histogram.min_value = counts.min_ns
-        histogram.max_value = min(counts.max_ns, HIGHEST_NS)
+        histogram.max_value = min(counts.max_ns, MAX_TRACKABLE_NS)
     return histogram
 
 
@@ -48,7 +48,7 @@ def _supports_bulk_copy(histogram: HdrHistogram) -> bool:
     """
     counters = getattr(histogram, "counts", None)
     has_members = all(hasattr(histogram, name) for name in ("total_count", "min_value", "max_value"))
-    return has_members and isinstance(counters, ctypes.Array) and ctypes.sizeof(counters) == COUNTS_LEN * 8
+    return has_members and isinstance(counters, ctypes.Array) and ctypes.sizeof(counters) == BUCKET_COUNT * 8
 
 
 def _nonempty_buckets(counts: LatencyCounts) -> Iterator[tuple[int, int]]:
@@ -57,7 +57,7 @@ def _nonempty_buckets(counts: LatencyCounts) -> Iterator[tuple[int, int]]:
     This is faster than the ``hdrh`` package's iterator, which loops over the empty buckets in Python too.
     """
     counters = memoryview(bytes(memoryview(counts))).cast("Q")
-    return ((index, counters[index]) for index in compress(range(COUNTS_LEN), counters))
+    return ((index, counters[index]) for index in compress(range(BUCKET_COUNT), counters))
 
 
 def percentiles(counts: LatencyCounts, wanted: Iterable[float]) -> dict[float, int]:
@@ -72,10 +72,10 @@ def encode(counts: LatencyCounts) -> str:
 
 def encode_microseconds(counts: LatencyCounts) -> str:
     """Encode counts as a base64 HdrHistogram of whole microseconds, rounded down as in YCSB."""
-    source, histogram = to_hdr(counts), HdrHistogram(1, HIGHEST_NS // 1000, SIGNIFICANT_DIGITS)
+    source, histogram = to_hdr(counts), HdrHistogram(1, MAX_TRACKABLE_NS // 1000, SIGNIFICANT_DIGITS)
     for index, count in _nonempty_buckets(counts):
         middle_ns = (source.get_value_from_index(index) + source.get_value_from_index(index + 1)) // 2
-        histogram.record_value(min(middle_ns, counts.max_ns, HIGHEST_NS) // 1000, count)
+        histogram.record_value(min(middle_ns, counts.max_ns, MAX_TRACKABLE_NS) // 1000, count)
     return _to_base64(histogram)
 
 
@@ -94,21 +94,21 @@ def decode(
     """
     try:
         inflater = zlib.decompressobj()
-        inflater.decompress(base64.b64decode(encoded)[8:], 10 * COUNTS_LEN)  # a counter takes at most 9 bytes
+        inflater.decompress(base64.b64decode(encoded)[8:], 10 * BUCKET_COUNT)  # a counter takes at most 9 bytes
         if not inflater.eof:
             raise ValueError("it is too long or cut short")
         histogram = HdrHistogram.decode(encoded)
     except Exception as error:  # the package raises its own, zlib's and struct's errors
         raise ValueError(f"not an encoded HdrHistogram: {error}") from error
     layout = (histogram.lowest_trackable_value, histogram.highest_trackable_value, histogram.significant_figures)
-    if layout != (LOWEST_NS, HIGHEST_NS, SIGNIFICANT_DIGITS):
+    if layout != (MIN_TRACKABLE_NS, MAX_TRACKABLE_NS, SIGNIFICANT_DIGITS):
         raise ValueError(f"an HdrHistogram of another layout: {layout}")
     counts = LatencyCounts()
     if total := histogram.get_total_count():
         if _supports_bulk_copy(histogram):
             counters = histogram.counts
         else:
-            counters = array("Q", map(histogram.get_count_at_index, range(COUNTS_LEN)))
+            counters = array("Q", map(histogram.get_count_at_index, range(BUCKET_COUNT)))
         counts.add_counts(
             counters,
             round(histogram.get_mean_value() * total) if sum_ns is None else sum_ns,

@@ -55,6 +55,6 @@ class Sinks:
         operations.
         """
         if self.samples is not None:
-            self.samples.begin(started_wall_ns - origin_ns, paced=paced)
+            self.samples.configure_timestamps(started_wall_ns - origin_ns, paced=paced)
         for sink in self.windows:
             sink.begin(started_wall_ns)

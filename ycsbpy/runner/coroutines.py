@@ -10,7 +10,7 @@ import asyncio
 from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import ClientLoop, DirectResumeCoroutine, OperationCaller
+from ycsbpy._native.workload import ClientLoop, DirectResumeCoroutine, ScenarioFunctionCaller
 from ycsbpy.runner.driver_calls import (
     interrupted_result,
     make_dispatch_table,
@@ -49,8 +49,8 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     with override_client_count(plan.all_clients or plan.clients):
         methods = with_custom_calls(driver_methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):
-        if isinstance(step := getattr(method, "__self__", None), OperationCaller):
-            phase.call_counters[phase.workload.kind_names[kind]] = step.tally
+        if isinstance(step := getattr(method, "__self__", None), ScenarioFunctionCaller):
+            phase.call_counters[phase.workload.kind_names[kind]] = step.call_counters
     if phase.retries is not None:
         custom_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
         methods = phase.retries.wrap_async(methods, custom_kinds)
@@ -62,11 +62,11 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
         phase.dispenser.stop(phase.stop.reason, phase.clock.now_ns())
         if phase.retries is not None:
             phase.retries.stopped.set()
-        for task in tasks if phase.stop.forced else list(clients.waiting):
+        for task in tasks if phase.stop.forced else list(clients.sleeping_clients):
             task.cancel()
 
     try:
-        with phase.stop.listening(on_stop), EventLoopWatch(lambda: phase.dispenser.begun, driver) as watch:
+        with phase.stop.listening(on_stop), EventLoopWatch(lambda: phase.dispenser.operations_begun, driver) as watch:
             await clients.wait_for_all(tasks)
     finally:
         if watchdog is not None:
@@ -93,7 +93,7 @@ class _CoroutineClients(ClientLoop):
         if dispenser.deadline_ns is not None:
             await self._phase.clock.sleep_until_ns(dispenser.deadline_ns)
             dispenser.stop("time limit", dispenser.deadline_ns)
-            for task in list(self.waiting):
+            for task in list(self.sleeping_clients):
                 task.cancel()
 
     def start(self, number: int) -> asyncio.Task[None]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy._native.workload import DispenserBase
+from ycsbpy._native.workload import OperationDispenserBase
 from ycsbpy.config.shard import UNSHARDED, Shard
 
 if TYPE_CHECKING:
@@ -28,14 +28,14 @@ class UnstartedCounts(NamedTuple):
     not_started: int
 
 
-class OperationDispenser(DispenserBase):
+class OperationDispenser(OperationDispenserBase):
     """Hands out operation numbers to clients: ``count`` of them, or without limit if that is ``None``.
 
     If several load generators share the phase, only the numbers of one ``shard`` are handed out. ``schedule`` covers
     the whole phase, but all counts are per shard.
 
-    A client calls ``take`` for a number, waits until its ``start_ns``, and calls ``begin``, which fails if the phase
-    has ended. ``catch_up`` is the policy for operations that are more than ``LATE_NS`` late: ``burst``, ``paced`` or
+    A client calls ``take`` for a number, waits until its ``allowed_start_ns``, and calls ``try_begin_operation``, which fails if the phase
+    has ended. ``catch_up`` is the policy for operations that are more than ``LATE_THRESHOLD_NS`` late: ``burst``, ``paced`` or
     ``none``.
     """
 
@@ -55,13 +55,13 @@ class OperationDispenser(DispenserBase):
 
     def count_unstarted(self) -> UnstartedCounts:
         """Count the operations that did not begin. Call this after the end of the phase."""
-        due = self.begun + self.dropped
+        due = self.operations_begun + self.dropped
         if self.schedule is not None and self.stopped_by:
             due = max(due, self.shard.operations_in_shard(self.schedule.due_before(self.stopped_ns)))
             if self.count is not None:
                 due = min(due, self.count)
         planned = due if self.count is None else self.count
-        return UnstartedCounts(planned, due - self.begun, planned - due)
+        return UnstartedCounts(planned, due - self.operations_begun, planned - due)
 
     def backlog_waits(self) -> Iterable[tuple[int, int]]:
         """Return ``(wait_ns, count)`` pairs for the operations that were due but still waiting when the phase ended.
@@ -71,6 +71,6 @@ class OperationDispenser(DispenserBase):
         if self.schedule is None:
             return ()
         numbers = self.shard.job_operation_numbers(
-            self.begun + self.dropped, self.count_unstarted().dropped - self.dropped
+            self.operations_begun + self.dropped, self.count_unstarted().dropped - self.dropped
         )
         return self.schedule.backlog_waits(numbers, self.stopped_ns)

@@ -145,7 +145,7 @@ class EngineCountsReader:
         engine = self._engine
         engine.merge_into(recorder)
         totals = engine.totals()  # read after the latencies, to cover every recorded operation
-        engine.merge_inner_into(inner_recorder)
+        engine.merge_rmw_latencies_into(inner_recorder)
         stores = {
             store_id: StoreWindow(CoarseCounts.unpack(service), failed)
             for store_id, service, failed in engine.take_store_counts()
@@ -204,8 +204,8 @@ class ReadyEngine(EngineCountsReader):
                 await run_to_completion(engine.join, cancel=partial(engine.stop, at_once=True))
         finally:
             await self.close()
-        if engine.broken:
-            raise RunError(f"a thread of the engine failed: {engine.broken}")
+        if engine.thread_error:
+            raise RunError(f"a thread of the engine failed: {engine.thread_error}")
         stopped_by = stop.reason
         if not stopped_by and deadline_ns is not None:
             stopped_by, stopped_ns = "time limit", deadline_ns
@@ -218,7 +218,7 @@ def _clients_result(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
     return ClientsResult(
         ended_ns=int(engine.totals()["ended_ns"]) or origin_ns,
         attempts=EngineCountsReader(engine).attempts(),
-        client_load=ClientLoad.of(engine.loads()),
+        client_load=ClientLoad.of(engine.thread_cpu_times()),
     )
 
 

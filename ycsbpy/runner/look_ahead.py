@@ -200,7 +200,7 @@ class LookAhead:
         """
         plan, queue = self._plan, self.queue
         try:
-            queue.generate_block(
+            queue.generate_operations(
                 generate, plan.phase, plan.shard.job_operation_numbers(queue.count, count - queue.count), plan.batch > 1
             )
         except _OrderDependentInsertsError:
@@ -210,7 +210,7 @@ class LookAhead:
         self._is_generation_done = (
             self._error is not None or bool(self._unsupported_reason()) or queue.count == self._count
         )
-        return queue.put_block()
+        return queue.submit_buffered_operations()
 
     def _record_generation_lag(self, state: PhaseState, index: int, waiting_since_ns: int) -> None:
         """Record how long a client waited for the operation at this queue index to be generated."""
@@ -231,8 +231,8 @@ class LookAhead:
         If the engine ran out of operations because the workload raised an exception, that exception is re-raised.
         """
         if self._workload.key_order is not None:
-            self._workload.key_order.waits += self.queue.key_waits()
-        if not self.queue.is_used_up():
+            self._workload.key_order.waits += self.queue.same_key_wait_count()
+        if not self.queue.is_exhausted():
             return ""
         if self._error is not None:
             raise self._error

@@ -14,7 +14,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from ycsbpy._native import workload as native
-from ycsbpy._native.workload import LATE_NS
+from ycsbpy._native.workload import LATE_THRESHOLD_NS
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.load_steps import operations_to_records, records_to_operations
 
@@ -24,10 +24,10 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.trace_schedule import TraceSchedule
 
-__all__ = ["CATCH_UP_POLICIES", "LATE_NS", "Schedule", "due_times"]
+__all__ = ["CATCH_UP_POLICIES", "LATE_THRESHOLD_NS", "Schedule", "due_times"]
 
 CATCH_UP_POLICIES = {"burst": native.CATCH_UP_BURST, "paced": native.CATCH_UP_PACED, "none": native.CATCH_UP_NONE}
-"""Maps each catch-up policy to its native constant. Operations more than ``LATE_NS`` behind schedule are sent at once
+"""Maps each catch-up policy to its native constant. Operations more than ``LATE_THRESHOLD_NS`` behind schedule are sent at once
 (``burst``), sent at twice the target rate (``paced``), or dropped (``none``)."""
 
 _MAX_BACKLOG_BUCKETS = 1000

@@ -118,7 +118,7 @@ class PhaseState:
         """Map the ``Db`` handle of each running scenario operation to the operation's name."""
         names: dict[object, str] = {tally: name for name, tally in self.call_counters.items()}
         running = (client.db for client in self.scenario_clients if client.db is not None)
-        return {db: names.get(db._tally, "") for db in running}  # noqa: SLF001  hidden from users
+        return {db: names.get(db._call_counters, "") for db in running}  # noqa: SLF001  hidden from users
 
     def give_up(self, operation: Operation, due_ns: int) -> None:
         """Record an operation as dropped because it is too far behind schedule, along with how long it waited."""

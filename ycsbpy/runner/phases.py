@@ -204,7 +204,7 @@ class _PhaseRun:
         state, look_ahead = self._state, self._connected.look_ahead
         running = partial(self._engine.run, state.origin_ns, state.dispenser.deadline_ns, state.clock)
         ended = await (running() if look_ahead is None else look_ahead.run_and_feed_engine(running, state))
-        state.dispenser.begun, state.dispenser.dropped = ended.started_operations, ended.dropped
+        state.dispenser.operations_begun, state.dispenser.dropped = ended.started_operations, ended.dropped
         if look_ahead is not None and (reason := look_ahead.fallback_reason(state)):
             return await self._continue_in_python(reason, ended.clients)
         if ended.stopped_by:
@@ -215,13 +215,13 @@ class _PhaseRun:
         """Run the rest of the phase in Python, starting after the last operation that the native engine took."""
         self._fetch_engine_counters()
         self._engine, self._counting_engine, self._engine_name = None, None, "mixed"
-        self._dispenser.taken = self._dispenser.begun + self._dispenser.dropped
+        self._dispenser.operations_taken = self._dispenser.operations_begun + self._dispenser.dropped
         await self._connected.connect_python_clients(reason)
         self._counting_engine = await self._connected.start_engine_for_python_clients()
         self._state.set_python_workload(self._connected.workload)
-        begun_in_engine = self._dispenser.begun
+        begun_in_engine = self._dispenser.operations_begun
         rest = await self._run_in_python()
-        attempts = rest.attempts or Attempts(self._dispenser.begun - begun_in_engine)
+        attempts = rest.attempts or Attempts(self._dispenser.operations_begun - begun_in_engine)
         ended_ns = max(rest.ended_ns, in_engine.ended_ns)
         return replace(rest, ended_ns=ended_ns, attempts=attempts + (in_engine.attempts or Attempts(0)))
 
@@ -238,7 +238,7 @@ class _PhaseRun:
             return
         counts = self._counting_engine.collect_latencies_and_counters(self._state.recorder, self._state.inner_recorder)
         if self._engine is not None:
-            self._dispenser.begun, checks = counts.started_operations, self._state.checks
+            self._dispenser.operations_begun, checks = counts.started_operations, self._state.checks
             checks.violations, checks.violation_example = counts.integrity_violations, counts.violation_example
         adapter = self._connected.adapter
         assert adapter is not None
@@ -346,7 +346,7 @@ class _PhaseRun:
     def _last_batch_shortfall(self) -> int:
         """Return how many records the last batch lacked to reach ``batch.size``; 0 if it was not sent."""
         plan = self._plan
-        if plan.count is None or self._dispenser.begun != plan.operations:
+        if plan.count is None or self._dispenser.operations_begun != plan.operations:
             return 0
         last = -(-plan.count // plan.batch) - 1
         return (last + 1) * plan.batch - plan.count if last % plan.shard.count == plan.shard.index else 0
@@ -357,7 +357,7 @@ class _PhaseRun:
         ended = sum(by_kind.values(), Accounting())
         attempts = None if self._counting_engine is None else self._counting_engine.attempts()
         return PhaseCounts(
-            begun=self._dispenser.begun,
+            begun=self._dispenser.operations_begun,
             started_wall_ns=state.started_wall_ns,
             elapsed_ns=state.clock.now_ns() - state.origin_ns,
             cpu_ns=time.process_time_ns() - self._cpu_at_start_ns,

@@ -169,7 +169,7 @@ class _ThreadClient:
             if dispenser.schedule is not None:
                 with shared.lock:
                     intended = dispenser.schedule.due_ns(number)
-                    begins = dispenser.start_ns(number, intended, now_ns())
+                    begins = dispenser.allowed_start_ns(number, intended, now_ns())
                 if begins is None:
                     phase.give_up(operation, intended)
                     workload.completed(phase_kind, operation, NOT_STARTED)
@@ -179,7 +179,7 @@ class _ThreadClient:
                 self._key_order_slot.wait_blocking(shared.stopped)
             start = now_ns()
             with shared.lock:
-                begins = dispenser.begin(start)
+                begins = dispenser.try_begin_operation(start)
             if not begins:
                 workload.completed(phase_kind, operation, NOT_STARTED)
                 return

@@ -135,7 +135,7 @@ class BatchLoader:
                     attempt = partial(
                         self._attempt_transaction, function, source, rest[:max_records], itertools.count()
                     )
-                    rest = rest[await db._track_composite(db._run_transaction(attempt, (), mode), 1) :]
+                    rest = rest[await db._track_multi_call_helper(db._run_transaction(attempt, (), mode), 1) :]
             del self._attempts_by_batch[draw.number]
             if skipped := len(batch) - sum(map(len, self._uncommitted_ranges(batch, self.log))):
                 db.count(SKIPPED_RECORDS, skipped)
@@ -144,7 +144,7 @@ class BatchLoader:
             is_transaction = bool(step.transaction) and not table.is_raw
             for number in self._batch_records(draw.number):
                 if is_transaction:
-                    await db._track_composite(
+                    await db._track_multi_call_helper(
                         db._run_transaction(load_record, (number,), table.transaction_options(step.transaction)), 1
                     )
                 else:

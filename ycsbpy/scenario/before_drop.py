@@ -61,10 +61,10 @@ class _BeforeDropDb(Db):
         self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
-        return self._track_composite(self._send_script(text, values), 0)
+        return self._track_multi_call_helper(self._send_script(text, values), 0)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
-        return self._track_composite(self._send_command(words), 0)
+        return self._track_multi_call_helper(self._send_command(words), 0)
 
     async def _send_script(self, text: str, values: tuple[object, ...]) -> Rows:
         """Send a script's statements one by one, so that each can be retried alone. Each is prefixed with the earlier

@@ -132,11 +132,13 @@ class Db(DbCalls):
         ``reverse`` starts at the last key. With ``keys_only``, the values are empty. Scans take no locks."""
         start, end = _narrow_to_prefix(start, end, prefix)
         if limit is None:
-            return self._track_composite(_as_list(self.iterate(start, end, reverse=reverse, keys_only=keys_only)), 0)
+            return self._track_multi_call_helper(
+                _as_list(self.iterate(start, end, reverse=reverse, keys_only=keys_only)), 0
+            )
         if limit < 0:
             raise ValueError(f"limit must be 0 or more, not {limit}")
         if not limit or (end and start >= end):
-            return self._track_composite(asyncio.sleep(0, []), 0)
+            return self._track_multi_call_helper(asyncio.sleep(0, []), 0)
         return self._track_scan(self._calls.scan(start, end, limit, reverse=reverse, keys_only=keys_only))
 
     async def iterate(
@@ -186,7 +188,7 @@ class Db(DbCalls):
         On an SQL server, ``isolation`` sets the isolation level, such as ``"serializable"``."""
         table = self._table
         if hasattr(self._calls, "end_record"):  # a load's batch is already one transaction
-            return self._track_composite(_forbid_rollback(work(self, *arguments)), 0)
+            return self._track_multi_call_helper(_forbid_rollback(work(self, *arguments)), 0)
         if self._outer is not None:
             raise UsageError("transactions cannot be nested")
         if isolation and isolation not in ISOLATION_LEVELS:
@@ -194,16 +196,16 @@ class Db(DbCalls):
         if not table.is_raw:
             kind = "pessimistic" if pessimistic else "optimistic"
             mode = table.transaction_options(isolation or pessimistic is None or kind)
-            return self._track_composite(self._run_transaction(work, arguments, mode), 1)
+            return self._track_multi_call_helper(self._run_transaction(work, arguments, mode), 1)
         if not table.has_transactions:
             raise UsageError("db.transaction needs transactional data; write Scenario(…, transactions=True)")
-        return self._track_composite(_forbid_rollback(work(self, *arguments)), 0)
+        return self._track_multi_call_helper(_forbid_rollback(work(self, *arguments)), 0)
 
     def count(self, event: str, amount: int = 1) -> None:
         """Increment a custom counter of this operation, such as ``"out of stock"``. Do not await this call. A retried
         transaction counts its events only once. An operation can have up to 100 counters."""
-        known = self._tally.events if self._tally else {}
-        pending = self._events or {}
+        known = self._call_counters.events if self._call_counters else {}
+        pending = self._pending_event_counts or {}
         if not isinstance(event, str) or not (event in known or event in pending):
             _validate_new_event_counter(event, len(known.keys() | pending.keys()))
         if not isinstance(amount, int) or not 0 <= amount <= _MAX_COUNTER_INCREMENT:
@@ -212,7 +214,7 @@ class Db(DbCalls):
             known[event] = known.get(event, 0) + amount
         else:
             pending[event] = pending.get(event, 0) + amount
-            self._events = pending
+            self._pending_event_counts = pending
 
     # -- called by the native part
 
@@ -233,7 +235,7 @@ class Db(DbCalls):
             if self._table.has_sessions:
                 self._calls.abandon_call()
         elif isinstance(error, Rollback) or (isinstance(error, AccessError) and error.result.outcome is Outcome.FAILED):
-            self._writes -= writes
+            self._possible_write_count -= writes
         if not isinstance(error, AccessError):
             return
         if not _is_expected(self, error):
@@ -269,13 +271,13 @@ class Db(DbCalls):
 
     async def _retry_statement(self, error: AccessError, text: str, values: tuple[object, ...]) -> object:
         """Retry an autocommit statement after a conflict. This is safe, because the failed attempt changed nothing."""
-        assert self._tally is not None
+        assert self._call_counters is not None
         began_s, conflicts = time.monotonic(), 0
         while True:
             failed_ns, seconds = time.monotonic_ns(), time.monotonic() - began_s
             if _is_expected(self, error) or not await _back_off(self._table, error, conflicts, seconds):
                 raise error
-            self._tally.count_retried_statement(time.monotonic_ns() - failed_ns)
+            self._call_counters.count_retried_statement(time.monotonic_ns() - failed_ns)
             try:
                 return await self._calls.sql(text, values)
             except AccessError as next_error:
@@ -345,11 +347,11 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
         if error.is_counted_as_expected:
             return
         error.is_counted_as_expected = True
-    assert db._tally is not None
+    assert db._call_counters is not None
     if db._outer is None:
-        counts = db._tally.expected
+        counts = db._call_counters.expected
     else:
-        counts = db._expected = db._expected or {}
+        counts = db._pending_expected_errors = db._pending_expected_errors or {}
     name = match_expected_error(error, db._table.expected)
     counts[name] = counts.get(name, 0) + 1
 
@@ -375,7 +377,7 @@ def database_failure(db: Db, error: AccessError | None = None) -> Result | None:
     failure = error or db._failure
     if failure is None:
         return None
-    has_written = db._writes > 0 or (db._table.has_sessions and db._calls.has_committed)
+    has_written = db._possible_write_count > 0 or (db._table.has_sessions and db._calls.has_committed)
     return failure.result._replace(outcome=Outcome.UNKNOWN) if has_written else failure.result
 
 

@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import Draw, DrawSource, OperationCaller
+from ycsbpy._native.workload import Draw, DrawSource, ScenarioFunctionCaller
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -133,7 +133,7 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
     return names
 
 
-class StepExecutor(OperationCaller):
+class StepExecutor(ScenarioFunctionCaller):
     """Calls one scenario function for each of its operations, and counts the function's database calls. The scenario's
     parameters must already be bound to ``function``."""
 
@@ -149,7 +149,7 @@ class StepExecutor(OperationCaller):
             function, table, DrawSource(seed, phase), mode, db_type=db_type, client=CURRENT_CLIENT, done=_OK_RESULT
         )
         if table.has_sessions:
-            self.tally.statements = table.access.statements
+            self.call_counters.statements = table.access.statements
 
     def _result_of_error(self, db: Db, error: BaseException) -> Result:
         """Convert an exception from a scenario's function to the operation's result. Called from Cython."""

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
     from typing import Self
 
-    from ycsbpy._native.workload import OperationSource, StrictData
+    from ycsbpy._native.workload import IntegrityChecker, OperationSource
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.engine_adapter import SingleStatementOperation
@@ -79,7 +79,7 @@ class Workload(ABC):
     native_source: OperationSource | None = None
     """An optional native generator of operations. The native engine can use it without calling the workload's
     methods."""
-    strict_data: StrictData | None = None
+    strict_data: IntegrityChecker | None = None
     """The verifier for ``dataintegrity=strict``. It tags and logs each value that the native engine writes, and checks
     reads against that log."""
     _ycsbpy_load_steps: tuple[LoadStepSize, ...] | None = None

@@ -8,7 +8,7 @@ from secrets import randbits
 from time import monotonic_ns
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import ABSENT, OperationSource, StrictData, encode_row
+from ycsbpy._native.workload import ABSENT_KEY_FLAG, IntegrityChecker, OperationSource, encode_row
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
@@ -52,7 +52,7 @@ class CoreWorkload(Workload):
         settings: WorkloadSettings,
         seed: int,
         *,
-        strict_data: StrictData | None = None,
+        strict_data: IntegrityChecker | None = None,
         _source: OperationSource | None = None,
     ) -> None:
         self.settings = settings
@@ -95,12 +95,12 @@ class CoreWorkload(Workload):
         self._source, self._draw = source, source.draw
         self.native_source = source if self._follows_settings else None
         if self._ycsbpy_value_seed:  # a cloned source keeps its original's seed
-            source.seed_values(self._ycsbpy_value_seed)
+            source.set_value_seed(self._ycsbpy_value_seed)
         return self
 
     def _ycsbpy_seed_values(self, seed: int) -> None:
         self._ycsbpy_value_seed = seed
-        self._source.seed_values(seed)
+        self._source.set_value_seed(seed)
 
     @property
     def source(self) -> OperationSource:
@@ -161,7 +161,7 @@ class CoreWorkload(Workload):
 
     def completed(self, phase: Phase, operation: Operation, result: Result) -> None:
         if phase == _LOAD:
-            self._source.acknowledge_loaded(operation.number, result.outcome == _OK)
+            self._source.acknowledge_load_insert(operation.number, result.outcome == _OK)
         elif operation.kind == _INSERT:
             self._source.acknowledge(operation.key_number, result.outcome == _OK)
 
@@ -177,7 +177,7 @@ class CoreWorkload(Workload):
         return ""
 
     def asks_for_absent(self, operation: Operation) -> bool:
-        return self.absent_share > 0 and operation.key_number >= ABSENT
+        return self.absent_share > 0 and operation.key_number >= ABSENT_KEY_FLAG
 
     def _compare(self, operation: Operation, row: Row) -> str:
         wanted = operation.fields if operation.fields is not None else self.settings.fieldnames
@@ -185,7 +185,7 @@ class CoreWorkload(Workload):
             value = row.get(name)
             if value is None:
                 return f"{_key_text(operation)}: field {name} is missing"
-            if value != expected and not self._source.is_expected(operation.key, name, bytes(value)):
+            if value != expected and not self._source.is_expected_value(operation.key, name, bytes(value)):
                 return (
                     f"{_key_text(operation)}: field {name} is {_value_text(value)}, should be {_value_text(expected)}"
                 )
@@ -202,7 +202,7 @@ def initial_records(workload: CoreWorkload) -> range:
 
 def next_record_to_delete(workload: CoreWorkload) -> int:
     """Return the number of the record that the next delete removes, which is the oldest remaining record."""
-    return insert_tracker(workload).source.oldest
+    return insert_tracker(workload).source.oldest_live_record
 
 
 def insert_tracker(workload: CoreWorkload) -> InsertTracker:
@@ -247,8 +247,10 @@ def _insert_numbering(settings: WorkloadSettings, seed: int, first_insert: int) 
     )
 
 
-def _new_strict_verifier(settings: WorkloadSettings) -> StrictData:
-    return StrictData(writer=randbits(_WRITER_ID_BITS), first_record=settings.insertstart, origin_ns=monotonic_ns())
+def _new_strict_verifier(settings: WorkloadSettings) -> IntegrityChecker:
+    return IntegrityChecker(
+        writer=randbits(_WRITER_ID_BITS), first_record=settings.insertstart, origin_ns=monotonic_ns()
+    )
 
 
 def _key_text(operation: Operation) -> str:

@@ -88,7 +88,7 @@ class InsertTracker:
         Shards stop at different points, so a slower shard leaves holes below the highest record of the others.
         """
         self.fetch_insert_results()
-        first = self.source.inserted
+        first = self.source.issued_insert_count
         unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_number(first)))
         self._failed = (
             self._failed | RecordGaps.coalesce(map(RecordGap.from_range, unsent)).within(range(end))
@@ -114,5 +114,5 @@ class InsertTracker:
         return self.exclude_reinserted(self.earlier_gaps) | self.current_job_gaps() | self._in_flight_gaps()
 
     def _in_flight_gaps(self) -> RecordGaps:
-        records = self.source.records_of_inserts(self.finished_inserts, self.source.inserted)
+        records = self.source.records_of_inserts(self.finished_inserts, self.source.issued_insert_count)
         return RecordGaps.coalesce(RecordGap.from_range(part, is_exact=False) for part in records)

@@ -11,7 +11,7 @@ from inspect import getattr_static
 from numbers import Integral, Real
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy._native.workload import OperationSource, StrictData
+from ycsbpy._native.workload import IntegrityChecker, OperationSource
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_attribute_of_type, overrides_method
@@ -44,7 +44,7 @@ _ATTRIBUTE_TYPES: Mapping[str, Any] = {
     "kind_names": tuple | list,
     "key_order": KeyOrder | None,
     "native_source": OperationSource | None,
-    "strict_data": StrictData | None,
+    "strict_data": IntegrityChecker | None,
 }
 _METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
     "operation_names": ((Phase.RUN,), Collection),

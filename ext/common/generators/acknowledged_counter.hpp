@@ -38,35 +38,37 @@ class BasicAcknowledgedCounter {
     static_assert(std::has_single_bit(kWords));
 
   public:
-    /// Create a counter that treats the insert numbers below `issued` as already allocated.
-    explicit BasicAcknowledgedCounter(std::uint64_t issued = 0) : _issued(issued) {}
+    /// Create a counter that treats the insert numbers below `issued_insert_count` as already allocated.
+    explicit BasicAcknowledgedCounter(std::uint64_t issued_insert_count = 0) : _issued(issued_insert_count) {}
     BasicAcknowledgedCounter(const BasicAcknowledgedCounter&) = delete;
     BasicAcknowledgedCounter& operator=(const BasicAcknowledgedCounter&) = delete;
 
     /// Allocate the next insert's offset, which is its sequence number from 0.
-    std::uint64_t issue() noexcept { return _issued.fetch_add(1, std::memory_order_relaxed); }
+    std::uint64_t next_insert_number() noexcept { return _issued.fetch_add(1, std::memory_order_relaxed); }
 
-    [[nodiscard]] std::uint64_t issued() const noexcept { return _issued.load(std::memory_order_relaxed); }
+    [[nodiscard]] std::uint64_t issued_insert_count() const noexcept { return _issued.load(std::memory_order_relaxed); }
 
     /// The number of the first insert that has not completed. All earlier inserts have succeeded or failed.
-    [[nodiscard]] std::uint64_t prefix() const noexcept { return _prefix.load(std::memory_order_acquire); }
+    [[nodiscard]] std::uint64_t completed_prefix_length() const noexcept {
+        return _prefix.load(std::memory_order_acquire);
+    }
 
     /// Report that insert number `offset` has completed, and whether it succeeded. Ignores inserts that were never
     /// issued or have already completed.
     void mark_completed(std::uint64_t offset, bool ok) {
-        if (offset >= issued() || offset < prefix()) {
+        if (offset >= issued_insert_count() || offset < completed_prefix_length()) {
             return;
         }
         if (!ok) {
-            add_failed(offset);  // before the bit, so that readers see the failure when the prefix passes it
+            record_failed_insert(offset);  // before the bit, so that readers see the failure when the prefix passes it
         }
         const std::uint64_t word = offset / 64;
         if (fits_in_ring(word)) {
-            set_completed(word, bit_of(offset));
+            set_completion_bits(word, completion_bit_mask(offset));
         } else {
-            spill_completion(offset);
+            store_in_overflow_map(offset);
         }
-        advance_prefix();
+        advance_completed_prefix();
     }
 
     [[nodiscard]] bool any_failed() const noexcept { return _failures.load(std::memory_order_acquire) != 0; }
@@ -74,7 +76,7 @@ class BasicAcknowledgedCounter {
     [[nodiscard]] bool failed(std::uint64_t offset) const {
         const std::shared_lock lock(_failed_mutex);
         const auto found = _failed.find(offset / 64);
-        return found != _failed.end() && (found->second & bit_of(offset)) != 0;
+        return found != _failed.end() && (found->second & completion_bit_mask(offset)) != 0;
     }
 
     /// Return the numbers of the failed inserts within [start, stop), as ranges. Pending inserts may still fail later.
@@ -91,7 +93,7 @@ class BasicAcknowledgedCounter {
     }
 
   private:
-    [[nodiscard]] static constexpr std::uint64_t bit_of(std::uint64_t offset) noexcept {
+    [[nodiscard]] static constexpr std::uint64_t completion_bit_mask(std::uint64_t offset) noexcept {
         return std::uint64_t{1} << (offset % 64);
     }
     [[nodiscard]] static constexpr bool completed_bits_are_ones(std::uint64_t word) noexcept {
@@ -102,7 +104,7 @@ class BasicAcknowledgedCounter {
     /// of an earlier word, whose inserts must all have completed.
     [[nodiscard]] bool fits_in_ring(std::uint64_t word) const noexcept { return word < _prefix.load() / 64 + kWords; }
 
-    void set_completed(std::uint64_t word, std::uint64_t bits) noexcept {
+    void set_completion_bits(std::uint64_t word, std::uint64_t bits) noexcept {
         std::atomic<std::uint64_t>& slot = _ring[word % kWords];
         if (completed_bits_are_ones(word)) {
             slot.fetch_or(bits);
@@ -111,38 +113,40 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    /// Count the consecutive completed inserts from insert number `prefix` on. Reads only one 64-bit word of the
-    /// completion bitmap.
-    [[nodiscard]] std::uint64_t count_completed_from(std::uint64_t prefix) const noexcept {
-        const std::uint64_t word = prefix / 64;
+    /// Count the consecutive completed inserts from insert number `completed_prefix_length` on. Reads only one 64-bit
+    /// word of the completion bitmap.
+    [[nodiscard]] std::uint64_t count_completed_from(std::uint64_t completed_prefix_length) const noexcept {
+        const std::uint64_t word = completed_prefix_length / 64;
         const std::uint64_t bits = _ring[word % kWords].load();
         const std::uint64_t ended = completed_bits_are_ones(word) ? bits : ~bits;
-        return static_cast<std::uint64_t>(std::countr_one(ended >> (prefix % 64)));  // the shift fills with zeros
+        return static_cast<std::uint64_t>(
+            std::countr_one(ended >> (completed_prefix_length % 64)));  // the shift fills with zeros
     }
 
-    void advance_prefix() {
+    void advance_completed_prefix() {
         for (;;) {
             if (_spilled_words.load() != 0) {
                 move_spilled_to_ring();
             }
-            std::uint64_t prefix = _prefix.load();
-            const std::uint64_t ended = count_completed_from(prefix);
+            std::uint64_t completed_prefix_length = _prefix.load();
+            const std::uint64_t ended = count_completed_from(completed_prefix_length);
             if (ended == 0) {
                 return;
             }
-            _prefix.compare_exchange_strong(prefix, prefix + ended);  // if another thread was faster, try again
+            _prefix.compare_exchange_strong(
+                completed_prefix_length, completed_prefix_length + ended);  // if another thread was faster, try again
         }
     }
 
-    void spill_completion(std::uint64_t offset) {
+    void store_in_overflow_map(std::uint64_t offset) {
         const std::lock_guard lock(_spill_mutex);
         const std::uint64_t word = offset / 64;
         if (fits_in_ring(word)) {
-            set_completed(word, bit_of(offset));
+            set_completion_bits(word, completion_bit_mask(offset));
             return;
         }
         const auto [slot, is_new] = _spill.try_emplace(word, 0);
-        slot->second |= bit_of(offset);
+        slot->second |= completion_bit_mask(offset);
         if (is_new) {
             _spilled_words.fetch_add(1);
         }
@@ -151,15 +155,15 @@ class BasicAcknowledgedCounter {
     void move_spilled_to_ring() {
         const std::lock_guard lock(_spill_mutex);
         while (!_spill.empty() && fits_in_ring(_spill.begin()->first)) {
-            set_completed(_spill.begin()->first, _spill.begin()->second);
+            set_completion_bits(_spill.begin()->first, _spill.begin()->second);
             _spill.erase(_spill.begin());
             _spilled_words.fetch_sub(1);
         }
     }
 
-    void add_failed(std::uint64_t offset) {
+    void record_failed_insert(std::uint64_t offset) {
         const std::lock_guard lock(_failed_mutex);
-        _failed[offset / 64] |= bit_of(offset);
+        _failed[offset / 64] |= completion_bit_mask(offset);
         _failures.fetch_add(1, std::memory_order_release);
     }
 

@@ -43,7 +43,7 @@ class OperationDigester {
                 }
             }
             for (std::size_t i = 0; i < batch; ++i) {
-                digest += checksum(row ? write<true>(_ops[i]) : write<false>(_ops[i]));
+                digest += checksum(row ? serialise_operation<true>(_ops[i]) : serialise_operation<false>(_ops[i]));
             }
             done += batch;
         }
@@ -59,7 +59,7 @@ class OperationDigester {
 
     /// Serialise the operation to `_buffer`, followed by a block of zeros. Returns the size without the zeros.
     template <bool kRow>
-    [[nodiscard]] std::size_t write(const Operation& op) {
+    [[nodiscard]] std::size_t serialise_operation(const Operation& op) {
         reserve(kHeaderBytes + _source.key_buffer_size() + OperationSource::row_size(op) + 8 * op.values.size() +
                 kBlockBytes);
         char* out = _buffer.data();
@@ -74,7 +74,7 @@ class OperationDigester {
         if constexpr (kRow) {
             out = _source.write_row(op, key, out);
         } else {
-            for (const ValuePlan& plan : op.values) {
+            for (const FieldValueSpec& plan : op.values) {
                 bytes::store64(out, plan.field | (std::uint64_t{plan.length} << 32));
                 out = _source.write_value(op, plan, key, out + 8);
             }

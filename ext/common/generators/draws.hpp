@@ -20,7 +20,7 @@ class ZipfCache {
   public:
     [[nodiscard]] const ExactZipf& of(std::uint64_t n, double exponent) noexcept {
         for (const ExactZipf& zipf : _cached) {
-            if (zipf.ranks() == n && zipf.exponent() == exponent) {
+            if (zipf.item_count() == n && zipf.exponent() == exponent) {
                 return zipf;
             }
         }
@@ -28,7 +28,7 @@ class ZipfCache {
         if (zipf.exponent() != exponent) {
             zipf = ExactZipf(exponent);
         }
-        zipf.set_ranks(n);
+        zipf.set_item_count(n);
         return zipf;
     }
 
@@ -37,18 +37,18 @@ class ZipfCache {
     std::size_t _replaced = 0;
 };
 
-class Draws {
+class OperationRandom {
   public:
     void start(std::uint64_t seed, Domain domain, std::uint64_t number) noexcept {
         _rng = RngFactory(seed, domain).stream(number);
     }
 
-    [[nodiscard]] std::uint64_t word() noexcept { return _rng.next(); }
-    [[nodiscard]] double random() noexcept { return unit(_rng.next()); }
-    [[nodiscard]] std::uint64_t uniform(std::uint64_t n) noexcept { return below(_rng.next(), n); }
+    [[nodiscard]] std::uint64_t random_uint64() noexcept { return _rng.next(); }
+    [[nodiscard]] double random() noexcept { return to_unit_interval(_rng.next()); }
+    [[nodiscard]] std::uint64_t uniform(std::uint64_t n) noexcept { return scale_to_range(_rng.next(), n); }
 
     /// Choose a random index by weight. `sums` are the cumulative weights; the last one must be above 0.
-    [[nodiscard]] std::size_t weighted(const std::vector<double>& sums) noexcept {
+    [[nodiscard]] std::size_t weighted_index(const std::vector<double>& sums) noexcept {
         const double u = random();
         const auto found = std::ranges::partition_point(sums, [&](double sum) { return sum / sums.back() <= u; });
         return static_cast<std::size_t>(found - sums.begin());
@@ -65,9 +65,9 @@ class Draws {
         return is_hot ? uniform(hot) : hot + uniform(n - hot);
     }
 
-    void fill(char* out, std::size_t length) noexcept {
+    void fill_random_bytes(char* out, std::size_t length) noexcept {
         values::fill_random(_rng, out, length);
-        _rng.skip(values::draws(length));
+        _rng.skip(values::random_word_count(length));
     }
 
     /// Fill `out` with random letters and digits. One 64-bit random number yields eight characters: the first base-62
@@ -78,7 +78,7 @@ class Draws {
         std::uint64_t fraction = 0;
         for (std::size_t index = 0; index < length; ++index) {
             fraction = index % 8 == 0 ? _rng.next() : fraction * kBase;
-            out[index] = kCharacters[below(fraction, kBase)];
+            out[index] = kCharacters[scale_to_range(fraction, kBase)];
         }
     }
 

@@ -25,7 +25,7 @@ namespace ycsbpy::values {
 using Fill = char* (*)(std::uint64_t state, std::uint64_t gamma, char* out, std::size_t length);
 
 /// Convert 64 random bits to eight printable ASCII characters (0x20 to 0x5F).
-[[nodiscard]] constexpr std::uint64_t printable(std::uint64_t draw) noexcept {
+[[nodiscard]] constexpr std::uint64_t to_printable_ascii(std::uint64_t draw) noexcept {
     return (draw & 0x3F3F3F3F3F3F3F3F) + 0x2020202020202020;
 }
 
@@ -33,12 +33,12 @@ inline char* fill_portable(std::uint64_t state, std::uint64_t gamma, char* out, 
     SplitMix64 rng(state, gamma);
     char* const last = out + length / 8 * 8;
     for (; out != last; out += 8) {
-        bytes::store64(out, printable(rng.next()));
+        bytes::store64(out, to_printable_ascii(rng.next()));
     }
     const std::size_t rest = length % 8;
     if (rest != 0) {
         char word[8];
-        bytes::store64(word, printable(rng.next()));
+        bytes::store64(word, to_printable_ascii(rng.next()));
         std::memcpy(out, word, rest);
     }
     return out + rest;

@@ -28,7 +28,7 @@ class KeyChooser {
           _hot_count(hot_record_count(spec)),
           _hot_op_fraction(spec.hotspotopnfraction),
           _exact_zipf(spec.zipfian_exponent),
-          _permutation(permuted_rank_count()),
+          _permutation(permutation_size()),
           _exponential(make_exponential(spec)) {}
 
     /// Choose the record that operation `number` accesses, and return its position in `keys`. If the record's insert
@@ -38,10 +38,10 @@ class KeyChooser {
         if (live.size() == 0) {
             return live.front;
         }
-        std::uint64_t position = sample_once(rng, number, live);
+        std::uint64_t position = sample_record_position(rng, number, live);
         if (keys.has_failed_inserts()) [[unlikely]] {
             for (int tries = 0; tries < kMaxAttempts && keys.is_failed_insert(position); ++tries) {
-                position = sample_once(rng, ++number, live);  // only `sequential` uses the number
+                position = sample_record_position(rng, ++number, live);  // only `sequential` uses the number
             }
             if (keys.is_failed_insert(position)) {
                 if (live.front < _loaded_count) {
@@ -74,7 +74,8 @@ class KeyChooser {
         return {spec.exponential_percentile / 100, spec.exponential_frac * loaded};
     }
 
-    [[nodiscard]] std::uint64_t sample_once(SplitMix64& rng, std::uint64_t number, LiveKeys::Range live) noexcept {
+    [[nodiscard]] std::uint64_t sample_record_position(SplitMix64& rng, std::uint64_t number,
+                                                       LiveKeys::Range live) noexcept {
         switch (_distribution) {
             case RequestDistribution::uniform:
                 return uniform(rng, loaded(live));
@@ -87,7 +88,7 @@ class KeyChooser {
             case RequestDistribution::hotspot:
                 return hotspot(rng, loaded(live));
             case RequestDistribution::exponential:
-                return live.limit - 1 - _exponential.offset(rng.next(), live.size());
+                return live.limit - 1 - _exponential.sample_offset(rng.next(), live.size());
             case RequestDistribution::sequential:
                 return live.front + number % loaded(live).size();
         }
@@ -101,36 +102,36 @@ class KeyChooser {
     }
 
     [[nodiscard]] static std::uint64_t uniform(SplitMix64& rng, LiveKeys::Range range) noexcept {
-        return range.front + below(rng.next(), range.size());
+        return range.front + scale_to_range(rng.next(), range.size());
     }
 
     /// Choose a record as YCSB's ScrambledZipfianGenerator does: sample a popularity rank, and hash it.
     [[nodiscard]] std::uint64_t sample_scrambled_zipfian(SplitMix64& rng, LiveKeys::Range live) noexcept {
-        resize_slots(live);
+        resize_key_space(live);
         return sample_until_live(live, [&] { return _slot_modulo.of(fnv64(_ycsb_zipfian.rank(rng.next()))); });
     }
 
     /// Choose a record with exact Zipf probabilities. Popularity ranks are permuted instead of hashed, so no two ranks
     /// select the same record.
     [[nodiscard]] std::uint64_t sample_exact_zipfian(SplitMix64& rng, LiveKeys::Range live) noexcept {
-        resize_slots(live);
+        resize_key_space(live);
         return sample_until_live(live, [&] {
             const std::uint64_t rank = _exact_zipf.rank(rng, _slots.count()) - 1;
-            return rank < permuted_rank_count() ? _permutation.of(rank) : rank;
+            return rank < permutation_size() ? _permutation.of(rank) : rank;
         });
     }
 
     /// The size of the permutation that scatters popular keys over the table. With a custom Zipf exponent, the
     /// permutation covers only the loaded records. Otherwise the most popular keys could be ones that are not inserted
     /// yet, which would distort a steep distribution.
-    [[nodiscard]] std::uint64_t permuted_rank_count() const noexcept {
+    [[nodiscard]] std::uint64_t permutation_size() const noexcept {
         return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.count() : std::max<std::uint64_t>(1, _loaded_count);
     }
 
-    void resize_slots(LiveKeys::Range live) noexcept {
+    void resize_key_space(LiveKeys::Range live) noexcept {
         if (_slots.resize_for_records(live.size())) [[unlikely]] {
-            _slot_modulo = Modulo(_slots.count());
-            _permutation = Permutation(permuted_rank_count());
+            _slot_modulo = FastModulo(_slots.count());
+            _permutation = Permutation(permutation_size());
         }
     }
 
@@ -153,7 +154,7 @@ class KeyChooser {
     [[nodiscard]] std::uint64_t hotspot(SplitMix64& rng, LiveKeys::Range range) const noexcept {
         const std::uint64_t hot = std::min(_hot_count, range.size());
         const LiveKeys::Range cold{range.front + hot, range.limit};
-        const double u = unit(rng.next());
+        const double u = to_unit_interval(rng.next());
         if ((u < _hot_op_fraction && hot > 0) || cold.size() == 0) {
             return uniform(rng, {range.front, cold.front});
         }
@@ -162,7 +163,7 @@ class KeyChooser {
 
     RequestDistribution _distribution;
     PopularitySlots _slots;
-    Modulo _slot_modulo;
+    FastModulo _slot_modulo;
     std::uint64_t _loaded_count;
     std::uint64_t _hot_count;
     double _hot_op_fraction;

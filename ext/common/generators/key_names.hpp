@@ -50,7 +50,7 @@ namespace decimal {
 inline constexpr std::size_t kBufferBytes = 24;  ///< bytes that `write` may overwrite
 
 /// The eight digits of n < 10^8, one per byte, with the first digit in the lowest byte.
-[[nodiscard]] constexpr std::uint64_t eight_digits(std::uint32_t n) noexcept {
+[[nodiscard]] constexpr std::uint64_t pack_eight_digits(std::uint32_t n) noexcept {
     const std::uint64_t fours = (n / 10000) | (static_cast<std::uint64_t>(n % 10000) << 32);
     const std::uint64_t upper = ((fours * 5243) >> 19) & 0x0000'007F'0000'007F;  // each / 100
     const std::uint64_t twos = upper | ((fours - upper * 100) << 16);
@@ -59,14 +59,14 @@ inline constexpr std::size_t kBufferBytes = 24;  ///< bytes that `write` may ove
 }
 
 /// A number, converted to 24 digits with leading zeros.
-class Digits {
+class DecimalDigits {
   public:
-    explicit constexpr Digits(std::uint64_t number) noexcept {
+    explicit constexpr DecimalDigits(std::uint64_t number) noexcept {
         constexpr std::uint64_t kEight = 100'000'000;
         const std::uint64_t upper = number / kEight;
-        _low = eight_digits(static_cast<std::uint32_t>(number % kEight));
-        _middle = eight_digits(static_cast<std::uint32_t>(upper % kEight));
-        _high = eight_digits(static_cast<std::uint32_t>(upper / kEight));
+        _low = pack_eight_digits(static_cast<std::uint32_t>(number % kEight));
+        _middle = pack_eight_digits(static_cast<std::uint32_t>(upper % kEight));
+        _high = pack_eight_digits(static_cast<std::uint32_t>(upper / kEight));
         const auto zeros = [](std::uint64_t digits) { return static_cast<std::size_t>(std::countr_zero(digits)) / 8; };
         if (_high != 0) {
             _count = 24 - zeros(_high);
@@ -116,9 +116,9 @@ class Digits {
 }  // namespace decimal
 
 /// Writes keys: the prefix, followed by the record number or its hash, padded with zeros.
-class KeyNames {
+class KeyFormatter {
   public:
-    KeyNames(std::string prefix, std::size_t zeropadding, KeyOrder order)
+    KeyFormatter(std::string prefix, std::size_t zeropadding, KeyOrder order)
         : _prefix(std::move(prefix)), _padding(zeropadding), _order(order) {
         std::copy_n(_prefix.begin(), std::min(_prefix.size(), kShortPrefixBytes), _short_prefix.begin());
     }
@@ -138,7 +138,7 @@ class KeyNames {
             std::memcpy(out, _prefix.data(), _prefix.size());
         }
         out += _prefix.size();
-        const decimal::Digits digits(number_in_key(record));
+        const decimal::DecimalDigits digits(number_in_key(record));
         if (digits.count() < _padding) [[unlikely]] {
             std::memset(out, '0', _padding - digits.count());
             out += _padding - digits.count();

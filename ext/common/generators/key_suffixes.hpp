@@ -17,24 +17,27 @@ class KeySuffixes {
   public:
     explicit KeySuffixes(const WorkloadSpec& spec) noexcept
         : _min(spec.minkeylength), _max(spec.maxkeylength), _is_zipfian(spec.zipfian_key_lengths) {
-        _zipf.set_ranks(_max - _min + 1);
+        _zipf.set_item_count(_max - _min + 1);
     }
 
     /// The spare bytes that a key's buffer needs for the longest suffix.
     [[nodiscard]] std::size_t buffer_space() const noexcept { return _max + sizeof(std::uint64_t); }
 
-    [[nodiscard]] bool needs_suffix(std::uint64_t record) const noexcept { return _max != 0 || is_absent(record); }
+    [[nodiscard]] bool needs_suffix(std::uint64_t record) const noexcept {
+        return _max != 0 || has_absent_key_flag(record);
+    }
 
     /// Pad a key of `size` bytes with letters to its configured length, and return the new length. A deliberately
     /// absent key also gets a '-'. The letters do not depend on the seed, so that every run generates the same keys as
     /// the load.
     [[nodiscard]] std::size_t append(std::uint64_t record, char* key, std::size_t size) const noexcept {
         SplitMix64 rng(mix64(record & ~kAbsentKeyFlag), kGoldenGamma);
-        const std::size_t length = _min + (_is_zipfian ? _zipf.rank(rng) - 1 : below(rng.next(), _zipf.ranks()));
+        const std::size_t length =
+            _min + (_is_zipfian ? _zipf.rank(rng) - 1 : scale_to_range(rng.next(), _zipf.item_count()));
         for (std::size_t at = size; at < length; at += 8) {
             bytes::store64(key + at, (rng.next() & 0x0F0F0F0F0F0F0F0F) + 0x6161616161616161);  // a to p
         }
-        if (is_absent(record)) {
+        if (has_absent_key_flag(record)) {
             key[size++] = '-';
         }
         return length > size ? length : size;

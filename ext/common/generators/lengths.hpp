@@ -12,9 +12,9 @@
 namespace ycsbpy {
 
 /// Samples the number of records that a scan requests.
-class ScanLengths {
+class ScanLengthSampler {
   public:
-    explicit ScanLengths(const WorkloadSpec& spec) noexcept
+    explicit ScanLengthSampler(const WorkloadSpec& spec) noexcept
         : _min(spec.minscanlength),
           _count(spec.maxscanlength - spec.minscanlength + 1),
           _zipfian(spec.scanlengthdistribution == LengthDistribution::zipfian) {}
@@ -23,7 +23,7 @@ class ScanLengths {
         if (_count == 1) {
             return _min;
         }
-        return _zipfian ? _min - 1 + _zipf.rank(rng, _count) : _min + below(rng.next(), _count);
+        return _zipfian ? _min - 1 + _zipf.rank(rng, _count) : _min + scale_to_range(rng.next(), _count);
     }
 
   private:
@@ -34,9 +34,9 @@ class ScanLengths {
 };
 
 /// Samples the number of bytes in a field's value.
-class FieldLengths {
+class FieldLengthSampler {
   public:
-    explicit FieldLengths(const WorkloadSpec& spec)
+    explicit FieldLengthSampler(const WorkloadSpec& spec)
         : _distribution(spec.fieldlengthdistribution),
           _constant(static_cast<std::uint32_t>(spec.fieldlength)),
           _min(static_cast<std::uint32_t>(spec.minfieldlength)),
@@ -58,11 +58,11 @@ class FieldLengths {
             case LengthDistribution::constant:
                 break;
             case LengthDistribution::uniform:
-                return _min + static_cast<std::uint32_t>(below(rng.next(), _count));
+                return _min + static_cast<std::uint32_t>(scale_to_range(rng.next(), _count));
             case LengthDistribution::zipfian:
                 return _min - 1 + static_cast<std::uint32_t>(_zipf.rank(rng, _count));
             case LengthDistribution::histogram: {
-                const std::uint64_t x = below(rng.next(), _cumulative.back());
+                const std::uint64_t x = scale_to_range(rng.next(), _cumulative.back());
                 const auto bucket = std::upper_bound(_cumulative.begin(), _cumulative.end(), x) - _cumulative.begin();
                 return static_cast<std::uint32_t>((static_cast<std::uint64_t>(bucket) + 1) * _block_size);
             }

@@ -44,7 +44,7 @@ class LiveKeys {
         return {front, limit()};
     }
 
-    [[nodiscard]] std::uint64_t limit() const noexcept { return _loaded + _inserts.prefix(); }
+    [[nodiscard]] std::uint64_t limit() const noexcept { return _loaded + _inserts.completed_prefix_length(); }
 
     /// The number of records from the load phase. They precede the records that the run inserts.
     [[nodiscard]] std::uint64_t loaded() const noexcept { return _loaded; }
@@ -55,7 +55,7 @@ class LiveKeys {
     }
 
     /// The oldest live record, which the next delete removes.
-    [[nodiscard]] std::uint64_t oldest() { return record_at(_front.load(std::memory_order_acquire)); }
+    [[nodiscard]] std::uint64_t oldest_live_record() { return record_at(_front.load(std::memory_order_acquire)); }
 
     [[nodiscard]] bool has_failed_inserts() const noexcept { return _inserts.any_failed(); }
     [[nodiscard]] bool is_failed_insert(std::uint64_t position) const {
@@ -71,7 +71,7 @@ class LiveKeys {
 
     /// Allocate the record number for the next insert.
     [[nodiscard]] std::uint64_t next_insert_record() {
-        return _firstinsert + _insert_numbers.global_number(_inserts.issue());
+        return _firstinsert + _insert_numbers.global_number(_inserts.next_insert_number());
     }
 
     /// Remove the oldest record from the live records, and return its number for a delete operation. If no record is
@@ -93,12 +93,14 @@ class LiveKeys {
         }
     }
 
-    [[nodiscard]] std::uint64_t inserted() const noexcept { return _inserts.issued(); }
+    [[nodiscard]] std::uint64_t issued_insert_count() const noexcept { return _inserts.issued_insert_count(); }
 
     // The inserts of this load generator are counted from 0, in the order in which they are issued.
 
     /// The number of finished inserts, up to the first pending one.
-    [[nodiscard]] std::uint64_t finished_prefix() const noexcept { return _inserts.prefix(); }
+    [[nodiscard]] std::uint64_t contiguous_finished_inserts() const noexcept {
+        return _inserts.completed_prefix_length();
+    }
 
     /// The ranges of failed inserts within [start, stop).
     [[nodiscard]] IntegerRanges failed(std::uint64_t start, std::uint64_t stop) const {
@@ -107,7 +109,7 @@ class LiveKeys {
 
     /// Map this shard's insert sequence numbers [start, stop) to the record numbers that they write. Future inserts may
     /// be included.
-    [[nodiscard]] IntegerRanges records_of(std::uint64_t start, std::uint64_t stop) {
+    [[nodiscard]] IntegerRanges records_written_by_inserts(std::uint64_t start, std::uint64_t stop) {
         IntegerRanges records;
         while (start < stop) {
             const std::uint64_t record = _firstinsert + _insert_numbers.global_number(start);
@@ -141,7 +143,7 @@ class LiveKeys {
     alignas(64) std::atomic<std::uint64_t> _front{0};
     std::atomic<std::uint64_t> _failed_insert_hits{0};
     AcknowledgedCounter _inserts;
-    ShardInserts _insert_numbers;
+    ShardInsertNumbering _insert_numbers;
 };
 
 }  // namespace ycsbpy

@@ -11,9 +11,9 @@
 namespace ycsbpy {
 
 /// Tracks which inserts of this shard of a load have finished. All methods are thread-safe.
-class LoadedRecords {
+class LoadProgressTracker {
   public:
-    explicit LoadedRecords(const WorkloadSpec& spec)
+    explicit LoadProgressTracker(const WorkloadSpec& spec)
         : _shard(spec.shard), _shards(spec.shards), _batch(spec.batchsize) {}
 
     /// Report the result of the insert of record `number`, counted from the first record of the whole load.
@@ -30,12 +30,14 @@ class LoadedRecords {
     /// The number of records written, up to the first failed or pending insert.
     [[nodiscard]] std::uint64_t count() const noexcept {
         const std::uint64_t written =
-            _written.prefix();  // first, because a failure is stored before the prefix passes it
+            _written.completed_prefix_length();  // first, because a failure is stored before the prefix passes it
         return std::min(written, _first_failed.load());
     }
 
     /// The number of finished inserts, successful or not, up to the first pending one.
-    [[nodiscard]] std::uint64_t finished_prefix() const noexcept { return _written.prefix(); }
+    [[nodiscard]] std::uint64_t contiguous_finished_inserts() const noexcept {
+        return _written.completed_prefix_length();
+    }
 
     /// The ranges of failed inserts within [start, stop). This shard's inserts are numbered from 0.
     [[nodiscard]] IntegerRanges failed(std::uint64_t start, std::uint64_t stop) const {

@@ -30,7 +30,7 @@ class OperationMix {
     /// Choose read, update or another operation type by weight, from 64 random bits. The last type is the fallback,
     /// because the rounded weights may sum to less than 1.
     [[nodiscard]] OpKind choose(std::uint64_t draw) const noexcept {
-        const double u = unit(draw);
+        const double u = to_unit_interval(draw);
         for (std::size_t i = 0; i + 1 < _count; ++i) {
             if (u < _entries[i].bound) {
                 return _entries[i].kind;
@@ -44,11 +44,11 @@ class OperationMix {
         double from;
         double until;
         [[nodiscard]] bool has(std::uint64_t draw) const noexcept {
-            const double u = unit(draw);
+            const double u = to_unit_interval(draw);
             return (u >= from) & (u < until);  // without a branch, which could not be predicted
         }
     };
-    [[nodiscard]] Interval interval_of(OpKind kind) const noexcept {
+    [[nodiscard]] Interval probability_interval_of(OpKind kind) const noexcept {
         double from = 0;
         for (std::size_t i = 0; i < _count; ++i) {
             if (_entries[i].kind == kind) {

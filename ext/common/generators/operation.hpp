@@ -23,13 +23,13 @@ inline constexpr std::int32_t kAllFields = -1;
 /// A flag in a record number that makes a read miss on purpose. It selects a key that sorts next to the record's key
 /// and is never written.
 inline constexpr std::uint64_t kAbsentKeyFlag = std::uint64_t{1} << 63;
-[[nodiscard]] constexpr bool is_absent(std::uint64_t record) noexcept {
+[[nodiscard]] constexpr bool has_absent_key_flag(std::uint64_t record) noexcept {
     return record >= kAbsentKeyFlag;
 }
 
 /// The recipe for one field value that an operation writes. The bytes are generated later from the random generator's
 /// `state`, directly into the send buffer.
-struct ValuePlan {
+struct FieldValueSpec {
     std::uint64_t state;  ///< in an external operation: the value's offset in `external_bytes`
     std::uint32_t field;
     std::uint32_t length;
@@ -43,7 +43,7 @@ struct Operation {
     bool reads = false;                    ///< true for read, scan and read-modify-write
     std::int32_t read_field = kAllFields;  ///< the field to read, if `reads`
     std::uint64_t scan_length = 0;
-    std::vector<ValuePlan> values;  ///< the values to write; in field order, except in an external operation
+    std::vector<FieldValueSpec> values;  ///< the values to write; in field order, except in an external operation
 
     bool is_external = false;
     std::vector<char> external_bytes;  ///< an external operation's key, followed by its values
@@ -52,7 +52,7 @@ struct Operation {
         external_read_fields;  ///< the fields that an external operation reads; replaces `read_field`
     std::uint64_t ttl = 0;     ///< time to live of a TiKV insert, in seconds; 0: the phase's default
 
-    [[nodiscard]] std::string_view external_key() const noexcept { return {external_bytes.data(), key_size}; }
+    [[nodiscard]] std::string_view python_supplied_key() const noexcept { return {external_bytes.data(), key_size}; }
 
     /// The numbers of the fields to read. An empty span means all fields.
     [[nodiscard]] std::span<const std::uint32_t> fields_to_read() const noexcept {

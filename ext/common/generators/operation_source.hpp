@@ -45,7 +45,7 @@ class OperationSource {
     explicit OperationSource(const WorkloadSpec& spec)
         : _spec(validated_copy(spec)),
           _keys(std::make_shared<LiveKeys>(spec)),
-          _loaded(std::make_shared<LoadedRecords>(spec)),
+          _loaded(std::make_shared<LoadProgressTracker>(spec)),
           _load(spec.seed, Domain::load),
           _run(spec.seed, Domain::run),
           _warmup(spec.seed, Domain::warmup),
@@ -57,20 +57,21 @@ class OperationSource {
           _suffixes(spec) {}
 
     /// Create a source that only serialises the keys and values of operations generated in Python.
-    [[nodiscard]] static OperationSource for_external(std::vector<std::string> fields, bool blind_updates,
-                                                      std::shared_ptr<const ExternalWorkloadInfo> external_info) {
+    [[nodiscard]] static OperationSource for_external(
+        std::vector<std::string> fields, bool blind_updates,
+        std::shared_ptr<const ExternalWorkloadInfo> python_workload_info) {
         WorkloadSpec spec;
         spec.recordcount = spec.insertcount = spec.firstinsert = 1;
         spec.proportions[0] = 1;
         spec.fieldnames = std::move(fields);
         spec.blindupdates = blind_updates;
         OperationSource source(spec);
-        source._external_info = std::move(external_info);
+        source._external_info = std::move(python_workload_info);
         return source;
     }
 
     /// The field names and example operations of a Python workload; null if operations are generated in C++.
-    [[nodiscard]] const ExternalWorkloadInfo* external_info() const noexcept { return _external_info.get(); }
+    [[nodiscard]] const ExternalWorkloadInfo* python_workload_info() const noexcept { return _external_info.get(); }
 
     /// The name of each field by its number. Operations from Python may use more fields than are configured.
     [[nodiscard]] const std::vector<std::string>& field_names() const noexcept {
@@ -89,7 +90,7 @@ class OperationSource {
             return;
         }
         SplitMix64 rng = (domain == Domain::run ? _run : _warmup).stream(number);
-        generate_of_kind(_mix.choose(rng.next()), rng, number, op);
+        generate_operation_of_type(_mix.choose(rng.next()), rng, number, op);
     }
 
     /// Generate operation `number` with a fixed type, such as read or update, instead of a random one. A batch needs
@@ -103,7 +104,7 @@ class OperationSource {
         op.values.clear();
         SplitMix64 rng = (domain == Domain::run ? _run : _warmup).stream(number);
         rng.skip(1);  // the draw that would choose the kind
-        generate_of_kind(kind, rng, number, op);
+        generate_operation_of_type(kind, rng, number, op);
     }
 
     [[nodiscard]] std::size_t key_buffer_size() const noexcept {
@@ -119,12 +120,13 @@ class OperationSource {
 
     /// Return the key of an operation. It may be written to `buffer_space`, which must have `key_buffer_size()` bytes.
     [[nodiscard]] std::string_view key_of(const Operation& op, char* buffer_space) const noexcept {
-        return op.is_external ? op.external_key() : std::string_view(buffer_space, write_key(op.record, buffer_space));
+        return op.is_external ? op.python_supplied_key()
+                              : std::string_view(buffer_space, write_key(op.record, buffer_space));
     }
 
     /// Write a field's value (exactly `plan.length` bytes) and return its end. The key is used only with
     /// `dataintegrity`. Always inlined, because a call for each field would add 4 % to the instructions of a load.
-    [[gnu::always_inline]] char* write_value(const Operation& op, const ValuePlan& plan, std::string_view key,
+    [[gnu::always_inline]] char* write_value(const Operation& op, const FieldValueSpec& plan, std::string_view key,
                                              char* out) const noexcept {
         if (op.is_external) {
             return std::copy_n(op.external_bytes.data() + plan.state, plan.length, out);
@@ -140,12 +142,12 @@ class OperationSource {
 
     /// Set a separate seed for the bytes of field values; keys are unaffected. Later copies of this object inherit the
     /// seed.
-    void seed_values(std::uint64_t seed) noexcept { _value_offset = mix64(seed); }
+    void set_value_seed(std::uint64_t seed) noexcept { _value_offset = mix64(seed); }
 
     /// Exact encoded size of the operation's values as one row.
     [[nodiscard]] static std::size_t row_size(const Operation& op) noexcept {
         std::size_t size = op.values.empty() ? 1 : 0;
-        for (const ValuePlan& plan : op.values) {
+        for (const FieldValueSpec& plan : op.values) {
             size += row::header_size(plan.field, plan.length) + plan.length;
         }
         return size;
@@ -156,7 +158,7 @@ class OperationSource {
         if (op.values.empty()) {
             *out++ = row::kEmptyRow;
         }
-        for (const ValuePlan& plan : op.values) {
+        for (const FieldValueSpec& plan : op.values) {
             out = write_value(op, plan, key, row::write_header(plan.field, plan.length, out));
         }
         return out;
@@ -171,7 +173,7 @@ class OperationSource {
         }
     }
 
-    [[nodiscard]] LoadedRecords& loaded() noexcept { return *_loaded; }
+    [[nodiscard]] LoadProgressTracker& loaded() noexcept { return *_loaded; }
     [[nodiscard]] LiveKeys& keys() noexcept { return *_keys; }
     [[nodiscard]] const LiveKeys& keys() const noexcept { return *_keys; }
     [[nodiscard]] const WorkloadSpec& spec() const noexcept { return *_spec; }
@@ -182,7 +184,7 @@ class OperationSource {
         return std::make_shared<const WorkloadSpec>(spec);
     }
 
-    void generate_of_kind(OpKind kind, SplitMix64& rng, std::uint64_t number, Operation& op) {
+    void generate_operation_of_type(OpKind kind, SplitMix64& rng, std::uint64_t number, Operation& op) {
         if (kind == OpKind::insert) {
             generate_insert(rng, _keys->next_insert_record(), op);
             return;
@@ -204,9 +206,9 @@ class OperationSource {
             op.read_field = _spec->readallfields ? kAllFields : static_cast<std::int32_t>(random_field(rng));
         }
         if (kind == OpKind::update || kind == OpKind::read_modify_write) {
-            plan_values(rng, _spec->writeallfields || _spec->writes_blindly(kind), op);
+            choose_fields_and_lengths(rng, _spec->writeallfields || _spec->writes_without_reading(kind), op);
         } else if (_spec->absentreadfraction > 0 && kind == OpKind::read) {
-            op.record |= unit(rng.next()) < _spec->absentreadfraction ? kAbsentKeyFlag : 0;
+            op.record |= to_unit_interval(rng.next()) < _spec->absentreadfraction ? kAbsentKeyFlag : 0;
         }
     }
 
@@ -216,10 +218,10 @@ class OperationSource {
         op.gamma = rng.gamma();
         op.scan_length = 0;
         op.reads = false;
-        plan_values(rng, true, op);
+        choose_fields_and_lengths(rng, true, op);
     }
 
-    void plan_values(SplitMix64& rng, bool all, Operation& op) {
+    void choose_fields_and_lengths(SplitMix64& rng, bool all, Operation& op) {
         std::uint32_t first = 0;
         auto last = static_cast<std::uint32_t>(_spec->fieldnames.size());
         if (!all) {
@@ -229,36 +231,36 @@ class OperationSource {
         op.values.resize(last - first);
         if (_field_lengths.is_constant()) [[likely]] {
             const std::uint32_t length = _field_lengths.constant();
-            const std::uint64_t step = rng.gamma() * values::draws(length);
+            const std::uint64_t step = rng.gamma() * values::random_word_count(length);
             std::uint64_t state = rng.state();
-            for (ValuePlan& plan : op.values) {
+            for (FieldValueSpec& plan : op.values) {
                 plan = {state, first++, length};
                 state += step;
             }
             return;  // these are the operation's last draws
         }
-        for (ValuePlan& plan : op.values) {
+        for (FieldValueSpec& plan : op.values) {
             const std::uint32_t length = _field_lengths.draw(rng);
             plan = {rng.state(), first++, length};
-            rng.skip(values::draws(length));
+            rng.skip(values::random_word_count(length));
         }
     }
 
     [[nodiscard]] std::uint32_t random_field(SplitMix64& rng) const noexcept {
-        return static_cast<std::uint32_t>(below(rng.next(), _spec->fieldnames.size()));
+        return static_cast<std::uint32_t>(scale_to_range(rng.next(), _spec->fieldnames.size()));
     }
 
     std::shared_ptr<const WorkloadSpec> _spec;
     std::shared_ptr<LiveKeys> _keys;
-    std::shared_ptr<LoadedRecords> _loaded;
+    std::shared_ptr<LoadProgressTracker> _loaded;
     RngFactory _load;
     RngFactory _run;
     RngFactory _warmup;
     OperationMix _mix;
     KeyChooser _chooser;
-    ScanLengths _scan_lengths;
-    FieldLengths _field_lengths;
-    KeyNames _names;
+    ScanLengthSampler _scan_lengths;
+    FieldLengthSampler _field_lengths;
+    KeyFormatter _names;
     KeySuffixes _suffixes;
     std::uint64_t _value_offset = 0;
     std::shared_ptr<const ExternalWorkloadInfo> _external_info;

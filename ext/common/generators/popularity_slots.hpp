@@ -17,7 +17,8 @@ namespace ycsbpy {
 class PopularitySlots {
   public:
     explicit PopularitySlots(const WorkloadSpec& spec) noexcept
-        : _initial_count(std::max<std::uint64_t>(1, spec.insertcount + expected_inserts(spec) + extra_slots(spec))),
+        : _initial_count(std::max<std::uint64_t>(
+              1, spec.insertcount + keys_reserved_for_inserts(spec) + ycsb_key_space_padding(spec))),
           _count(_initial_count) {}
 
     [[nodiscard]] std::uint64_t count() const noexcept { return _count; }
@@ -50,13 +51,13 @@ class PopularitySlots {
 
     /// Return 1 for YCSB's zipfian distribution, and otherwise 0. YCSB's key space is one larger than its record count,
     /// and using the same size makes the same records popular.
-    [[nodiscard]] static std::uint64_t extra_slots(const WorkloadSpec& spec) noexcept {
+    [[nodiscard]] static std::uint64_t ycsb_key_space_padding(const WorkloadSpec& spec) noexcept {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }
 
     /// How much to enlarge the sampled key space for records that the run will insert. As in YCSB, this is twice the
     /// expected number of inserts. It is capped at `kMaxSlotsPerRecord - 1` per loaded record.
-    [[nodiscard]] static std::uint64_t expected_inserts(const WorkloadSpec& spec) noexcept {
+    [[nodiscard]] static std::uint64_t keys_reserved_for_inserts(const WorkloadSpec& spec) noexcept {
         const double proportion = spec.proportions[static_cast<std::size_t>(OpKind::insert)];
         const double expected = static_cast<double>(spec.operationcount) * proportion * 2;
         const bool no_end = spec.operationcount == 0 && proportion > 0;

@@ -40,25 +40,26 @@ __extension__ using Uint128 = unsigned __int128;
 }
 
 /// Convert the upper 53 bits of a random word to a double in [0, 1).
-[[nodiscard]] constexpr double unit(std::uint64_t x) noexcept {
+[[nodiscard]] constexpr double to_unit_interval(std::uint64_t x) noexcept {
     return static_cast<double>(static_cast<std::int64_t>(x >> 11)) * 0x1p-53;  // signed conversion is one instruction
 }
 
 /// Convert a random word to an integer in [0, n); n > 0. The bias is less than n / 2^64.
-[[nodiscard]] constexpr std::uint64_t below(std::uint64_t x, std::uint64_t n) noexcept {
+[[nodiscard]] constexpr std::uint64_t scale_to_range(std::uint64_t x, std::uint64_t n) noexcept {
     return static_cast<std::uint64_t>((static_cast<Uint128>(x) * n) >> 64);
 }
 
 /// Computes remainders for a fixed divisor without a division instruction, which is slow on many CPUs.
-class Modulo {
+class FastModulo {
   public:
     /// Precompute the reciprocal of a divisor, for 0 < divisor < 2^62.
-    explicit constexpr Modulo(std::uint64_t divisor) noexcept
+    explicit constexpr FastModulo(std::uint64_t divisor) noexcept
         : _divisor(divisor), _reciprocal(~std::uint64_t{0} / divisor) {}
 
     [[nodiscard]] constexpr std::uint64_t of(std::uint64_t x) const noexcept {
-        std::uint64_t rest = x - below(x, _reciprocal) * _divisor;  // the quotient is exact or up to two too small
-        rest = std::min(rest, rest - _divisor);                     // wraps to a large value if rest < divisor
+        std::uint64_t rest =
+            x - scale_to_range(x, _reciprocal) * _divisor;  // the quotient is exact or up to two too small
+        rest = std::min(rest, rest - _divisor);             // wraps to a large value if rest < divisor
         return std::min(rest, rest - _divisor);
     }
 
@@ -76,8 +77,8 @@ class SplitMix64 {
         return mix64(_state);
     }
 
-    /// Advance the generator by `draws` outputs in constant time.
-    constexpr void skip(std::uint64_t draws) noexcept { _state += _gamma * draws; }
+    /// Advance the generator by `random_word_count` outputs in constant time.
+    constexpr void skip(std::uint64_t random_word_count) noexcept { _state += _gamma * random_word_count; }
 
     [[nodiscard]] constexpr std::uint64_t state() const noexcept { return _state; }
     [[nodiscard]] constexpr std::uint64_t gamma() const noexcept { return _gamma; }

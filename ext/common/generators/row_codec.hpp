@@ -83,7 +83,7 @@ class Reader {
     /// Decode the next field. Do not call this if `done()`.
     [[nodiscard, gnu::always_inline]] Field next() {
         // Fast path for columns below 64 and lengths below 8192, because decoding rows is the main cost of reads. All
-        // other fields, and errors, are handled by `next_slowly`.
+        // other fields, and errors, are handled by `next_field_slow_path`.
         const unsigned char* const at = _row.data() + _at;
         if (_row.size() - _at > kFastPathHeaderBytes) [[likely]] {
             const std::uint32_t head = std::uint32_t{at[0]} | std::uint32_t{at[1]} << 8 | std::uint32_t{at[2]} << 16 |
@@ -102,7 +102,7 @@ class Reader {
             }
         }
         Reader copy = *this;  // so that this one can stay in registers
-        const Field field = copy.next_slowly();
+        const Field field = copy.next_field_slow_path();
         _at = copy._at;
         return field;
     }
@@ -115,10 +115,10 @@ class Reader {
     static constexpr std::uint32_t kFastPathMask = 0x01FF81FF;
     static constexpr std::uint32_t kFastPathPattern = kVarintFlag | std::uint32_t{kBytesFlag} << 16;
 
-    [[nodiscard, gnu::noinline]] Field next_slowly() {
-        expect_flag(kVarintFlag, "a column's number (0x08)");
+    [[nodiscard, gnu::noinline]] Field next_field_slow_path() {
+        consume_type_tag(kVarintFlag, "a column's number (0x08)");
         const std::int64_t column = read_varint();
-        expect_flag(kBytesFlag, "a value (0x02)");
+        consume_type_tag(kBytesFlag, "a value (0x02)");
         const std::size_t length_at = _at;
         const std::int64_t length = read_varint();
         if (length < 0 || static_cast<std::uint64_t>(length) > _row.size() - _at) {
@@ -135,7 +135,7 @@ class Reader {
         throw std::invalid_argument("row: " + what + ", at byte " + std::to_string(at));
     }
 
-    void expect_flag(unsigned char flag, const char* what) {
+    void consume_type_tag(unsigned char flag, const char* what) {
         if (_at == _row.size()) {
             fail(std::string("it ends where ") + what + " should be", _at);
         }

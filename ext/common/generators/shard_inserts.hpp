@@ -23,16 +23,16 @@ namespace ycsbpy {
 
 /// Maps a load generator's own (local) insert numbers to global ones and back, so that the shards of a run insert
 /// different records. Both count from 0. All methods are thread-safe.
-class ShardInserts {
+class ShardInsertNumbering {
   public:
     static constexpr std::uint64_t kOtherShard = ~std::uint64_t{0};
 
-    explicit ShardInserts(const WorkloadSpec& spec)
+    explicit ShardInsertNumbering(const WorkloadSpec& spec)
         : _shards(spec.proportions[static_cast<std::size_t>(OpKind::insert)] > 0 ? spec.shards : 1),
           _shard(spec.shard),
           _batch(spec.batchsize),
           _rows(spec.operationcount),
-          _inserts(OperationMix(spec.proportions).interval_of(OpKind::insert)),
+          _inserts(OperationMix(spec.proportions).probability_interval_of(OpKind::insert)),
           _run(spec.seed, Domain::run) {}
 
     /// Convert a shard-local insert number to the global number across all shards.
@@ -43,7 +43,7 @@ class ShardInserts {
         if (local >= _counted.load(std::memory_order_acquire)) {
             count_inserts_until(local);
         }
-        const Block& block = at(last_block([local](const Block& each) { return each.local <= local; }));
+        const Block& block = at(find_last_block_where([local](const Block& each) { return each.local <= local; }));
         return block.global_number + (local - block.local);
     }
 
@@ -54,7 +54,7 @@ class ShardInserts {
             return ~std::uint64_t{0};
         }
         const std::lock_guard lock(_mutex);
-        const std::size_t next = last_block([local](const Block& each) { return each.local <= local; }) + 1;
+        const std::size_t next = find_last_block_where([local](const Block& each) { return each.local <= local; }) + 1;
         return (next == _blocks.load() ? _counted.load() : at(next).local) - local;
     }
 
@@ -69,7 +69,7 @@ class ShardInserts {
             return kOtherShard;
         }
         const std::size_t index =
-            last_block([global_number](const Block& each) { return each.global_number <= global_number; });
+            find_last_block_where([global_number](const Block& each) { return each.global_number <= global_number; });
         const std::uint64_t local = at(index).local + (global_number - at(index).global_number);
         const bool is_last = index + 1 == _blocks.load(std::memory_order_acquire);
         return local < (is_last ? counted : at(index + 1).local) ? local : kOtherShard;
@@ -136,7 +136,7 @@ class ShardInserts {
 
     void append(Block block) {
         const std::size_t index = _blocks.load(std::memory_order_relaxed);
-        const std::size_t chunk = chunk_of(index);
+        const std::size_t chunk = chunk_index_of_block(index);
         if (_chunks[chunk] == nullptr) {
             _chunks[chunk] = std::make_unique<Block[]>(kFirstChunkBlocks << chunk);
         }
@@ -147,7 +147,7 @@ class ShardInserts {
     /// Binary-search for the last `Block` that satisfies `is_before`, and return its index. Block 0 must satisfy the
     /// predicate. The search starts at the end, because new records are requested most often.
     template <class IsBefore>
-    [[nodiscard]] std::size_t last_block(IsBefore&& is_before) const noexcept {
+    [[nodiscard]] std::size_t find_last_block_where(IsBefore&& is_before) const noexcept {
         std::size_t high = _blocks.load(std::memory_order_acquire);
         std::size_t low = high - 1;
         for (std::size_t step = 1; !is_before(at(low)); step *= 2) {
@@ -162,10 +162,10 @@ class ShardInserts {
     }
 
     [[nodiscard]] const Block& at(std::size_t index) const noexcept {
-        const std::size_t chunk = chunk_of(index);
+        const std::size_t chunk = chunk_index_of_block(index);
         return _chunks[chunk][index - first_block_in_chunk(chunk)];
     }
-    [[nodiscard]] static constexpr std::size_t chunk_of(std::size_t index) noexcept {
+    [[nodiscard]] static constexpr std::size_t chunk_index_of_block(std::size_t index) noexcept {
         return static_cast<std::size_t>(std::bit_width(index / kFirstChunkBlocks + 1)) - 1;
     }
     [[nodiscard]] static constexpr std::size_t first_block_in_chunk(std::size_t chunk) noexcept {

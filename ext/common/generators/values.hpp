@@ -18,7 +18,7 @@
 namespace ycsbpy::values {
 
 /// Number of random 64-bit words needed for `length` bytes.
-[[nodiscard]] constexpr std::uint64_t draws(std::uint64_t length) noexcept {
+[[nodiscard]] constexpr std::uint64_t random_word_count(std::uint64_t length) noexcept {
     return (length + 7) / 8;
 }
 
@@ -55,7 +55,7 @@ inline char* fill_deterministic(std::string_view key, std::string_view field, ch
         const bool negative = !as_go_ycsb && hash >> 31 != 0;
         const std::uint64_t magnitude = negative ? (std::uint64_t{1} << 32) - hash : hash;
         char digits[decimal::kBufferBytes];
-        const char* const digits_end = decimal::Digits(magnitude).write(digits);
+        const char* const digits_end = decimal::DecimalDigits(magnitude).write(digits);
         append(negative ? "-" : "");
         append({digits, digits_end});
     }
@@ -64,10 +64,11 @@ inline char* fill_deterministic(std::string_view key, std::string_view field, ch
 
 /// Whether a field has the value that `dataintegrity` writes for its key. `scratch` is a buffer of the expected length.
 /// With `as_go_ycsb`, Java YCSB's values also pass, because ycsbpy's first release wrote them in that mode.
-[[nodiscard]] inline bool is_deterministic(std::string_view value, std::string_view key, std::string_view field,
-                                           std::string& scratch, bool as_go_ycsb) noexcept {
+[[nodiscard]] inline bool matches_deterministic_value(std::string_view value, std::string_view key,
+                                                      std::string_view field, std::string& scratch,
+                                                      bool as_go_ycsb) noexcept {
     fill_deterministic(key, field, scratch.data(), scratch.size(), as_go_ycsb);
-    return value == scratch || (as_go_ycsb && is_deterministic(value, key, field, scratch, false));
+    return value == scratch || (as_go_ycsb && matches_deterministic_value(value, key, field, scratch, false));
 }
 
 }  // namespace ycsbpy::values

@@ -29,7 +29,7 @@ enum class RequestDistribution : std::uint8_t {
 enum class LengthDistribution : std::uint8_t { constant, uniform, zipfian, histogram };
 
 /// The numeric and boolean parameters of a workload. Each field is the workload property of the same name.
-struct WorkloadNumbers {
+struct NumericProperties {
     std::uint64_t recordcount = 0;
     std::uint64_t insertstart = 0;
     std::uint64_t insertcount = 0;
@@ -51,7 +51,7 @@ struct WorkloadNumbers {
 };
 
 /// All parameters of a workload.
-struct WorkloadSpec : WorkloadNumbers {
+struct WorkloadSpec : NumericProperties {
     std::uint64_t seed = 0;
     /// The first record that the run inserts. Greater than recordcount if earlier runs have inserted records.
     std::uint64_t firstinsert = 0;
@@ -80,7 +80,7 @@ struct WorkloadSpec : WorkloadNumbers {
     bool zipfian_key_lengths = false;
 
     /// Whether operations of this kind write a whole record without reading it.
-    [[nodiscard]] bool writes_blindly(OpKind kind) const noexcept {
+    [[nodiscard]] bool writes_without_reading(OpKind kind) const noexcept {
         return kind == OpKind::insert || (kind == OpKind::update && blindupdates);
     }
 };
@@ -101,7 +101,7 @@ inline void require(bool condition, const char* message) {
     }
 }
 
-inline void check_counts(const WorkloadSpec& s) {
+inline void check_record_counts(const WorkloadSpec& s) {
     require(s.recordcount <= kMaxRecords && s.operationcount <= kMaxRecords, "recordcount, operationcount: above 2^60");
     require(s.firstinsert <= kMaxRecords, "firstinsert: above 2^60");
     require(s.insertstart <= s.recordcount && s.insertcount <= s.recordcount - s.insertstart,
@@ -120,7 +120,7 @@ inline void check_shard(const WorkloadSpec& s) {
     require(s.batchsize >= 1 && s.batchsize <= kMaxRecords, "batchsize: must be from 1 to 2^60");
 }
 
-inline void check_mix(const WorkloadSpec& s) {
+inline void check_operation_proportions(const WorkloadSpec& s) {
     require(std::all_of(s.proportions.begin(), s.proportions.end(), [](double p) { return p >= 0 && p <= 1e9; }),
             "proportions: each must be a number from 0 to 10^9");
     const double total = std::accumulate(s.proportions.begin(), s.proportions.end(), 0.0);
@@ -182,8 +182,8 @@ inline void check_lengths(const WorkloadSpec& s) {
 
 /// Validate the workload's parameters. Throws std::invalid_argument with the name of the invalid property.
 inline void validate(const WorkloadSpec& spec) {
-    spec_checks::check_counts(spec);
-    spec_checks::check_mix(spec);
+    spec_checks::check_record_counts(spec);
+    spec_checks::check_operation_proportions(spec);
     spec_checks::check_shard(spec);
     spec_checks::check_request_distribution(spec);
     spec_checks::check_lengths(spec);
@@ -206,7 +206,7 @@ template <typename Enum, std::size_t N>
     throw std::invalid_argument(std::string(property) + ": \"" + std::string(word) + "\" is none of " + known);
 }
 
-[[nodiscard]] inline RequestDistribution request_distribution(std::string_view word) {
+[[nodiscard]] inline RequestDistribution parse_request_distribution(std::string_view word) {
     using enum RequestDistribution;
     return lookup<RequestDistribution, 7>("requestdistribution", word,
                                           {{{"uniform", uniform},
@@ -218,13 +218,13 @@ template <typename Enum, std::size_t N>
                                             {"sequential", sequential}}});
 }
 
-[[nodiscard]] inline LengthDistribution scan_length_distribution(std::string_view word) {
+[[nodiscard]] inline LengthDistribution parse_scan_length_distribution(std::string_view word) {
     using enum LengthDistribution;
     return lookup<LengthDistribution, 3>("scanlengthdistribution", word,
                                          {{{"uniform", uniform}, {"zipfian", zipfian}, {"constant", constant}}});
 }
 
-[[nodiscard]] inline LengthDistribution field_length_distribution(std::string_view word) {
+[[nodiscard]] inline LengthDistribution parse_field_length_distribution(std::string_view word) {
     using enum LengthDistribution;
     return lookup<LengthDistribution, 4>(
         "fieldlengthdistribution", word,

@@ -30,7 +30,7 @@ class YcsbZipfian {
           _eta((1 - portable::exp((1 - kYcsbZipfExponent) * portable::log(2 / kItemCount))) / (1 - _zeta2 / kZetaN)) {}
 
     [[nodiscard]] std::uint64_t rank(std::uint64_t draw) const noexcept {
-        const double u = unit(draw);
+        const double u = to_unit_interval(draw);
         const double uz = u * kZetaN;
         if (uz < 1) {
             return 0;
@@ -63,8 +63,8 @@ class ExactZipf {
           _squeeze_threshold(2 - inverse_integral(integral(2.5) - density(2))) {}
 
     [[nodiscard]] double exponent() const noexcept { return _exponent; }
-    [[nodiscard]] std::uint64_t ranks() const noexcept { return _n; }
-    void set_ranks(std::uint64_t n) noexcept {
+    [[nodiscard]] std::uint64_t item_count() const noexcept { return _n; }
+    void set_item_count(std::uint64_t n) noexcept {
         _n = n;
         _right = integral(static_cast<double>(n) + 0.5);
     }
@@ -73,7 +73,7 @@ class ExactZipf {
     /// times.
     [[nodiscard]] std::uint64_t rank(SplitMix64& rng, std::uint64_t n) noexcept {
         if (n != _n) {
-            set_ranks(n);
+            set_item_count(n);
         }
         return rank(rng);
     }
@@ -81,7 +81,7 @@ class ExactZipf {
     /// Sample a Zipf-distributed integer from 1 to the n that was last set; 1 is the most frequent.
     [[nodiscard]] std::uint64_t rank(SplitMix64& rng) const noexcept {
         for (;;) {
-            const double y = _right + unit(rng.next()) * (_left - _right);
+            const double y = _right + to_unit_interval(rng.next()) * (_left - _right);
             const double t = inverse_integral(y);
             const std::uint64_t k = clamp_rank(t + 0.5, _n);
             const auto kd = static_cast<double>(k);

@@ -23,10 +23,10 @@
 namespace ycsbpy::integrity {
 
 /// The log of one run's acknowledged writes, read from a file.
-class SavedLog {
+class SavedWriteLog {
   public:
     /// Read a write log from a file. Throws std::runtime_error if the file cannot be read or is not a complete log.
-    explicit SavedLog(const std::string& path) {
+    explicit SavedWriteLog(const std::string& path) {
         std::ifstream file(path, std::ios::binary | std::ios::ate);
         const auto size = static_cast<std::uint64_t>(std::max<std::streamoff>(0, file.tellg()));
         file.seekg(0);
@@ -41,14 +41,14 @@ class SavedLog {
         }
         const std::uint64_t rest = size - sizeof _header;
         const std::uint64_t entries = _header.records * sizeof(LastWrite);
-        if (_header.records > rest / sizeof(LastWrite) || _header.candidates > rest / sizeof(CandidateWrite) ||
-            entries + _header.candidates * sizeof(CandidateWrite) != rest) {
+        if (_header.records > rest / sizeof(LastWrite) || _header.candidates > rest / sizeof(PossibleLastWrite) ||
+            entries + _header.candidates * sizeof(PossibleLastWrite) != rest) {
             throw std::runtime_error("it is not complete");
         }
         _records.resize(_header.records);
         _candidates.resize(_header.candidates);
         if (!read(file, _records.data(), entries) ||
-            !read(file, _candidates.data(), _candidates.size() * sizeof(CandidateWrite))) {
+            !read(file, _candidates.data(), _candidates.size() * sizeof(PossibleLastWrite))) {
             throw std::runtime_error("it cannot be read");
         }
     }
@@ -61,8 +61,8 @@ class SavedLog {
         const std::uint64_t index = record - _header.first;  // too large if the record is before the first one
         return index < _records.size() ? _records[index] : LastWrite();
     }
-    [[nodiscard]] std::span<const CandidateWrite> candidates(std::uint64_t record) const {
-        const auto range = std::ranges::equal_range(_candidates, record, {}, &CandidateWrite::record);
+    [[nodiscard]] std::span<const PossibleLastWrite> candidates(std::uint64_t record) const {
+        const auto range = std::ranges::equal_range(_candidates, record, {}, &PossibleLastWrite::record);
         return {range.begin(), range.end()};
     }
 
@@ -73,20 +73,20 @@ class SavedLog {
 
     LogHeader _header;
     std::vector<LastWrite> _records;
-    std::vector<CandidateWrite> _candidates;
+    std::vector<PossibleLastWrite> _candidates;
 };
 
 class ExpectedWrites {
   public:
-    void add(SavedLog log) {
+    void add(SavedWriteLog log) {
         _logs.push_back(std::move(log));
-        std::ranges::stable_sort(_logs, {}, [](const SavedLog& one) { return one.header().began_ns; });
+        std::ranges::stable_sort(_logs, {}, [](const SavedWriteLog& one) { return one.header().began_ns; });
     }
 
     [[nodiscard]] bool empty() const noexcept { return _logs.empty(); }
     [[nodiscard]] std::uint64_t end() const noexcept {
         std::uint64_t last = 0;
-        for (const SavedLog& log : _logs) {
+        for (const SavedWriteLog& log : _logs) {
             last = std::max(last, log.end());
         }
         return last;
@@ -94,27 +94,27 @@ class ExpectedWrites {
 
     /// The writes that could have been the last one to a record. Verification accepts the value of any of them.
     struct AllowedWrites {
-        std::vector<Stamp> writes;
+        std::vector<IntegrityHeader> writes;
         bool is_written = false;  ///< false if no logged run has certainly written the record
     };
 
-    [[nodiscard]] AllowedWrites allowed(std::uint64_t record) const {
+    [[nodiscard]] AllowedWrites allowed_writes(std::uint64_t record) const {
         AllowedWrites all;
         std::int64_t last_began = 0;  // the last run that has certainly written the record
-        for (const SavedLog& log : _logs) {
+        for (const SavedWriteLog& log : _logs) {
             if (log.last(record).number() != 0) {
                 last_began = log.header().began_ns;
                 all.is_written = true;
             }
         }
-        for (const SavedLog& log : _logs) {
+        for (const SavedWriteLog& log : _logs) {
             const LogHeader& run = log.header();
             const LastWrite last = log.last(record);
             const bool is_replaced = run.ended_ns < last_began;
             if (last.number() != 0 && !is_replaced) {
                 all.writes.push_back({run.writer, record, last.number()});
             }
-            for (const CandidateWrite& other : log.candidates(record)) {
+            for (const PossibleLastWrite& other : log.candidates(record)) {
                 const bool is_last = other.number == last.number() && !is_replaced;  // sent again, then acknowledged
                 if (!is_last && (other.end == kNeverEnds || !is_replaced)) {
                     all.writes.push_back({run.writer, record, other.number});
@@ -124,12 +124,12 @@ class ExpectedWrites {
         return all;
     }
 
-    [[nodiscard]] bool has_writer(std::uint64_t writer) const noexcept {
-        return std::ranges::any_of(_logs, [&](const SavedLog& log) { return log.header().writer == writer; });
+    [[nodiscard]] bool has_log_from_writer(std::uint64_t writer) const noexcept {
+        return std::ranges::any_of(_logs, [&](const SavedWriteLog& log) { return log.header().writer == writer; });
     }
 
   private:
-    std::vector<SavedLog> _logs;
+    std::vector<SavedWriteLog> _logs;
 };
 
 }  // namespace ycsbpy::integrity

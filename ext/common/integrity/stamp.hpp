@@ -20,18 +20,18 @@
 namespace ycsbpy::integrity {
 
 /// The header that is embedded in a row to identify the write that produced it.
-struct Stamp {
+struct IntegrityHeader {
     std::uint64_t writer = 0;  ///< a random number for each command that writes
     std::uint64_t record = 0;
-    std::uint64_t number = 0;  ///< the write's sequence number; see `write_number`
+    std::uint64_t number = 0;  ///< the write's sequence number; see `make_write_id`
 
-    [[nodiscard]] bool operator==(const Stamp&) const = default;
+    [[nodiscard]] bool operator==(const IntegrityHeader&) const = default;
 };
 
-inline constexpr std::size_t kStampSize = 32;
+inline constexpr std::size_t kIntegrityHeaderBytes = 32;
 
 /// Combine an operation's number and its phase into a write id that is unique within one ycsbpy command.
-[[nodiscard]] constexpr std::uint64_t write_number(std::uint64_t operation, Domain domain) noexcept {
+[[nodiscard]] constexpr std::uint64_t make_write_id(std::uint64_t operation, Domain domain) noexcept {
     return operation << 2 | static_cast<std::uint64_t>(domain);
 }
 
@@ -85,17 +85,17 @@ namespace detail {
 
 /// Find the integrity stamp in a row. Returns null if the first field is too short for one. Throws
 /// std::invalid_argument if the first field cannot be decoded.
-[[nodiscard]] inline const char* find_stamp(std::string_view row) {
+[[nodiscard]] inline const char* find_integrity_header(std::string_view row) {
     row::Reader reader({reinterpret_cast<const unsigned char*>(row.data()), row.size()});
     if (reader.done()) {
         return nullptr;
     }
     const row::Field first = reader.next();
-    return first.value.size() < kStampSize ? nullptr : reinterpret_cast<const char*>(first.value.data());
+    return first.value.size() < kIntegrityHeaderBytes ? nullptr : reinterpret_cast<const char*>(first.value.data());
 }
 
 [[nodiscard]] inline std::uint64_t checksum(std::string_view row, const char* stamp) noexcept {
-    const char* const address = stamp + kStampSize - 8;  // the checksum itself does not count
+    const char* const address = stamp + kIntegrityHeaderBytes - 8;  // the checksum itself does not count
     Checksum sum;
     sum.add({row.data(), address});
     sum.add({address + 8, row.data() + row.size()});
@@ -104,11 +104,11 @@ namespace detail {
 
 }  // namespace detail
 
-/// Embed a write's id and a checksum in an encoded row. This overwrites the first `kStampSize` bytes of the first
-/// field, which must be at least that long.
-inline void write_stamp(const Stamp& stamp, char* row, std::size_t size) {
+/// Embed a write's id and a checksum in an encoded row. This overwrites the first `kIntegrityHeaderBytes` bytes of the
+/// first field, which must be at least that long.
+inline void write_integrity_header(const IntegrityHeader& stamp, char* row, std::size_t size) {
     const std::string_view whole{row, size};
-    char* const address = row + (detail::find_stamp(whole) - row);
+    char* const address = row + (detail::find_integrity_header(whole) - row);
     bytes::store64(address, stamp.writer);
     bytes::store64(address + 8, stamp.record);
     bytes::store64(address + 16, stamp.number);
@@ -116,16 +116,16 @@ inline void write_stamp(const Stamp& stamp, char* row, std::size_t size) {
 }
 
 /// Read a value's integrity stamp. Returns nothing if there is none or the checksum does not match.
-[[nodiscard]] inline std::optional<Stamp> read_stamp(std::string_view value) {
+[[nodiscard]] inline std::optional<IntegrityHeader> read_integrity_header(std::string_view value) {
     const char* address = nullptr;
     try {
-        address = detail::find_stamp(value);
+        address = detail::find_integrity_header(value);
     } catch (const std::invalid_argument&) {  // not a row
     }
     if (address == nullptr || bytes::load64(address + 24) != detail::checksum(value, address)) {
         return std::nullopt;
     }
-    return Stamp{bytes::load64(address), bytes::load64(address + 8), bytes::load64(address + 16)};
+    return IntegrityHeader{bytes::load64(address), bytes::load64(address + 8), bytes::load64(address + 16)};
 }
 
 }  // namespace ycsbpy::integrity

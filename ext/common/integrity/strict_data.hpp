@@ -20,7 +20,7 @@ namespace ycsbpy::integrity {
 
 /// A record that verification reports. Either its value is wrong, or several writes could have been the last one. In
 /// the second case, `expected` is empty.
-struct Finding {
+struct IntegrityFinding {
     std::string key;
     std::uint64_t region = 0;
     std::uint64_t store = 0;
@@ -29,7 +29,7 @@ struct Finding {
 };
 
 /// The result of verifying a row. `expected` and `found` describe a mismatch, and are empty if the row is correct.
-struct Difference {
+struct RowCheckResult {
     std::string expected;
     std::string found;
     std::optional<std::uint64_t> owner;  ///< if the row is intact but belongs to another record: that record
@@ -38,63 +38,63 @@ struct Difference {
 
 /// Detects lost and corrupted writes (`dataintegrity=strict`). One object serves all phases of a ycsbpy command.
 /// Thread-safe, except while earlier write logs are loaded.
-class StrictData {
+class IntegrityChecker {
   public:
-    StrictData(std::uint64_t writer, std::uint64_t first_record, std::int64_t origin_ns)
+    IntegrityChecker(std::uint64_t writer, std::uint64_t first_record, std::int64_t origin_ns)
         : _writer(writer), _log(first_record, origin_ns) {}
 
     [[nodiscard]] std::uint64_t writer() const noexcept { return _writer; }
     [[nodiscard]] WriteLog& log() noexcept { return _log; }
 
     /// Load an earlier run's write log, and verify later reads against it.
-    void expect(const std::string& path) { _expected.add(SavedLog(path)); }
+    void load_write_log(const std::string& path) { _expected.add(SavedWriteLog(path)); }
     [[nodiscard]] std::uint64_t logged_records_end() const noexcept { return _expected.end(); }
     /// Make verification accept missing records from this number on, unless a write log shows that they were written.
     void allow_missing_from(std::uint64_t record) noexcept { _loaded_end = record; }
 
     /// Embed the write's id and a checksum in a fully encoded row.
     void stamp(std::uint64_t record, std::uint64_t number, char* row, std::size_t size) const {
-        write_stamp({_writer, record, number}, row, size);
+        write_integrity_header({_writer, record, number}, row, size);
     }
 
     /// Verify a value that was read against its checksum and the write logs. `value` is null if the record is missing.
-    [[nodiscard]] Difference check(std::uint64_t record, const std::string_view* value) const {
-        std::optional<Stamp> read;
+    [[nodiscard]] RowCheckResult check(std::uint64_t record, const std::string_view* value) const {
+        std::optional<IntegrityHeader> read;
         if (value != nullptr) {
-            read = read_stamp(*value);
+            read = read_integrity_header(*value);
             if (!read) {
-                return {expected_text(record), "a damaged value", {}, false};
+                return {describe_expected_writes(record), "a damaged value", {}, false};
             }
             if (read->record != record) {
-                return {expected_text(record), describe_write(*read), read->record, false};
+                return {describe_expected_writes(record), describe_write(*read), read->record, false};
             }
         }
         if (_expected.empty()) {
-            return value != nullptr ? Difference() : Difference{"a record", "no record", {}, false};
+            return value != nullptr ? RowCheckResult() : RowCheckResult{"a record", "no record", {}, false};
         }
-        const ExpectedWrites::AllowedWrites allowed = _expected.allowed(record);
-        const bool is_allowed =
-            read ? std::ranges::any_of(allowed.writes, [&](const Stamp& one) { return one == *read; }) ||
-                       (!allowed.is_written && !_expected.has_writer(read->writer))
-                 : !allowed.is_written && record >= _loaded_end;
+        const ExpectedWrites::AllowedWrites allowed_writes = _expected.allowed_writes(record);
+        const bool is_allowed = read ? std::ranges::any_of(allowed_writes.writes,
+                                                           [&](const IntegrityHeader& one) { return one == *read; }) ||
+                                           (!allowed_writes.is_written && !_expected.has_log_from_writer(read->writer))
+                                     : !allowed_writes.is_written && record >= _loaded_end;
         if (!is_allowed) {
-            return {expected_text(record), read ? found_text(*read) : "no record", {}, false};
+            return {describe_expected_writes(record), read ? describe_found_write(*read) : "no record", {}, false};
         }
-        return {{}, {}, {}, allowed.writes.size() + (allowed.is_written ? 0 : 1) > 1};
+        return {{}, {}, {}, allowed_writes.writes.size() + (allowed_writes.is_written ? 0 : 1) > 1};
     }
 
-    void add_finding(Finding finding) {
+    void add_finding(IntegrityFinding finding) {
         const std::lock_guard lock(_findings_mutex);
         _findings.push_back(std::move(finding));
     }
-    [[nodiscard]] std::vector<Finding> findings() {
+    [[nodiscard]] std::vector<IntegrityFinding> findings() {
         const std::lock_guard lock(_findings_mutex);
         return _findings;
     }
-    [[nodiscard]] bool is_verifying() const noexcept { return !_expected.empty(); }
+    [[nodiscard]] bool has_write_logs() const noexcept { return !_expected.empty(); }
 
   private:
-    [[nodiscard]] static std::string describe_write(const Stamp& stamp) {
+    [[nodiscard]] static std::string describe_write(const IntegrityHeader& stamp) {
         static constexpr std::array<std::string_view, 4> kPhases{"?", "load", "run", "warm-up"};
         static constexpr std::string_view kDigits = "0123456789abcdef";
         std::string writer;
@@ -105,17 +105,18 @@ class StrictData {
                " " + writer;
     }
 
-    [[nodiscard]] std::string found_text(const Stamp& stamp) const {
-        return describe_write(stamp) + (_expected.has_writer(stamp.writer) ? "" : ", whose log is missing here");
+    [[nodiscard]] std::string describe_found_write(const IntegrityHeader& stamp) const {
+        return describe_write(stamp) +
+               (_expected.has_log_from_writer(stamp.writer) ? "" : ", whose log is missing here");
     }
 
-    [[nodiscard]] std::string expected_text(std::uint64_t record) const {
-        const ExpectedWrites::AllowedWrites allowed = _expected.allowed(record);
+    [[nodiscard]] std::string describe_expected_writes(std::uint64_t record) const {
+        const ExpectedWrites::AllowedWrites allowed_writes = _expected.allowed_writes(record);
         std::string text;
-        for (const Stamp& one : allowed.writes) {
+        for (const IntegrityHeader& one : allowed_writes.writes) {
             text += (text.empty() ? "" : " or ") + describe_write(one);
         }
-        if (!allowed.is_written) {
+        if (!allowed_writes.is_written) {
             text += text.empty() ? "an intact value" : " or an earlier value";
         }
         return text;
@@ -126,7 +127,7 @@ class StrictData {
     ExpectedWrites _expected;
     std::uint64_t _loaded_end = 0;
     std::mutex _findings_mutex;
-    std::vector<Finding> _findings;
+    std::vector<IntegrityFinding> _findings;
 };
 
 }  // namespace ycsbpy::integrity

@@ -45,14 +45,14 @@ class LastWrite {
 static_assert(sizeof(LastWrite) == 16);
 
 /// A write that may be a record's final value, because it overlapped the last write or has an unknown outcome.
-struct CandidateWrite {
+struct PossibleLastWrite {
     std::uint64_t record = 0;
     std::uint64_t number = 0;
     std::uint64_t end = 0;  ///< `kNeverEnds` if the outcome is unknown
 };
 
 /// The header of a write log file. It is followed by one `LastWrite` per record, starting with record number `first`,
-/// and then by all `CandidateWrite` entries.
+/// and then by all `PossibleLastWrite` entries.
 struct LogHeader {
     static constexpr std::array<char, 16> kMagic{"ycsbpy acks 1\n"};
 
@@ -76,41 +76,41 @@ class WriteLog {
     void add(std::uint64_t record, std::uint64_t number, std::int64_t began_ns, std::int64_t ended_ns,
              bool is_acknowledged) {
         const std::uint64_t index = record - _first;
-        const std::uint64_t begin = since_origin(began_ns);
-        const std::uint64_t end = std::min(since_origin(ended_ns) + 1, kMaxLogTime);
-        Stripe& stripe = _stripes[index % kStripes];
+        const std::uint64_t begin = to_log_time(began_ns);
+        const std::uint64_t end = std::min(to_log_time(ended_ns) + 1, kMaxLogTime);
+        LockStripe& stripe = _stripes[index % kStripes];
         const std::lock_guard lock(stripe.mutex);
         if (stripe.records.size() <= index / kStripes) {
             stripe.records.resize(index / kStripes + 1);
         }
         if (!is_acknowledged) {
-            add_candidate(stripe, {record, number, kNeverEnds});
+            add_possible_last_write(stripe, {record, number, kNeverEnds});
             return;
         }
         LastWrite& last = stripe.records[index / kStripes];
         if (last.number() == 0 || begin >= last.begin()) {
             if (last.number() != 0 && last.end() >= begin) {
-                add_candidate(stripe, {record, last.number(), last.end()});
+                add_possible_last_write(stripe, {record, last.number(), last.end()});
             }
             last = {number, begin, end};
         } else if (end >= last.begin()) {
-            add_candidate(stripe, {record, number, end});
+            add_possible_last_write(stripe, {record, number, end});
         }
     }
 
     /// Write the log into a file. No write may be added at the same time. Throws std::runtime_error with the reason.
     void save(const std::string& path, std::uint64_t writer, std::int64_t began_ns, std::int64_t ended_ns) {
-        std::vector<CandidateWrite> candidates;
+        std::vector<PossibleLastWrite> candidates;
         std::uint64_t records = 0;
         for (std::size_t i = 0; i != kStripes; ++i) {
-            Stripe& stripe = _stripes[i];
+            LockStripe& stripe = _stripes[i];
             prune_superseded(stripe);
             candidates.insert(candidates.end(), stripe.candidates.begin(), stripe.candidates.end());
             if (!stripe.records.empty()) {
                 records = std::max<std::uint64_t>(records, (stripe.records.size() - 1) * kStripes + i + 1);
             }
         }
-        std::ranges::stable_sort(candidates, {}, &CandidateWrite::record);
+        std::ranges::stable_sort(candidates, {}, &PossibleLastWrite::record);
         errno = 0;
         std::ofstream file(path, std::ios::binary | std::ios::trunc);
         const LogHeader header{LogHeader::kMagic, writer, began_ns, ended_ns, _first, records, candidates.size()};
@@ -121,7 +121,7 @@ class WriteLog {
             file.write(reinterpret_cast<const char*>(&write), sizeof write);
         }
         file.write(reinterpret_cast<const char*>(candidates.data()),
-                   static_cast<std::streamsize>(candidates.size() * sizeof(CandidateWrite)));
+                   static_cast<std::streamsize>(candidates.size() * sizeof(PossibleLastWrite)));
         file.close();
         if (!file) {
             throw std::runtime_error(errno != 0 ? std::strerror(errno) : "it cannot be written");
@@ -132,19 +132,19 @@ class WriteLog {
     static constexpr std::size_t kStripes = 64;  ///< lock stripes, so that threads rarely wait for each other
     static constexpr std::size_t kMinPruneThreshold = 1024;
 
-    struct alignas(64) Stripe {
+    struct alignas(64) LockStripe {
         std::mutex mutex;
         std::vector<LastWrite> records;
-        std::vector<CandidateWrite> candidates;
+        std::vector<PossibleLastWrite> candidates;
         std::size_t prune_threshold = kMinPruneThreshold;
     };
 
-    [[nodiscard]] std::uint64_t since_origin(std::int64_t time_ns) const noexcept {
+    [[nodiscard]] std::uint64_t to_log_time(std::int64_t time_ns) const noexcept {
         return std::min(static_cast<std::uint64_t>(std::max<std::int64_t>(0, time_ns - _origin_ns)) >> kTimeShift,
                         kMaxLogTime);
     }
 
-    void add_candidate(Stripe& stripe, const CandidateWrite& write) {
+    void add_possible_last_write(LockStripe& stripe, const PossibleLastWrite& write) {
         if (stripe.candidates.size() >= stripe.prune_threshold) {
             prune_superseded(stripe);
             stripe.prune_threshold = std::max(kMinPruneThreshold, 2 * stripe.candidates.size());
@@ -153,15 +153,15 @@ class WriteLog {
     }
 
     /// Remove the writes that a later acknowledged write has superseded.
-    void prune_superseded(Stripe& stripe) {
-        std::erase_if(stripe.candidates, [&](const CandidateWrite& other) {
+    void prune_superseded(LockStripe& stripe) {
+        std::erase_if(stripe.candidates, [&](const PossibleLastWrite& other) {
             return other.end < stripe.records[(other.record - _first) / kStripes].begin();
         });
     }
 
     std::uint64_t _first;
     std::int64_t _origin_ns;
-    std::array<Stripe, kStripes> _stripes;
+    std::array<LockStripe, kStripes> _stripes;
 };
 
 }  // namespace ycsbpy::integrity

@@ -20,9 +20,9 @@ namespace ycsbpy::pacing {
 }
 
 /// Sample a Poisson distribution with a small mean, by inverting the cumulative distribution.
-[[nodiscard]] inline std::uint64_t small_poisson(double mean, SplitMix64& random) noexcept {
+[[nodiscard]] inline std::uint64_t sample_poisson_small_mean(double mean, SplitMix64& random) noexcept {
     constexpr std::uint64_t kMaxCount = 1000;  // never reached
-    double chance = unit(random.next());
+    double chance = to_unit_interval(random.next());
     double probability = portable::exp(-mean);
     std::uint64_t count = 0;
     while (chance >= probability && count < kMaxCount) {
@@ -35,15 +35,15 @@ namespace ycsbpy::pacing {
 
 /// Sample a Poisson distribution with a large mean. See W. Hörmann, "The transformed rejection method for generating
 /// Poisson random variables", 1993 (algorithm PTRS).
-[[nodiscard]] inline std::uint64_t large_poisson(double mean, SplitMix64& random) noexcept {
+[[nodiscard]] inline std::uint64_t sample_poisson_large_mean(double mean, SplitMix64& random) noexcept {
     const double b = 0.931 + 2.53 * std::sqrt(mean);
     const double a = -0.059 + 0.02483 * b;
     const double inverse_alpha = 1.1239 + 1.1328 / (b - 3.4);
     const double quick = 0.9277 - 3.6224 / (b - 2);
     const double log_mean = portable::log(mean);
     for (;;) {
-        const double u = unit(random.next()) - 0.5;
-        const double v = 1 - unit(random.next());  // never 0
+        const double u = to_unit_interval(random.next()) - 0.5;
+        const double v = 1 - to_unit_interval(random.next());  // never 0
         const double side = 0.5 - std::abs(u);
         if (side <= 0) {
             continue;
@@ -61,9 +61,9 @@ namespace ycsbpy::pacing {
     }
 }
 
-[[nodiscard]] inline std::uint64_t poisson(double mean, SplitMix64& random) noexcept {
+[[nodiscard]] inline std::uint64_t sample_poisson(double mean, SplitMix64& random) noexcept {
     constexpr double kLargeMean = 64;
-    return mean < kLargeMean ? small_poisson(mean, random) : large_poisson(mean, random);
+    return mean < kLargeMean ? sample_poisson_small_mean(mean, random) : sample_poisson_large_mean(mean, random);
 }
 
 }  // namespace ycsbpy::pacing

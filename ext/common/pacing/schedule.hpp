@@ -27,7 +27,7 @@ inline constexpr std::int64_t kSecond = 1'000'000'000;
 /// The due time that means "never", for operations beyond the end of the schedule.
 inline constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max() / 2;
 /// The delay beyond which an operation counts as late. It exceeds the scheduling delays of a busy machine.
-inline constexpr std::int64_t kLateNs = 10'000'000;
+inline constexpr std::int64_t kLateThresholdNs = 10'000'000;
 
 /// The policy for operations that have missed their scheduled start.
 enum class CatchUp : std::uint8_t {
@@ -37,7 +37,7 @@ enum class CatchUp : std::uint8_t {
 };
 
 /// A part of a phase in which the rate changes linearly. Rates are in operations per second.
-struct Stage {
+struct RateStage {
     double seconds = 0;
     double from = 0;
     double to = 0;
@@ -61,9 +61,9 @@ class Schedule {
 
     /// Create a schedule whose rate changes in linear stages. Throws std::invalid_argument if a stage is invalid or if
     /// no operations are planned.
-    explicit Schedule(const std::vector<Stage>& stages) : _has_fixed_period(false) {
+    explicit Schedule(const std::vector<RateStage>& stages) : _has_fixed_period(false) {
         double at = 0;
-        for (const Stage& stage : stages) {
+        for (const RateStage& stage : stages) {
             if (!(stage.seconds >= 0 && stage.from >= 0 && stage.to >= 0 && at + stage.seconds < 1e9)) {
                 throw std::invalid_argument(
                     "a stage has no negative time or rate, and all of them take less than 1e9 s");
@@ -135,7 +135,7 @@ class Schedule {
     /// The planned rate at a moment, in operations per second; 0 after the last stage.
     [[nodiscard]] double rate_at(std::int64_t offset_ns) const {
         const double at = static_cast<double>(std::max<std::int64_t>(offset_ns, 0)) / 1e9;
-        const RateSegment& segment = _segments[segment_at(at)];
+        const RateSegment& segment = _segments[rate_segment_index_at(at)];
         return at < segment.end ? segment.rate + segment.slope * (at - segment.begin) : 0;
     }
 
@@ -163,7 +163,7 @@ class Schedule {
         return static_cast<std::int64_t>(seconds * 1e9 + 0.5);
     }
 
-    [[nodiscard]] std::size_t segment_at(double at) const noexcept {
+    [[nodiscard]] std::size_t rate_segment_index_at(double at) const noexcept {
         std::size_t i = 0;
         while (i + 1 < _segments.size() && _segments[i + 1].begin <= at) {
             ++i;
@@ -173,7 +173,7 @@ class Schedule {
 
     /// The number of operations that the target rate calls for in the first `at` seconds.
     [[nodiscard]] double planned_operations_at(double at) const noexcept {
-        const RateSegment& segment = _segments[segment_at(at)];
+        const RateSegment& segment = _segments[rate_segment_index_at(at)];
         const double elapsed = std::min(at, segment.end) - segment.begin;
         return segment.planned + elapsed * (segment.rate + segment.slope * elapsed / 2);
     }
@@ -235,7 +235,7 @@ class Schedule {
             }
             const auto behind = std::upper_bound(_before_second.begin(), _before_second.end(), number);
             set_current_second(behind - _before_second.begin() - 1);
-            _later_slices.assign(1, whole_second());
+            _later_slices.assign(1, slice_for_current_second());
         }
         while (_later_slices.back().first + _later_slices.back().count <= number) {
             _later_slices.pop_back();
@@ -266,7 +266,7 @@ class Schedule {
         }
         Schedule other(*this);  // keeps the current part of this one
         other.set_current_second(second);
-        ArrivalSlice part = other.whole_second();
+        ArrivalSlice part = other.slice_for_current_second();
         while (part.count > kMaxUnsplitOperations) {
             const auto [left, right] = other.split_in_half(part);
             part = offset_ns <= other.time_at_fraction_ns(part.middle()) ? left : right;
@@ -285,7 +285,7 @@ class Schedule {
         const double planned =
             planned_operations_at(static_cast<double>(second) + 1) - planned_operations_at(static_cast<double>(second));
         SplitMix64 random = rng_for_slice(second, 0);
-        _before_second.push_back(_before_second.back() + poisson(planned, random));
+        _before_second.push_back(_before_second.back() + sample_poisson(planned, random));
         return true;
     }
 
@@ -296,7 +296,7 @@ class Schedule {
         _second_end = _before_second[static_cast<std::size_t>(second) + 1];
     }
 
-    [[nodiscard]] ArrivalSlice whole_second() const {
+    [[nodiscard]] ArrivalSlice slice_for_current_second() const {
         const std::uint64_t first = _before_second[static_cast<std::size_t>(_second)];
         return {first, _second_end - first};
     }
@@ -319,7 +319,7 @@ class Schedule {
         SplitMix64 random = rng_for_slice(_second, part.id);
         std::vector<std::int64_t> due(part.count);
         for (std::int64_t& each : due) {
-            each = time_at_fraction_ns(part.begin + unit(random.next()) * part.size);
+            each = time_at_fraction_ns(part.begin + to_unit_interval(random.next()) * part.size);
         }
         std::sort(due.begin(), due.end());
         return due;

@@ -108,7 +108,7 @@ class ClientLoop : public LoopThread {
         }
         if (forced && !_is_force_stopping) {
             _is_force_stopping = true;
-            interrupt_all(now);
+            interrupt_running_operations(now);
         }
         if (has_queue_wakeup()) {
             resume_queue_waiters();
@@ -232,7 +232,7 @@ class ClientLoop : public LoopThread {
         }
     }
 
-    void interrupt_all(std::int64_t now) {
+    void interrupt_running_operations(std::int64_t now) {
         for (std::uint32_t index = 0; index < _clients.size(); ++index) {
             Client& client = _clients[index];
             if (client.wait != Wait::nothing && client.wait != Wait::due) {
@@ -265,7 +265,7 @@ class ClientLoop : public LoopThread {
     }
 
     /// Claim and generate the next operation. If none is left, end the client and return false.
-    [[nodiscard]] bool generate_next(Client& client, OperationHeader& head) {
+    [[nodiscard]] bool generate_next_operation(Client& client, OperationHeader& head) {
         head.number = _is_stopping ? kNoCount : _shared.take();
         if (head.number == kNoCount) {
             end_client(client);
@@ -324,7 +324,7 @@ class ClientLoop : public LoopThread {
         }
     }
 
-    [[nodiscard]] bool has_recorded_times() const noexcept { return _queue != nullptr && _plan.queue->has_times(); }
+    [[nodiscard]] bool has_recorded_times() const noexcept { return _queue != nullptr && _plan.queue->has_due_times(); }
 
     [[nodiscard]] std::int64_t start_ns(const OperationHeader& head, std::int64_t due, std::int64_t now) {
         if (has_recorded_times()) {
@@ -337,7 +337,7 @@ class ClientLoop : public LoopThread {
         Client& client = _clients[index];
         OperationHeader head;
         for (std::uint64_t dropped = 0;; ++dropped) {
-            if (!(_queue == nullptr ? generate_next(client, head) : take_from_queue(client, index, head))) {
+            if (!(_queue == nullptr ? generate_next_operation(client, head) : take_from_queue(client, index, head))) {
                 return;
             }
             const std::int64_t now = loop::now_ns();
@@ -347,7 +347,7 @@ class ClientLoop : public LoopThread {
                 // After many drops in a row, start the operation anyway, so that this loop ends.
                 start = dropped < kMaxConsecutiveDrops ? start_ns(head, client.intended_ns, now) : client.intended_ns;
                 if (start == pacing::kNever) {
-                    drop_late(client, now);
+                    drop_late_operation(client, now);
                     continue;
                 }
             }
@@ -361,7 +361,7 @@ class ClientLoop : public LoopThread {
         }
     }
 
-    void drop_late(const Client& client, std::int64_t now) {
+    void drop_late_operation(const Client& client, std::int64_t now) {
         acknowledge_inserts(client, Outcome::failed);
         _recorder.record_dropped(_plan.recorded_kind(client.op), client.intended_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
@@ -445,7 +445,7 @@ class ClientLoop : public LoopThread {
         const std::uint8_t kind = _plan.recorded_kind(client.op);
         _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
-            record_inner(client, static_cast<std::size_t>(outcome), now);
+            record_read_and_update_latencies(client, static_cast<std::size_t>(outcome), now);
         }
         _ended_ns = now;
         if (outcome == Outcome::failed || outcome == Outcome::unknown) {
@@ -473,7 +473,7 @@ class ClientLoop : public LoopThread {
         }
     }
 
-    void record_inner(const Client& client, std::size_t outcome, std::int64_t now) {
+    void record_read_and_update_latencies(const Client& client, std::size_t outcome, std::int64_t now) {
         constexpr auto kRead = static_cast<std::size_t>(OpKind::read);
         constexpr auto kUpdate = static_cast<std::size_t>(OpKind::update);
         if (client.read_ns == 0) {

@@ -33,7 +33,7 @@ class LoopThread {
     [[nodiscard]] Recorder& recorder() noexcept { return _recorder; }
     [[nodiscard]] const Recorder& recorder() const noexcept { return _recorder; }
     /// Recorder for the reads and updates inside read-modify-writes.
-    [[nodiscard]] Recorder& inner() noexcept { return _inner; }
+    [[nodiscard]] Recorder& read_and_update_recorder() noexcept { return _inner; }
     [[nodiscard]] const ErrorCounts& errors() const noexcept { return _errors; }
     [[nodiscard]] const AttemptCounts& attempts() const noexcept { return _attempts; }
     /// The number of database requests that this thread has issued. One operation may need several requests.
@@ -44,7 +44,7 @@ class LoopThread {
     [[nodiscard]] std::int64_t ended_ns() const noexcept { return _ended_ns; }
     [[nodiscard]] std::int64_t worst_lag_ns() const noexcept { return _worst_lag_ns; }
     /// The thread's CPU usage, which is available after the thread has ended.
-    [[nodiscard]] const ThreadLoad& load() const noexcept { return _load; }
+    [[nodiscard]] const ThreadCpuUsage& load() const noexcept { return _load; }
 
   protected:
     LoopThread(SharedPhase& shared, const PhasePlan& plan)
@@ -63,7 +63,7 @@ class LoopThread {
     std::uint64_t _begun = 0;
     std::int64_t _ended_ns = 0;
     std::int64_t _worst_lag_ns = 0;
-    ThreadLoad _load;
+    ThreadCpuUsage _load;
 };
 
 }  // namespace ycsbpy::engine

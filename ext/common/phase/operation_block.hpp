@@ -52,7 +52,9 @@ class OperationBlock {
     }
 
     /// Put the values of the last row in the order of their fields.
-    void sort_values() { std::ranges::sort(_values.end() - _rows.back().values, _values.end(), {}, &ValuePlan::field); }
+    void sort_last_row_by_field() {
+        std::ranges::sort(_values.end() - _rows.back().values, _values.end(), {}, &FieldValueSpec::field);
+    }
 
     void end_operation(const OperationHeader& head) { _heads.push_back(head); }
 
@@ -61,12 +63,12 @@ class OperationBlock {
     /// The approximate memory usage in bytes.
     [[nodiscard]] std::size_t size() const noexcept {
         return _heads.size() * sizeof(OperationHeader) + _rows.size() * sizeof(Row) +
-               _values.size() * sizeof(ValuePlan) + _fields.size() * sizeof(std::uint32_t) + _bytes.size();
+               _values.size() * sizeof(FieldValueSpec) + _fields.size() * sizeof(std::uint32_t) + _bytes.size();
     }
 
     // ---- reading: `next_header`, and then `next_row` for each of its rows
 
-    [[nodiscard]] bool is_read() const noexcept { return _read.heads == _heads.size(); }
+    [[nodiscard]] bool is_fully_consumed() const noexcept { return _read.heads == _heads.size(); }
     [[nodiscard]] const OperationHeader& next_header() noexcept { return _heads[_read.heads++]; }
 
     void next_row(Operation& op) {
@@ -75,11 +77,11 @@ class OperationBlock {
         op.scan_length = row.scan_length;
         op.ttl = row.ttl;
         op.key_size = row.key_size;
-        copy_next(_bytes, _read.bytes, row.bytes, op.external_bytes);
-        copy_next(_values, _read.values, row.values, op.values);
-        copy_next(_fields, _read.fields, row.fields, op.external_read_fields);
+        copy_next_items(_bytes, _read.bytes, row.bytes, op.external_bytes);
+        copy_next_items(_values, _read.values, row.values, op.values);
+        copy_next_items(_fields, _read.fields, row.fields, op.external_read_fields);
         op.is_external = true;
-        op.record = std::hash<std::string_view>()(op.external_key()) & ~kAbsentKeyFlag;
+        op.record = std::hash<std::string_view>()(op.python_supplied_key()) & ~kAbsentKeyFlag;
     }
 
   private:
@@ -108,14 +110,15 @@ class OperationBlock {
     }
 
     template <class Item>
-    static void copy_next(const std::vector<Item>& all, std::size_t& read, std::size_t count, std::vector<Item>& into) {
+    static void copy_next_items(const std::vector<Item>& all, std::size_t& read, std::size_t count,
+                                std::vector<Item>& into) {
         into.assign(all.data() + read, all.data() + read + count);
         read += count;
     }
 
     std::vector<OperationHeader> _heads;
     std::vector<Row> _rows;
-    std::vector<ValuePlan> _values;
+    std::vector<FieldValueSpec> _values;
     std::vector<std::uint32_t> _fields;
     std::vector<char> _bytes;
     Position _read;

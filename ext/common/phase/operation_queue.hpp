@@ -29,7 +29,7 @@ struct QueueSettings {
     std::size_t max_bytes = 0;        ///< the size at which the queue is full
     bool blind_updates = false;
     bool keeps_key_order = false;
-    bool has_times = false;  ///< whether operations carry their own due times
+    bool has_due_times = false;  ///< whether operations carry their own due times
 };
 
 class OperationQueue {
@@ -51,7 +51,7 @@ class OperationQueue {
 
     /// The `OperationSource` through which engine threads read the keys and values of queued operations.
     [[nodiscard]] const OperationSource& source() const noexcept { return _source; }
-    [[nodiscard]] bool has_times() const noexcept { return _settings.has_times; }
+    [[nodiscard]] bool has_due_times() const noexcept { return _settings.has_due_times; }
 
     // ---- for Python
 
@@ -103,13 +103,13 @@ class OperationQueue {
     [[nodiscard]] int free_space_fd() const noexcept { return _space_waker.fd(); }
 
     /// Whether a client has found the queue closed and empty.
-    [[nodiscard]] bool is_used_up() {
+    [[nodiscard]] bool is_exhausted() {
         const std::lock_guard lock(_mutex);
         return _is_used_up;
     }
 
     /// How many operations could have begun, but had to wait for an earlier one on their key.
-    [[nodiscard]] std::uint64_t key_waits() {
+    [[nodiscard]] std::uint64_t same_key_wait_count() {
         const std::lock_guard lock(_mutex);
         return _key_waits;
     }
@@ -145,9 +145,9 @@ class OperationQueue {
             });
             if (_queue._blocks.empty()) {
                 _is_idle = true;
-                return _queue.on_empty();
+                return _queue.handle_empty_queue();
             }
-            head = _queue.read_next(client);
+            head = _queue.read_next_operation(client);
             if (_queue._settings.keeps_key_order) {
                 const bool reads = client.op.kind == OpKind::read || client.op.kind == OpKind::scan;
                 position.in_order = _queue._order.join(client.op.record, reads);
@@ -216,10 +216,10 @@ class OperationQueue {
         Operation op;
         const auto is_alike = [&op](const Operation& other) {
             return other.kind == op.kind && other.external_read_fields == op.external_read_fields &&
-                   std::ranges::equal(other.values, op.values, {}, &ValuePlan::field, &ValuePlan::field);
+                   std::ranges::equal(other.values, op.values, {}, &FieldValueSpec::field, &FieldValueSpec::field);
         };
         std::vector<Operation>& examples = _workload_info->examples;
-        while (!block.is_read()) {
+        while (!block.is_fully_consumed()) {
             for (std::size_t rows = block.next_header().rows; rows != 0; --rows) {
                 block.next_row(op);
                 if (examples.size() < kMaxExamples && std::ranges::none_of(examples, is_alike)) {
@@ -239,7 +239,7 @@ class OperationQueue {
     }
 
     /// Record that a client found the queue empty, and return whether more operations may arrive.
-    [[nodiscard]] TakeResult on_empty() noexcept {
+    [[nodiscard]] TakeResult handle_empty_queue() noexcept {
         if (_is_closed) {
             _is_used_up = true;
             return TakeResult::none_left;
@@ -250,7 +250,7 @@ class OperationQueue {
         return TakeResult::none_yet;
     }
 
-    [[nodiscard]] OperationHeader read_next(PhaseClient& client) {
+    [[nodiscard]] OperationHeader read_next_operation(PhaseClient& client) {
         OperationBlock& block = _blocks.front();
         const OperationHeader head = block.next_header();
         if (client.batch == nullptr) {
@@ -260,11 +260,11 @@ class OperationQueue {
             for (std::size_t i = 0; i < head.rows; ++i) {
                 BatchRow& row = client.batch->rows[i];
                 block.next_row(row.op);
-                row.key = row.op.external_key();
+                row.key = row.op.python_supplied_key();
             }
             client.op = client.batch->rows[0].op;
         }
-        if (block.is_read()) {
+        if (block.is_fully_consumed()) {
             drop_first_block();
         }
         return head;

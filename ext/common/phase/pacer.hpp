@@ -28,14 +28,14 @@ class Pacer {
     /// this one.
     template <class Gap>
     [[nodiscard]] std::int64_t apply_catch_up(Gap&& gap, std::int64_t due, std::int64_t now) {
-        if (now - due <= pacing::kLateNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
+        if (now - due <= pacing::kLateThresholdNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
             return due;
         }
         if (_plan.catch_up == pacing::CatchUp::none) {
             ++_dropped;
             return pacing::kNever;
         }
-        return paced(gap(), now);
+        return reserve_catch_up_start_ns(gap(), now);
     }
 
     [[nodiscard]] std::uint64_t dropped() const noexcept { return _dropped; }
@@ -43,11 +43,11 @@ class Pacer {
   private:
     /// Reserve a start time for an overdue operation, so that all threads together clear the backlog at twice the
     /// scheduled rate. The time may be slightly in the past, to compensate for timers that fire late.
-    [[nodiscard]] std::int64_t paced(std::int64_t gap, std::int64_t now) noexcept {
+    [[nodiscard]] std::int64_t reserve_catch_up_start_ns(std::int64_t gap, std::int64_t now) noexcept {
         std::int64_t last = _shared.last_catch_up_start_ns.load(std::memory_order_relaxed);
         std::int64_t start = 0;
         do {
-            start = std::max(now - pacing::kLateNs, last + gap / 2);
+            start = std::max(now - pacing::kLateThresholdNs, last + gap / 2);
         } while (!_shared.last_catch_up_start_ns.compare_exchange_weak(last, start, std::memory_order_relaxed));
         return start;
     }

@@ -25,14 +25,14 @@ struct PhaseEngine::Threads {
             work();
         } catch (const std::exception& error) {
             const std::lock_guard lock(failure_mutex);
-            broken = error.what();
+            thread_error = error.what();
             shared.request_stop(Stop::at_once);
         }
     }
 
     /// Call `use(worker)` for each worker, between two passes of its event loop.
     template <class Use>
-    void for_each(Use&& use) {
+    void for_each_worker_locked(Use&& use) {
         for (LoopThread* const worker : workers) {
             worker->with_counts_locked([&] { use(*worker); });
         }
@@ -56,7 +56,7 @@ struct PhaseEngine::Threads {
     std::vector<LoopThread*> workers;
     std::vector<std::thread> threads;
     std::mutex failure_mutex;
-    std::string broken;
+    std::string thread_error;
 };
 
 PhaseEngine::PhaseEngine(const PhasePlan& plan, const OperationSource& source) : _threads(std::make_unique<Threads>()) {
@@ -113,9 +113,9 @@ void PhaseEngine::join() {
 
 // ---- results
 
-Totals PhaseEngine::totals() {
-    Totals all;
-    _threads->for_each([&](const LoopThread& one) {
+PhaseTotals PhaseEngine::totals() {
+    PhaseTotals all;
+    _threads->for_each_worker_locked([&](const LoopThread& one) {
         all.begun += one.begun();
         all.dropped += one.dropped();
         all.requests += one.requests();
@@ -131,21 +131,21 @@ Totals PhaseEngine::totals() {
     return all;
 }
 
-std::vector<ThreadLoad> PhaseEngine::loads() {
-    std::vector<ThreadLoad> all;
-    _threads->for_each([&](const LoopThread& one) { all.push_back(one.load()); });
+std::vector<ThreadCpuUsage> PhaseEngine::thread_cpu_times() {
+    std::vector<ThreadCpuUsage> all;
+    _threads->for_each_worker_locked([&](const LoopThread& one) { all.push_back(one.load()); });
     return all;
 }
 
 std::vector<ErrorRow> PhaseEngine::errors() {
     ErrorCounts all;
-    _threads->for_each([&](const LoopThread& one) { all.add(one.errors()); });
+    _threads->for_each_worker_locked([&](const LoopThread& one) { all.add(one.errors()); });
     return all.rows();
 }
 
 std::map<std::string, std::uint64_t> PhaseEngine::attempts() {
     std::map<std::string, std::uint64_t> all;
-    _threads->for_each([&](const LoopThread& one) {
+    _threads->for_each_worker_locked([&](const LoopThread& one) {
         for (const auto& [name, count] : one.attempts().counts()) {
             all[name] += count;
         }
@@ -158,14 +158,14 @@ void PhaseEngine::merge_into(Recorder& recorder) {
                                   [](LoopThread& worker) -> Recorder& { return worker.recorder(); });
 }
 
-void PhaseEngine::merge_inner_into(Recorder& recorder) {
+void PhaseEngine::merge_rmw_latencies_into(Recorder& recorder) {
     _threads->move_latencies_into(recorder, kReadModifyWriteStepCount, plan().paced,
-                                  [](LoopThread& worker) -> Recorder& { return worker.inner(); });
+                                  [](LoopThread& worker) -> Recorder& { return worker.read_and_update_recorder(); });
 }
 
-std::string PhaseEngine::broken() {
+std::string PhaseEngine::thread_error() {
     const std::lock_guard lock(_threads->failure_mutex);
-    return _threads->broken;
+    return _threads->thread_error;
 }
 
 }  // namespace ycsbpy::engine

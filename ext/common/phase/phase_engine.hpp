@@ -41,10 +41,10 @@ class PhaseEngine {
 
     // ---- results, also during the phase
 
-    [[nodiscard]] Totals totals();
+    [[nodiscard]] PhaseTotals totals();
 
     /// CPU use of each thread; zeros for threads that are still running.
-    [[nodiscard]] std::vector<ThreadLoad> loads();
+    [[nodiscard]] std::vector<ThreadCpuUsage> thread_cpu_times();
 
     [[nodiscard]] std::vector<ErrorRow> errors();
 
@@ -56,10 +56,10 @@ class PhaseEngine {
     void merge_into(Recorder& recorder);
 
     /// Move the latencies of the reads and updates inside read-modify-writes into `recorder`.
-    void merge_inner_into(Recorder& recorder);
+    void merge_rmw_latencies_into(Recorder& recorder);
 
     /// The message of the exception that ended an engine thread; empty if no thread has failed.
-    [[nodiscard]] std::string broken();
+    [[nodiscard]] std::string thread_error();
 
   protected:
     /// Validate the phase's plan. Throws std::invalid_argument if the batch size is 0, or if a batched workload has

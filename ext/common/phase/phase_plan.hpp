@@ -64,7 +64,8 @@ struct PhasePlan {
         return std::max<std::size_t>(kOpKinds, std::max(absent_as, std::ranges::max(recorded_as)) + std::size_t{1});
     }
     [[nodiscard]] std::uint8_t recorded_kind(const Operation& op) const noexcept {
-        return is_absent(op.record) && batch_size == 1 ? absent_as : recorded_as[static_cast<std::size_t>(op.kind)];
+        return has_absent_key_flag(op.record) && batch_size == 1 ? absent_as
+                                                                 : recorded_as[static_cast<std::size_t>(op.kind)];
     }
 };
 

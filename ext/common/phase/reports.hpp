@@ -7,7 +7,7 @@
 namespace ycsbpy::engine {
 
 /// The counters of a phase so far, summed over all engine threads.
-struct Totals {
+struct PhaseTotals {
     std::uint64_t begun = 0;
     std::uint64_t dropped = 0;  ///< operations that were too late to begin
     std::uint64_t requests = 0;
@@ -20,7 +20,7 @@ struct Totals {
 };
 
 /// How a thread spent its time, in nanoseconds. It was idle for the rest of `lifetime_ns`.
-struct ThreadLoad {
+struct ThreadCpuUsage {
     std::int64_t lifetime_ns = 0;  ///< total time
     std::int64_t cpu_ns = 0;       ///< running on a CPU
     std::int64_t waited_ns = 0;    ///< ready to run, but waiting for a CPU

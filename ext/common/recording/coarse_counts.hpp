@@ -1,8 +1,8 @@
 // Small latency histograms for the windows of a run: one for each second, operation and store.
 //
 // 64 neighbouring counters of HdrHistogram are joined, so a counter is 3 to 6 % wide. Percentiles are interpolated;
-// their usual error is below 1 %. A histogram is stored as a short string (`Packed`): the total, the sum and the
-// maximum as LEB128 numbers, followed by the counters in the encoding of HdrHistogram V2 (ZigZag LEB128, in which a
+// their usual error is below 1 %. A histogram is stored as a short string (`PackedHistogram`): the total, the sum and
+// the maximum as LEB128 numbers, followed by the counters in the encoding of HdrHistogram V2 (ZigZag LEB128, in which a
 // negative number stands for this many counters of zero).
 #pragma once
 
@@ -23,16 +23,16 @@ namespace ycsbpy {
 namespace coarse {
 
 inline constexpr unsigned kMergedBucketBits = 6;
-inline constexpr std::size_t kCounts = hdr::kCounts >> kMergedBucketBits;
+inline constexpr std::size_t kBucketCount = hdr::kBucketCount >> kMergedBucketBits;
 
-[[nodiscard]] constexpr std::size_t index_of(std::uint64_t value) noexcept {
-    return hdr::index_of(std::min(value, hdr::kHighest)) >> kMergedBucketBits;
+[[nodiscard]] constexpr std::size_t bucket_index_of(std::uint64_t value) noexcept {
+    return hdr::bucket_index_of(std::min(value, hdr::kMaxTrackableNs)) >> kMergedBucketBits;
 }
 [[nodiscard]] constexpr std::uint64_t bucket_lower_bound(std::size_t index) noexcept {
     return hdr::lowest_equivalent(index << kMergedBucketBits);
 }
 
-inline void write_number(std::string& out, std::uint64_t number) {
+inline void write_varint(std::string& out, std::uint64_t number) {
     for (; number > 0x7F; number >>= 7) {
         out.push_back(static_cast<char>(number | 0x80));
     }
@@ -40,7 +40,7 @@ inline void write_number(std::string& out, std::uint64_t number) {
 }
 
 /// Consume a LEB128 number from the front of `text`. Throws std::invalid_argument if there is none.
-[[nodiscard]] inline std::uint64_t read_number(std::string_view& text) {
+[[nodiscard]] inline std::uint64_t read_varint(std::string_view& text) {
     std::uint64_t number = 0;
     for (unsigned shift = 0; shift < 64 && !text.empty(); shift += 7) {
         const auto byte = static_cast<unsigned char>(text.front());
@@ -54,11 +54,11 @@ inline void write_number(std::string& out, std::uint64_t number) {
 }
 
 /// A read-only view of a packed histogram. Throws std::invalid_argument if the bytes are corrupt.
-class Packed {
+class PackedHistogram {
   public:
-    Packed() = default;
-    explicit Packed(std::string_view text)
-        : _rest(text), _total(read_number(_rest)), _sum(read_number(_rest)), _max(read_number(_rest)) {}
+    PackedHistogram() = default;
+    explicit PackedHistogram(std::string_view text)
+        : _rest(text), _total(read_varint(_rest)), _sum(read_varint(_rest)), _max(read_varint(_rest)) {}
 
     [[nodiscard]] std::uint64_t total() const noexcept { return _total; }
     [[nodiscard]] std::uint64_t sum() const noexcept { return _sum; }
@@ -70,9 +70,9 @@ class Packed {
         std::string_view rest = _rest;
         std::size_t index = 0;
         while (!rest.empty()) {
-            const std::uint64_t number = read_number(rest);
+            const std::uint64_t number = read_varint(rest);
             const std::uint64_t zeros = (number & 1) != 0 ? (number >> 1) + 1 : 0;
-            if (index + (zeros != 0 ? zeros : 1) > kCounts || zeros > kCounts) {
+            if (index + (zeros != 0 ? zeros : 1) > kBucketCount || zeros > kBucketCount) {
                 throw std::invalid_argument("not a packed histogram");
             }
             if (zeros != 0) {
@@ -119,7 +119,7 @@ class Packed {
         if (value >= _max) {
             return _total;
         }
-        const std::size_t last = index_of(value);
+        const std::size_t last = bucket_index_of(value);
         std::uint64_t below = 0;
         for_each_bucket([&](std::size_t index, std::uint64_t count) {
             if (index == last) {
@@ -148,9 +148,9 @@ class Packed {
 class CoarseCounts {
   public:
     void record(std::uint64_t value) noexcept {
-        ++_counts[coarse::index_of(value)];
+        ++_counts[coarse::bucket_index_of(value)];
         ++_total;
-        add_sum(value);
+        add_to_sum_saturating(value);
         _max = std::max(_max, value);
     }
 
@@ -159,14 +159,14 @@ class CoarseCounts {
             return;
         }
         const std::uint64_t* const counts = other.counts();
-        const std::size_t last = coarse::index_of(other.max());
-        for (std::size_t index = coarse::index_of(other.min()); index <= last; ++index) {
+        const std::size_t last = coarse::bucket_index_of(other.max());
+        for (std::size_t index = coarse::bucket_index_of(other.min()); index <= last; ++index) {
             const std::uint64_t* const first = counts + (index << coarse::kMergedBucketBits);
             _counts[index] +=
                 std::accumulate(first, first + (std::size_t{1} << coarse::kMergedBucketBits), std::uint64_t{0});
         }
         _total += other.total();
-        add_sum(other.sum().high == 0 ? other.sum().low : kMaxSum);
+        add_to_sum_saturating(other.sum().high == 0 ? other.sum().low : kMaxSum);
         _max = std::max(_max, other.max());
     }
 
@@ -175,17 +175,17 @@ class CoarseCounts {
             _counts[index] += other._counts[index];
         }
         _total += other._total;
-        add_sum(other._sum);
+        add_to_sum_saturating(other._sum);
         _max = std::max(_max, other._max);
     }
 
-    void add(const coarse::Packed& other) {
+    void add(const coarse::PackedHistogram& other) {
         other.for_each_bucket([this](std::size_t index, std::uint64_t count) {
             _counts[index] += count;
             _total += count;
             return true;
         });
-        add_sum(other.sum());
+        add_to_sum_saturating(other.sum());
         _max = std::max(_max, other.max());
     }
 
@@ -199,9 +199,9 @@ class CoarseCounts {
     [[nodiscard]] std::string pack() const {
         std::string text;
         text.reserve(256);
-        coarse::write_number(text, _total);
-        coarse::write_number(text, _sum);
-        coarse::write_number(text, _max);
+        coarse::write_varint(text, _total);
+        coarse::write_varint(text, _sum);
+        coarse::write_varint(text, _max);
         std::uint64_t zeros = 0;
         for (std::size_t index = 0, left = _total; left != 0; ++index) {
             const std::uint64_t count = _counts[index];
@@ -210,10 +210,10 @@ class CoarseCounts {
                 continue;
             }
             if (zeros != 0) {
-                coarse::write_number(text, 2 * zeros - 1);
+                coarse::write_varint(text, 2 * zeros - 1);
                 zeros = 0;
             }
-            coarse::write_number(text, 2 * count);
+            coarse::write_varint(text, 2 * count);
             left -= count;
         }
         return text;
@@ -224,12 +224,12 @@ class CoarseCounts {
 
     /// The number of buckets up to and including the highest non-empty one.
     [[nodiscard]] std::size_t used_bucket_count() const noexcept {
-        return _total == 0 ? 0 : coarse::index_of(_max) + 1;
+        return _total == 0 ? 0 : coarse::bucket_index_of(_max) + 1;
     }
 
-    void add_sum(std::uint64_t sum) noexcept { _sum += std::min(sum, kMaxSum - _sum); }
+    void add_to_sum_saturating(std::uint64_t sum) noexcept { _sum += std::min(sum, kMaxSum - _sum); }
 
-    std::vector<std::uint64_t> _counts = std::vector<std::uint64_t>(coarse::kCounts);
+    std::vector<std::uint64_t> _counts = std::vector<std::uint64_t>(coarse::kBucketCount);
     std::uint64_t _total = 0;
     std::uint64_t _sum = 0;
     std::uint64_t _max = 0;

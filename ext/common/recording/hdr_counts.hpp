@@ -21,15 +21,15 @@ namespace ycsbpy {
 
 namespace hdr {
 
-inline constexpr std::uint64_t kLowest = 1;
-inline constexpr std::uint64_t kHighest = 3'600'000'000'000;
+inline constexpr std::uint64_t kMinTrackableNs = 1;
+inline constexpr std::uint64_t kMaxTrackableNs = 3'600'000'000'000;
 inline constexpr int kSignificantDigits = 3;
 
 inline constexpr unsigned kSubBucketHalfCountBits = 10;  ///< 2 * 10^3 values need 2^11 sub-buckets
 inline constexpr std::uint64_t kSubBucketHalfCount = std::uint64_t{1} << kSubBucketHalfCountBits;
 inline constexpr std::uint64_t kSubBucketMask = 2 * kSubBucketHalfCount - 1;
 
-[[nodiscard]] constexpr std::size_t index_of(std::uint64_t value) noexcept {
+[[nodiscard]] constexpr std::size_t bucket_index_of(std::uint64_t value) noexcept {
     const auto bucket = static_cast<unsigned>(std::bit_width(value | kSubBucketMask)) - (kSubBucketHalfCountBits + 1);
     return (static_cast<std::size_t>(bucket) << kSubBucketHalfCountBits) + static_cast<std::size_t>(value >> bucket);
 }
@@ -43,14 +43,15 @@ inline constexpr std::uint64_t kSubBucketMask = 2 * kSubBucketHalfCount - 1;
     return lowest_equivalent(index + 1) - 1;
 }
 
-/// Number of counters: all buckets up to and including the one that holds `kHighest`.
-inline constexpr std::size_t kCounts = (index_of(kHighest) / kSubBucketHalfCount + 1) * kSubBucketHalfCount;
-static_assert(kCounts == 33792);
+/// Number of counters: all buckets up to and including the one that holds `kMaxTrackableNs`.
+inline constexpr std::size_t kBucketCount =
+    (bucket_index_of(kMaxTrackableNs) / kSubBucketHalfCount + 1) * kSubBucketHalfCount;
+static_assert(kBucketCount == 33792);
 
 }  // namespace hdr
 
 /// An unsigned sum of 128 bits.
-struct WideSum {
+struct Sum128 {
     std::uint64_t low = 0;
     std::uint64_t high = 0;
 
@@ -58,14 +59,14 @@ struct WideSum {
         low += x;
         high += static_cast<std::uint64_t>(low < x);
     }
-    constexpr void add(WideSum other) noexcept {  // by value, because `other` may be `*this`
+    constexpr void add(Sum128 other) noexcept {  // by value, because `other` may be `*this`
         add(other.low);
         high += other.high;
     }
     constexpr void add_product(std::uint64_t x, std::uint64_t count) noexcept {
         __extension__ using Wide = unsigned __int128;
         const Wide product = static_cast<Wide>(x) * count;
-        add(WideSum{static_cast<std::uint64_t>(product), static_cast<std::uint64_t>(product >> 64)});
+        add(Sum128{static_cast<std::uint64_t>(product), static_cast<std::uint64_t>(product >> 64)});
     }
 };
 
@@ -78,15 +79,15 @@ class HdrCounts {
     HdrCounts& operator=(const HdrCounts&) = delete;
     ~HdrCounts() = default;
 
-    /// Record a latency in nanoseconds. A value above `hdr::kHighest` goes into the highest bucket, and is also counted
-    /// as out of range.
+    /// Record a latency in nanoseconds. A value above `hdr::kMaxTrackableNs` goes into the highest bucket, and is also
+    /// counted as out of range.
     void record(std::uint64_t value) noexcept {
         std::uint64_t bucketed = value;
-        if (value > hdr::kHighest) [[unlikely]] {
-            bucketed = hdr::kHighest;
+        if (value > hdr::kMaxTrackableNs) [[unlikely]] {
+            bucketed = hdr::kMaxTrackableNs;
             ++_saturated;
         }
-        ++_counts[hdr::index_of(bucketed)];
+        ++_counts[hdr::bucket_index_of(bucketed)];
         ++_total;
         _sum.add(value);
         _min = std::min(_min, value);
@@ -97,8 +98,8 @@ class HdrCounts {
         if (count == 0) {
             return;
         }
-        _counts[hdr::index_of(std::min(value, hdr::kHighest))] += count;
-        _saturated += value > hdr::kHighest ? count : 0;
+        _counts[hdr::bucket_index_of(std::min(value, hdr::kMaxTrackableNs))] += count;
+        _saturated += value > hdr::kMaxTrackableNs ? count : 0;
         _total += count;
         _sum.add_product(value, count);
         _min = std::min(_min, value);
@@ -110,8 +111,8 @@ class HdrCounts {
         if (other._total == 0) {
             return;
         }
-        const std::size_t last = other.last_index();
-        for (std::size_t i = other.first_index(); i <= last; ++i) {
+        const std::size_t last = other.last_used_bucket();
+        for (std::size_t i = other.first_used_bucket(); i <= last; ++i) {
             _counts[i] += other._counts[i];
         }
         _saturated += other._saturated;
@@ -121,19 +122,20 @@ class HdrCounts {
         _max = std::max(_max, other._max);
     }
 
-    /// Merge a histogram that is given as raw bucket counts. Counts above `hdr::kHighest` go into the highest bucket.
-    /// Throws std::invalid_argument and changes nothing unless `min` and `max` lie in the first and last non-empty
-    /// bucket.
-    void add(std::span<const std::uint64_t, hdr::kCounts> counts, WideSum sum, std::uint64_t min, std::uint64_t max) {
+    /// Merge a histogram that is given as raw bucket counts. Counts above `hdr::kMaxTrackableNs` go into the highest
+    /// bucket. Throws std::invalid_argument and changes nothing unless `min` and `max` lie in the first and last
+    /// non-empty bucket.
+    void add(std::span<const std::uint64_t, hdr::kBucketCount> counts, Sum128 sum, std::uint64_t min,
+             std::uint64_t max) {
         const auto used = [](std::uint64_t count) { return count != 0; };
         const auto first = std::find_if(counts.begin(), counts.end(), used);
         if (first == counts.end()) {
             return;
         }
         const auto last = std::find_if(counts.rbegin(), counts.rend(), used).base() - 1;
-        constexpr std::size_t kTop = hdr::index_of(hdr::kHighest);
+        constexpr std::size_t kTop = hdr::bucket_index_of(hdr::kMaxTrackableNs);
         const auto index = [&](auto entry) { return std::min(static_cast<std::size_t>(entry - counts.begin()), kTop); };
-        if (min > max || bucket_of(min) != index(first) || bucket_of(max) != index(last)) {
+        if (min > max || clamped_bucket_index(min) != index(first) || clamped_bucket_index(max) != index(last)) {
             throw std::invalid_argument("min_ns and max_ns are not in the first and the last bucket that have counts");
         }
         for (std::size_t i = 0; i < counts.size(); ++i) {
@@ -148,7 +150,7 @@ class HdrCounts {
 
     void reset() noexcept {
         if (_total != 0) {
-            std::fill(&_counts[first_index()], &_counts[last_index()] + 1, 0);
+            std::fill(&_counts[first_used_bucket()], &_counts[last_used_bucket()] + 1, 0);
         }
         _total = 0;
         _saturated = 0;
@@ -165,7 +167,7 @@ class HdrCounts {
         const double rank = std::min(percentile, 100.0) * static_cast<double>(_total) / 100 + 0.5;
         const std::uint64_t wanted = rank >= 1 ? std::min(static_cast<std::uint64_t>(rank), _total) : 1;
         std::uint64_t seen = 0;
-        std::size_t i = first_index();
+        std::size_t i = first_used_bucket();
         for (;; ++i) {
             seen += _counts[i];
             if (seen >= wanted) {
@@ -181,14 +183,14 @@ class HdrCounts {
             return _total;
         }
         const std::uint64_t* const begin = _counts.get();
-        return std::accumulate(begin, begin + bucket_of(value) + 1, std::uint64_t{0});
+        return std::accumulate(begin, begin + clamped_bucket_index(value) + 1, std::uint64_t{0});
     }
 
     [[nodiscard]] std::uint64_t total() const noexcept { return _total; }
-    [[nodiscard]] WideSum sum() const noexcept { return _sum; }
+    [[nodiscard]] Sum128 sum() const noexcept { return _sum; }
     [[nodiscard]] std::uint64_t min() const noexcept { return _total == 0 ? 0 : _min; }
     [[nodiscard]] std::uint64_t max() const noexcept { return _max; }
-    [[nodiscard]] std::uint64_t saturated() const noexcept { return _saturated; }
+    [[nodiscard]] std::uint64_t out_of_range_count() const noexcept { return _saturated; }
     [[nodiscard]] const std::uint64_t* counts() const noexcept { return _counts.get(); }
 
   private:
@@ -200,23 +202,23 @@ class HdrCounts {
     static constexpr std::uint64_t kNoMin = std::numeric_limits<std::uint64_t>::max();
 
     [[nodiscard]] static Memory allocate() {
-        auto* const p = static_cast<std::uint64_t*>(std::calloc(hdr::kCounts, sizeof(std::uint64_t)));
+        auto* const p = static_cast<std::uint64_t*>(std::calloc(hdr::kBucketCount, sizeof(std::uint64_t)));
         if (p == nullptr) {
             throw std::bad_alloc();
         }
         return Memory(p);
     }
 
-    [[nodiscard]] static std::size_t bucket_of(std::uint64_t value) noexcept {
-        return hdr::index_of(std::min(value, hdr::kHighest));
+    [[nodiscard]] static std::size_t clamped_bucket_index(std::uint64_t value) noexcept {
+        return hdr::bucket_index_of(std::min(value, hdr::kMaxTrackableNs));
     }
-    [[nodiscard]] std::size_t first_index() const noexcept { return bucket_of(_min); }
-    [[nodiscard]] std::size_t last_index() const noexcept { return bucket_of(_max); }
+    [[nodiscard]] std::size_t first_used_bucket() const noexcept { return clamped_bucket_index(_min); }
+    [[nodiscard]] std::size_t last_used_bucket() const noexcept { return clamped_bucket_index(_max); }
 
     Memory _counts;
     std::uint64_t _total = 0;
     std::uint64_t _saturated = 0;
-    WideSum _sum;
+    Sum128 _sum;
     std::uint64_t _min = kNoMin;
     std::uint64_t _max = 0;
 };

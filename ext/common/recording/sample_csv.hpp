@@ -77,7 +77,7 @@ class SampleCsvFormatter {
     }
 
     char* write_line(char* at, const std::string& title, const Name& name, const Sample& sample) {
-        at = put(at, title);
+        at = write_text(at, title);
         *at++ = ',';
         at = write_timestamp(at, (sample.start + _offset_ns) / 1000);
         *at++ = ',';
@@ -88,13 +88,13 @@ class SampleCsvFormatter {
                 at = write_number(at, (sample.end - sample.intended) / 1000);
             }
             *at++ = ',';
-            at = put(at, name.outcome);
+            at = write_text(at, name.outcome);
         }
         *at++ = '\n';
         return at;
     }
 
-    static char* put(char* at, const std::string& text) {
+    static char* write_text(char* at, const std::string& text) {
         std::memcpy(at, text.data(), text.size());
         return at + text.size();
     }
@@ -113,7 +113,7 @@ class SampleCsvFormatter {
             _second_text.resize(
                 static_cast<std::size_t>(write_number(_second_text.data(), second) - _second_text.data()));
         }
-        at = put(at, _second_text);
+        at = write_text(at, _second_text);
         auto rest = static_cast<std::uint32_t>(us - second * kMicrosPerSecond);
         for (int index = 5; index >= 0; --index) {
             at[index] = static_cast<char>('0' + rest % 10);

@@ -86,7 +86,7 @@ class Call {
             }
         }
         if (end) {
-            return finish(fields);
+            return finish_from_trailers(fields);
         }
         if (!is_grpc) {
             return fail_locally(status_from_http(_http_status), "the response is not application/grpc");
@@ -111,10 +111,12 @@ class Call {
                        ? fail_locally(StatusCode::internal, Inflater::kErrorMessage)
                        : fail_locally(StatusCode::resource_exhausted, "a message is larger than the limit");
         }
-        return end ? finish({}) : _progress;
+        return end ? finish_from_trailers({}) : _progress;
     }
 
-    Progress on_trailers(http2::Fields fields) { return _progress == Progress::finished ? _progress : finish(fields); }
+    Progress on_trailers(http2::Fields fields) {
+        return _progress == Progress::finished ? _progress : finish_from_trailers(fields);
+    }
 
     Progress on_closed(const http2::Closed& closed) {
         if (_progress == Progress::finished) {
@@ -170,7 +172,7 @@ class Call {
     Progress fail_locally(StatusCode code, std::string_view message) { return end(code, Origin::client, message); }
 
     /// Finish the call after the server has ended the stream. `fields` should contain the grpc-status.
-    Progress finish(http2::Fields fields) {
+    Progress finish_from_trailers(http2::Fields fields) {
         bool has_status = false;
         _progress = Progress::finished;
         for (const http2::hpack::Field& field : fields) {

@@ -34,7 +34,7 @@ class Inflater {
 
     /// Inflate a message of at most `limit` bytes into `out`.
     [[nodiscard]] ReadError inflate(std::span<const std::byte> message, std::size_t limit, http2::Buffer& out) {
-        z_stream& stream = fresh_stream();
+        z_stream& stream = reset_zlib_stream();
         stream.next_in = reinterpret_cast<const Bytef*>(message.data());
         stream.avail_in = static_cast<uInt>(message.size());
         out.clear();
@@ -64,7 +64,7 @@ class Inflater {
         }
     };
 
-    [[nodiscard]] z_stream& fresh_stream() {
+    [[nodiscard]] z_stream& reset_zlib_stream() {
         if (_stream == nullptr) {
             _stream.reset(new z_stream{});
             if (inflateInit2(_stream.get(), kAutoDetectWindowBits) != Z_OK) {

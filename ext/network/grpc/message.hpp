@@ -47,27 +47,27 @@ class MessageReader {
     [[nodiscard]] bool feed(Bytes data, OnMessage&& on_message) {
         while (!data.empty() && _error == ReadError::none) {
             if (!_in_body) {
-                read_prefix(data);
+                read_length_prefix(data);
                 continue;
             }
             if (_body.empty() && data.size() >= _message_size) [[likely]] {
                 const Bytes message = data.first(_message_size);
                 data = data.subspan(_message_size);
                 _in_body = false;
-                deliver(message, on_message);
+                deliver_message(message, on_message);
                 continue;
             }
-            collect(data);
+            buffer_partial_message(data);
             if (_body.size() == _message_size) {
                 _in_body = false;
-                deliver(_body.view(), on_message);
+                deliver_message(_body.view(), on_message);
                 _body.clear();
                 _body.shrink(kMaxRetainedBytes);
             }
         }
         if (_in_body && _message_size == 0 && _error == ReadError::none) {
             _in_body = false;
-            deliver(Bytes(), on_message);
+            deliver_message(Bytes(), on_message);
         }
         return _error == ReadError::none;
     }
@@ -84,7 +84,7 @@ class MessageReader {
     static constexpr std::size_t kMaxInflatedBytes = std::size_t{1} << 30;
 
     template <class OnMessage>
-    void deliver(Bytes message, OnMessage& on_message) {
+    void deliver_message(Bytes message, OnMessage& on_message) {
         if (_is_compressed) [[unlikely]] {
             _error = _inflater.inflate(message, std::min<std::size_t>(_limit, kMaxInflatedBytes), _inflated);
             message = _inflated.view();
@@ -95,7 +95,7 @@ class MessageReader {
         _inflated.shrink(kMaxRetainedBytes);
     }
 
-    void read_prefix(Bytes& data) noexcept {
+    void read_length_prefix(Bytes& data) noexcept {
         const std::byte* prefix = data.data();
         if (_prefix_bytes == 0 && data.size() >= kPrefixSize) [[likely]] {
             data = data.subspan(kPrefixSize);
@@ -120,7 +120,7 @@ class MessageReader {
         }
     }
 
-    void collect(Bytes& data) {
+    void buffer_partial_message(Bytes& data) {
         if (_body.empty()) {
             _body.reserve(std::min<std::size_t>(_message_size, kMaxPreallocatedBytes));
         }

@@ -145,12 +145,12 @@ class Connection : public ConnectionCore {
         for (std::uint32_t slot = 0; slot < _streams.slots(); ++slot) {
             if (const Stream& stream = _streams.at(slot); stream.id != 0) {
                 const StreamRef ref = stream.ref();
-                const bool unsent = is_unsent(stream);
+                const bool unsent = is_request_unsent(stream);
                 remove_reset_stream(slot);
                 notify_closed(ref, Closed{ClosedBy::connection, code, reason, unsent});
             }
         }
-        _sender.abandon();
+        _sender.discard_pending_output();
         notify_released_buffers();
     }
 
@@ -174,17 +174,17 @@ class Connection : public ConnectionCore {
         fail(failure);
         return PayloadAction::stop;
     }
-    [[nodiscard]] bool alive() const noexcept { return _phase != Phase::closed; }
+    [[nodiscard]] bool is_alive() const noexcept { return _phase != Phase::closed; }
 
     bool fail_stream(std::uint32_t slot, const Failure& failure) {
         const StreamRef ref = _streams.at(slot).ref();
         const bool is_known = _role == Role::client || _streams.at(slot).part != MessageState::head;
         reset_stream(slot, failure.code);
         if (!is_known) {
-            return alive();  // the request was malformed, and the handler does not know the stream yet
+            return is_alive();  // the request was malformed, and the handler does not know the stream yet
         }
         notify_closed(ref, Closed{ClosedBy::violation, failure.code, failure.reason, false});
-        return alive();
+        return is_alive();
     }
     bool malformed(std::uint32_t slot, const char* reason) {
         return fail_stream(slot, {ErrorCode::protocol_error, reason});
@@ -215,7 +215,7 @@ class Connection : public ConnectionCore {
         }
         _delivering = true;
         for (std::size_t i = 0; i < released.size(); ++i) {
-            const Released one = released[i];
+            const ReleasedBuffer one = released[i];
             _handler.on_released(one.tag, one.sent);
         }
         released.clear();
@@ -272,7 +272,7 @@ class Connection : public ConnectionCore {
         }
         switch (header.type) {
             case FrameType::data:
-                return begin_data(header);
+                return begin_data_frame(header);
             case FrameType::headers:
             case FrameType::continuation:
                 return begin_header_block(header);
@@ -317,7 +317,7 @@ class Connection : public ConnectionCore {
 
     // ---- data
 
-    [[nodiscard]] PayloadAction begin_data(const FrameHeader& header) {
+    [[nodiscard]] PayloadAction begin_data_frame(const FrameHeader& header) {
         if (!_receive_window.take(header.length)) {
             return stop({ErrorCode::flow_control_error, "more data than the connection's window allows"});
         }
@@ -388,7 +388,7 @@ class Connection : public ConnectionCore {
             return true;
         }
         _handler.on_data(ref, piece, ends);
-        return alive();
+        return is_alive();
     }
 
     // ---- header blocks
@@ -456,9 +456,9 @@ class Connection : public ConnectionCore {
             if (state != StreamState::idle || _role == Role::client || _streams.is_locally_initiated(_block_stream)) {
                 return on_state_violation(_block_stream, state);
             }
-            slot = accept();
+            slot = accept_stream();
             if (slot == kNone) {
-                return alive();
+                return is_alive();
             }
         } else if (const StreamState state = _streams.at(slot).state; !next(state, StreamInput::receive_headers)) {
             return fail_stream(slot, violation(state).failure);
@@ -466,11 +466,11 @@ class Connection : public ConnectionCore {
         if (decoded == hpack::Decoded::too_large) {
             return fail_stream(slot, {ErrorCode::enhance_your_calm, "the fields are more than we said we take"});
         }
-        return _streams.at(slot).part == MessageState::head ? on_head_block(slot) : on_trailers_block(slot);
+        return _streams.at(slot).part == MessageState::head ? on_initial_headers(slot) : on_trailers_block(slot);
     }
 
     /// Accept a request on a new stream. Returns its slot, or `kNone` if it is refused.
-    [[nodiscard]] std::uint32_t accept() {
+    [[nodiscard]] std::uint32_t accept_stream() {
         if (_goaway_sent || _streams.size() >= _config.max_concurrent_streams) {
             _streams.skip_peer_stream_id(_block_stream);
             _streams.remember_reset_by_us(_block_stream);
@@ -485,8 +485,9 @@ class Connection : public ConnectionCore {
         return slot;
     }
 
-    bool on_head_block(std::uint32_t slot) {
-        const Head head = _role == Role::client ? check_response(_decoder.fields()) : check_request(_decoder.fields());
+    bool on_initial_headers(std::uint32_t slot) {
+        const HeaderValidation head =
+            _role == Role::client ? check_response(_decoder.fields()) : check_request(_decoder.fields());
         if (head.malformed != nullptr) {
             return malformed(slot, head.malformed);
         }
@@ -507,7 +508,7 @@ class Connection : public ConnectionCore {
             receive_end(slot);
         }
         _handler.on_head(ref, _decoder.fields(), _block_ends);
-        return alive();
+        return is_alive();
     }
 
     bool on_trailers_block(std::uint32_t slot) {
@@ -524,7 +525,7 @@ class Connection : public ConnectionCore {
         const StreamRef ref = stream.ref();
         receive_end(slot);
         _handler.on_trailers(ref, _decoder.fields());
-        return alive();
+        return is_alive();
     }
 
     // ---- the other frames
@@ -546,7 +547,7 @@ class Connection : public ConnectionCore {
         _sender.drop(slot);
         _streams.erase(slot);
         notify_closed(ref, Closed{ClosedBy::peer, code, "", code == ErrorCode::refused_stream});
-        return alive();
+        return is_alive();
     }
 
     bool on_settings_acknowledged() {
@@ -581,12 +582,12 @@ class Connection : public ConnectionCore {
             return fail({ErrorCode::flow_control_error, "SETTINGS_INITIAL_WINDOW_SIZE makes a window too large"});
         }
         _has_peer_settings = true;
-        if (!try_count_reply()) {
+        if (!try_reserve_ack_slot()) {
             return fail({ErrorCode::enhance_your_calm, "the peer does not read the responses that it asks for"});
         }
         write_frame(FrameType::settings, flag::kAck, 0, 0);
         _handler.on_settings(_peer);
-        return alive();
+        return is_alive();
     }
 
     [[nodiscard]] bool adjust_send_windows(std::int64_t bytes) {
@@ -598,7 +599,7 @@ class Connection : public ConnectionCore {
             if (!stream.send_window.shift(bytes)) {
                 return false;
             }
-            _sender.wake(slot);
+            _sender.resume_stream(slot);
         }
         return true;
     }
@@ -610,12 +611,12 @@ class Connection : public ConnectionCore {
             }
             --_pings;
             _handler.on_pong(payload);
-            return alive();
+            return is_alive();
         }
         if (!take_token()) {
             return false;
         }
-        if (!try_count_reply()) {
+        if (!try_reserve_ack_slot()) {
             return fail({ErrorCode::enhance_your_calm, "the peer does not read the responses that it asks for"});
         }
         store64(write_frame(FrameType::ping, flag::kAck, 0, 8), payload);
@@ -630,7 +631,7 @@ class Connection : public ConnectionCore {
         const std::uint32_t last = load32(payload.data()) & kMaxStreamId;
         const auto code = static_cast<ErrorCode>(load32(payload.data() + 4));
         _handler.on_goaway(last, code, as_text(payload.subspan(8)));
-        for (std::uint32_t slot = 0; slot < _streams.slots() && alive(); ++slot) {
+        for (std::uint32_t slot = 0; slot < _streams.slots() && is_alive(); ++slot) {
             const Stream& stream = _streams.at(slot);
             if (stream.id > last && _streams.is_locally_initiated(stream.id)) {
                 const StreamRef ref = stream.ref();
@@ -638,7 +639,7 @@ class Connection : public ConnectionCore {
                 notify_closed(ref, Closed{ClosedBy::goaway, code, "", true});
             }
         }
-        return alive();
+        return is_alive();
     }
 
     bool on_window_update_frame(const FrameHeader& header, std::uint32_t increment) {
@@ -662,7 +663,7 @@ class Connection : public ConnectionCore {
             return fail_stream(slot,
                                {ErrorCode::flow_control_error, "WINDOW_UPDATE makes a stream's window too large"});
         }
-        _sender.wake(slot);
+        _sender.resume_stream(slot);
         return true;
     }
 

@@ -29,7 +29,7 @@ class ConnectionCore {
   public:
     ConnectionCore(Role role, const Config& config)
         : _role(role),
-          _config(checked(config)),
+          _config(validate_config(config)),
           _phase(role == Role::client ? Phase::settings : Phase::preface),
           _streams(role),
           _sender(_streams),
@@ -66,7 +66,7 @@ class ConnectionCore {
         Stream& stream = _streams.at(add_stream(id));
         stream.state = *next(stream.state, StreamInput::send_headers);
         stream.context = context;
-        write_head(stream, head, end_stream);
+        write_header_frames(stream, head, end_stream);
         return id;
     }
 
@@ -76,7 +76,7 @@ class ConnectionCore {
         if (slot == kNone || _streams.at(slot).head_sent || !next(_streams.at(slot).state, StreamInput::send_headers)) {
             return false;
         }
-        write_head(_streams.at(slot), head, end_stream);
+        write_header_frames(_streams.at(slot), head, end_stream);
         return true;
     }
 
@@ -163,14 +163,14 @@ class ConnectionCore {
     }
 
     /// Count one PING or SETTINGS acknowledgement. Returns false if too many are queued because the peer does not read.
-    [[nodiscard]] bool try_count_reply() noexcept {
+    [[nodiscard]] bool try_reserve_ack_slot() noexcept {
         if (_sender.control_is_empty()) {
             _replies = 0;
         }
         return ++_replies <= _config.max_replies;
     }
 
-    void write_head(Stream& stream, const hpack::Block& block, bool end_stream) {
+    void write_header_frames(Stream& stream, const hpack::Block& block, bool end_stream) {
         stream.head_sent = true;
         stream.headers_offset = _sender.control_bytes_total();
         std::span<const std::byte> bytes = block.bytes();
@@ -202,8 +202,9 @@ class ConnectionCore {
         const std::uint32_t slot = _streams.add(id);
         Stream& stream = _streams.at(slot);
         stream.send_window = SendWindow(_peer.initial_window);
-        const std::uint32_t borne = std::max(_config.stream_window, _settings_acknowledged ? 0 : kDefaultWindow);
-        stream.receive_window = ReceiveWindow(borne, _config.stream_window);
+        const std::uint32_t initial_window_size =
+            std::max(_config.stream_window, _settings_acknowledged ? 0 : kDefaultWindow);
+        stream.receive_window = ReceiveWindow(initial_window_size, _config.stream_window);
         return slot;
     }
 
@@ -231,7 +232,7 @@ class ConnectionCore {
     }
 
     /// Whether no byte of the stream's HEADERS frame has been written, so that the peer cannot have seen the request.
-    [[nodiscard]] bool is_unsent(const Stream& stream) const noexcept {
+    [[nodiscard]] bool is_request_unsent(const Stream& stream) const noexcept {
         return _sender.control_bytes_written() <= stream.headers_offset;
     }
 

@@ -16,7 +16,7 @@
 namespace ycsbpy::http2 {
 
 /// The result of validating a message's headers, with the parsed status and content-length.
-struct Head {
+struct HeaderValidation {
     const char* malformed = nullptr;   ///< why the header is malformed; null if it is valid
     std::uint32_t status = 0;          ///< the status of a response
     std::int64_t content_length = -1;  ///< -1 if there is none
@@ -82,7 +82,7 @@ inline constexpr std::array<bool, 256> kNameCharacters = make_name_characters();
 }
 
 /// Validate the header fields that follow the pseudo-headers. Stores any error and the content-length in `head`.
-inline void check_regular_fields(std::span<const hpack::Field> fields, Head& head) noexcept {
+inline void check_regular_fields(std::span<const hpack::Field> fields, HeaderValidation& head) noexcept {
     for (const hpack::Field& field : fields) {
         if (const char* const wrong = check_field(field)) {
             head.malformed = wrong;
@@ -102,8 +102,8 @@ inline void check_regular_fields(std::span<const hpack::Field> fields, Head& hea
 }  // namespace detail
 
 /// Check the header of a response: :status with three digits, followed by regular fields.
-[[nodiscard]] inline Head check_response(std::span<const hpack::Field> fields) noexcept {
-    Head head;
+[[nodiscard]] inline HeaderValidation check_response(std::span<const hpack::Field> fields) noexcept {
+    HeaderValidation head;
     std::int64_t status = 0;
     if (fields.empty() || fields[0].name != ":status" || fields[0].value.size() != 3 ||
         !detail::parse_digits(fields[0].value, status) || status < 100 || status == 101) {
@@ -117,9 +117,9 @@ inline void check_regular_fields(std::span<const hpack::Field> fields, Head& hea
 
 /// Check the header of a request: :method, :scheme, :path and optionally :authority, each once and in any order,
 /// followed by regular fields.
-[[nodiscard]] inline Head check_request(std::span<const hpack::Field> fields) noexcept {
+[[nodiscard]] inline HeaderValidation check_request(std::span<const hpack::Field> fields) noexcept {
     constexpr std::array<std::string_view, 4> kPseudo{":method", ":scheme", ":path", ":authority"};
-    Head head;
+    HeaderValidation head;
     std::array<bool, 4> seen{};
     std::size_t count = 0;
     for (; count < fields.size() && fields[count].name.starts_with(':'); ++count) {

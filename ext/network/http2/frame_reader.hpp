@@ -48,8 +48,8 @@ class FrameReader {
                 case State::data:
                     goes_on = read_data(bytes, sink);
                     break;
-                case State::collect:
-                    goes_on = collect(bytes, sink);
+                case State::buffer_payload:
+                    goes_on = buffer_payload(bytes, sink);
                     break;
                 case State::skip:
                     skip(bytes);
@@ -66,7 +66,7 @@ class FrameReader {
     }
 
   private:
-    enum class State : std::uint8_t { header, pad_length, data, collect, skip, stopped };
+    enum class State : std::uint8_t { header, pad_length, data, buffer_payload, skip, stopped };
 
     template <class Sink>
     [[nodiscard]] bool read_header(std::span<const std::byte>& bytes, Sink& sink) {
@@ -97,15 +97,15 @@ class FrameReader {
                     _state = State::pad_length;
                     return true;
                 }
-                return begin_data(bytes, sink);
+                return begin_data_frame(bytes, sink);
             case PayloadAction::start:
                 _skip_after = _left - std::min(_left, kTruncatedPayloadBytes);
                 _left -= _skip_after;
                 [[fallthrough]];
             case PayloadAction::whole:
                 _collected.clear();
-                _state = State::collect;
-                return _left != 0 || deliver({}, sink);
+                _state = State::buffer_payload;
+                return _left != 0 || deliver_frame({}, sink);
             case PayloadAction::skip:
                 skip_to_next_frame(_left);
                 return true;
@@ -124,11 +124,11 @@ class FrameReader {
             return sink.on_bad_padding();
         }
         _left -= _skip_after;
-        return begin_data(bytes, sink);
+        return begin_data_frame(bytes, sink);
     }
 
     template <class Sink>
-    [[nodiscard]] bool begin_data(std::span<const std::byte>& bytes, Sink& sink) {
+    [[nodiscard]] bool begin_data_frame(std::span<const std::byte>& bytes, Sink& sink) {
         _state = State::data;
         if (_left == 0) {
             skip_to_next_frame(_skip_after);
@@ -150,19 +150,19 @@ class FrameReader {
     }
 
     template <class Sink>
-    [[nodiscard]] bool collect(std::span<const std::byte>& bytes, Sink& sink) {
+    [[nodiscard]] bool buffer_payload(std::span<const std::byte>& bytes, Sink& sink) {
         const std::span<const std::byte> piece = bytes.first(std::min(bytes.size(), _left));
         bytes = bytes.subspan(piece.size());
         _left -= piece.size();
         if (_collected.empty() && _left == 0) [[likely]] {
-            return deliver(piece, sink);
+            return deliver_frame(piece, sink);
         }
         _collected.append(piece);
-        return _left != 0 || deliver(_collected.view(), sink);
+        return _left != 0 || deliver_frame(_collected.view(), sink);
     }
 
     template <class Sink>
-    [[nodiscard]] bool deliver(std::span<const std::byte> payload, Sink& sink) {
+    [[nodiscard]] bool deliver_frame(std::span<const std::byte> payload, Sink& sink) {
         skip_to_next_frame(_skip_after);
         return sink.frame(_header, payload);
     }

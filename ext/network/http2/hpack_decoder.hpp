@@ -90,7 +90,7 @@ class Decoder {
         _reason = reason;
         return Decoded::malformed;
     }
-    bool refuse(const char* reason) noexcept {
+    bool set_decode_error(const char* reason) noexcept {
         _reason = reason;
         return false;
     }
@@ -103,7 +103,7 @@ class Decoder {
             return false;
         }
         if (*size > _max_table_size) {
-            return refuse("a table size update is above SETTINGS_HEADER_TABLE_SIZE");
+            return set_decode_error("a table size update is above SETTINGS_HEADER_TABLE_SIZE");
         }
         _table.resize(*size);
         return true;
@@ -118,11 +118,11 @@ class Decoder {
         if (!index) {
             return false;
         }
-        ensure_capacity();
+        reuse_arena_if_over_limit();
         Field read;
         read.never_indexed = (first & 0xf0) == 0x10;
         if (*index != 0) {
-            if (!look_up(*index, read.name, nullptr)) {
+            if (!look_up_table_entry(*index, read.name, nullptr)) {
                 return false;
             }
         } else if (!string(read.name)) {
@@ -143,18 +143,18 @@ class Decoder {
         if (!index) {
             return false;
         }
-        ensure_capacity();
+        reuse_arena_if_over_limit();
         Field read;
-        if (!look_up(*index, read.name, &read.value)) {
+        if (!look_up_table_entry(*index, read.name, &read.value)) {
             return false;
         }
         append_field(read);
         return true;
     }
 
-    [[nodiscard]] bool look_up(std::uint32_t index, std::string_view& name, std::string_view* value) {
+    [[nodiscard]] bool look_up_table_entry(std::uint32_t index, std::string_view& name, std::string_view* value) {
         if (index == 0) {
-            return refuse("there is no index 0");
+            return set_decode_error("there is no index 0");
         }
         if (index <= kStaticEntryCount) {
             name = kStaticTable[index - 1].name;
@@ -165,12 +165,12 @@ class Decoder {
         }
         const std::size_t age = index - kStaticEntryCount - 1;
         if (age >= _table.count()) {
-            return refuse("an index is past the end of the tables");
+            return set_decode_error("an index is past the end of the tables");
         }
-        if (!copy(_table.name(age), name)) {
+        if (!copy_to_arena(_table.name(age), name)) {
             return false;
         }
-        return value == nullptr || copy(_table.value(age), *value);
+        return value == nullptr || copy_to_arena(_table.value(age), *value);
     }
 
     /// Read an HPACK variable-length integer that starts in the low `bits` bits of the next byte (RFC 7541, 5.1).
@@ -200,7 +200,7 @@ class Decoder {
 
     [[nodiscard]] bool string(std::string_view& text) {
         if (_next == _end) {
-            return refuse("the block ends where a string should begin");
+            return set_decode_error("the block ends where a string should begin");
         }
         const bool huffman = (static_cast<std::uint8_t>(*_next) & 0x80) != 0;
         const auto length = read_integer(7);
@@ -208,32 +208,32 @@ class Decoder {
             return false;
         }
         if (*length > static_cast<std::size_t>(_end - _next)) {
-            return refuse("the block ends within a string");
+            return set_decode_error("the block ends within a string");
         }
         const std::span<const std::byte> bytes(_next, *length);
         _next += *length;
         if (huffman) {
-            return decode_string(bytes, text);
+            return decode_huffman_string(bytes, text);
         }
         text = as_text(bytes);
-        return text.size() <= _list_limit || refuse("a string is longer than SETTINGS_MAX_HEADER_LIST_SIZE");
+        return text.size() <= _list_limit || set_decode_error("a string is longer than SETTINGS_MAX_HEADER_LIST_SIZE");
     }
 
-    [[nodiscard]] bool decode_string(std::span<const std::byte> bytes, std::string_view& text) {
+    [[nodiscard]] bool decode_huffman_string(std::span<const std::byte> bytes, std::string_view& text) {
         char* const start = arena() + _arena_used;
         const auto size =
             huffman::decode(bytes, {start, std::min<std::size_t>(_list_limit, _arena_size - _arena_used)});
         if (!size) {
-            return refuse("a string is not in the Huffman code, or too long");
+            return set_decode_error("a string is not in the Huffman code, or too long");
         }
         _arena_used += *size;
         text = {start, *size};
         return true;
     }
 
-    [[nodiscard]] bool copy(std::string_view from, std::string_view& to) {
+    [[nodiscard]] bool copy_to_arena(std::string_view from, std::string_view& to) {
         if (from.size() > _arena_size - _arena_used) {
-            return refuse("a field is longer than SETTINGS_MAX_HEADER_LIST_SIZE");
+            return set_decode_error("a field is longer than SETTINGS_MAX_HEADER_LIST_SIZE");
         }
         char* const start = arena() + _arena_used;
         if (!from.empty()) {
@@ -256,7 +256,7 @@ class Decoder {
     /// Empty the buffer for decoded strings if the header list has exceeded `list_limit`, since its fields are
     /// discarded anyway. The next field then always fits: the buffer has `list_limit` bytes each for the earlier
     /// fields, the next name and the next value.
-    void ensure_capacity() noexcept {
+    void reuse_arena_if_over_limit() noexcept {
         if (_list_size > _list_limit) {
             _arena_used = 0;
         }

@@ -28,7 +28,7 @@ class Block {
 
     /// Append a field. `name` must be in lower case. A `secret` value is marked as "never indexed".
     Block& add(std::string_view name, std::string_view value, bool secret = false) {
-        const StaticMatch found = find(name, value);
+        const StaticMatch found = find_in_static_table(name, value);
         if (found.value_matches && !secret) {
             write_integer(0x80, 7, found.index);
             return *this;
@@ -49,7 +49,7 @@ class Block {
         bool value_matches = false;
     };
 
-    [[nodiscard]] static StaticMatch find(std::string_view name, std::string_view value) noexcept {
+    [[nodiscard]] static StaticMatch find_in_static_table(std::string_view name, std::string_view value) noexcept {
         StaticMatch found;
         for (std::uint32_t index = 1; index <= kStaticEntryCount; ++index) {
             const StaticEntry& entry = kStaticTable[index - 1];

@@ -47,7 +47,7 @@ struct CodeLengthGroup {
     std::uint32_t index;  ///< index in `Tables::in_order` of the symbol with the lowest code
 };
 
-struct FastEntry {
+struct ShortCodeEntry {
     std::uint8_t symbol;
     std::uint8_t length;  ///< 0 if the code is longer than `kLookupTableBits`
 };
@@ -56,7 +56,7 @@ struct Tables {
     std::array<std::uint32_t, kSymbolCount> codes{};
     std::array<std::uint16_t, kSymbolCount> in_order{};
     std::array<CodeLengthGroup, kMaxCodeBits + 1> levels{};
-    std::array<FastEntry, (1U << kLookupTableBits)> fast{};
+    std::array<ShortCodeEntry, (1U << kLookupTableBits)> fast{};
 };
 
 [[nodiscard]] constexpr Tables make_tables() {
@@ -91,13 +91,13 @@ static_assert(kTables.codes['0'] == 0 && kTables.codes[kEndOfString] == 0x3fffff
 static_assert(kTables.levels[kMaxCodeBits].end == std::uint64_t{1} << 32, "the code is complete");
 
 /// One decoded symbol, and the bit length of its Huffman code.
-struct Match {
+struct DecodedSymbol {
     std::uint32_t symbol;
     unsigned length;
 };
 
-[[nodiscard]] inline Match match(std::uint32_t bits) noexcept {
-    const FastEntry fast = kTables.fast[bits >> (32 - kLookupTableBits)];
+[[nodiscard]] inline DecodedSymbol decode_symbol(std::uint32_t bits) noexcept {
+    const ShortCodeEntry fast = kTables.fast[bits >> (32 - kLookupTableBits)];
     if (fast.length != 0) [[likely]] {
         return {fast.symbol, fast.length};
     }
@@ -121,7 +121,7 @@ struct Match {
             bits = bits << 8 | static_cast<std::uint64_t>(in[at++]);
         }
         const auto window = count == 0 ? 0 : static_cast<std::uint32_t>((bits << (64 - count)) >> 32);
-        const Match found = match(window);
+        const DecodedSymbol found = decode_symbol(window);
         if (found.length > count) {
             break;
         }

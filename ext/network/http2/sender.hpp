@@ -33,7 +33,7 @@ enum class SliceKind : std::uint8_t { data, trailers };
 /// cannot have processed the message. Otherwise, only a response shows whether it has.
 enum class Sent : std::uint8_t { nothing, part, all };
 
-struct Released {
+struct ReleasedBuffer {
     std::uint64_t tag;
     Sent sent;
 };
@@ -55,7 +55,7 @@ class Sender {
 
     /// The caller's send buffers that the queue no longer references, each identified by the tag that it was queued
     /// with. The caller clears this list after processing it.
-    [[nodiscard]] std::vector<Released>& released() noexcept { return _released; }
+    [[nodiscard]] std::vector<ReleasedBuffer>& released() noexcept { return _released; }
 
     /// The number of control frame bytes written to the socket so far. `control_bytes_total` adds those still queued.
     [[nodiscard]] std::uint64_t control_bytes_written() const noexcept { return _control_written; }
@@ -70,26 +70,26 @@ class Sender {
         (stream.first_slice == kNone ? stream.first_slice : _slices[stream.last_slice].next) = index;
         stream.last_slice = index;
         stream.queued += bytes.size();
-        link(slot);
+        add_to_send_ring(slot);
     }
 
     /// Let a stream send again after its flow control window has grown.
-    void wake(std::uint32_t slot) noexcept {
+    void resume_stream(std::uint32_t slot) noexcept {
         if (_streams.at(slot).first_slice != kNone) {
-            link(slot);
+            add_to_send_ring(slot);
         }
     }
 
     /// Drop all unsent data of a stream.
     void drop(std::uint32_t slot) {
         Stream& stream = _streams.at(slot);
-        unlink(slot);
+        remove_from_send_ring(slot);
         for (std::uint32_t index = stream.first_slice; index != kNone;) {
             const std::uint32_t following = _slices[index].next;
             if (_partial_frame.left() != 0 && _partial_frame.slice == index) {
                 _partial_frame.finishes = true;
             } else {
-                release(index, _slices[index].sent == 0 ? Sent::nothing : Sent::part);
+                release_slice(index, _slices[index].sent == 0 ? Sent::nothing : Sent::part);
             }
             index = following;
         }
@@ -117,7 +117,7 @@ class Sender {
         put(_control.data() + _control_sent, _control.size() - _control_sent);
         if (!_stopped && _next_ring_slot != kNone) {
             _plan.reserve((out.size() - used) / 2);
-            plan((out.size() - used) / 2, max_frame);
+            plan_frames((out.size() - used) / 2, max_frame);
             for (const PlannedFrame& frame : _plan) {
                 put(frame.header.data(), kFrameHeaderSize);
                 put(frame.payload, frame.size);
@@ -140,12 +140,12 @@ class Sender {
             _control_sent = 0;
         }
         for (std::size_t i = 0; i < _plan.size() && count != 0; ++i) {
-            const bool finished = commit(_plan[i]);
+            const bool finished = account_written_frame(_plan[i]);
             const std::size_t size = kFrameHeaderSize + _plan[i].size;
             if (count >= size) {
                 count -= size;
                 if (finished) {
-                    release(_plan[i].slice, Sent::all);
+                    release_slice(_plan[i].slice, Sent::all);
                 }
             } else {
                 save_partial_frame(_plan[i], finished, count);
@@ -160,9 +160,9 @@ class Sender {
 
     /// Discard unsent control frames and any partially written frame after the connection has closed. Call `drop` for
     /// every stream first.
-    void abandon() {
+    void discard_pending_output() {
         if (_partial_frame.left() != 0 && _partial_frame.finishes) {
-            release(_partial_frame.slice, Sent::part);
+            release_slice(_partial_frame.slice, Sent::part);
         }
         _partial_frame = {};
         _control.clear();
@@ -219,14 +219,14 @@ class Sender {
         return index;
     }
 
-    void release(std::uint32_t index, Sent sent) {
+    void release_slice(std::uint32_t index, Sent sent) {
         _released.push_back({_slices[index].tag, sent});
         _free_slices.push_back(index);
     }
 
     // ---- the ring
 
-    void link(std::uint32_t slot) noexcept {
+    void add_to_send_ring(std::uint32_t slot) noexcept {
         Stream& stream = _streams.at(slot);
         if (stream.ring_next != kNone) {
             return;
@@ -243,7 +243,7 @@ class Sender {
         first.ring_previous = slot;
     }
 
-    void unlink(std::uint32_t slot) noexcept {
+    void remove_from_send_ring(std::uint32_t slot) noexcept {
         Stream& stream = _streams.at(slot);
         if (stream.ring_next == kNone) {
             return;
@@ -259,14 +259,14 @@ class Sender {
 
     // ---- dividing data into frames
 
-    void plan(std::size_t frames, std::uint32_t max_frame) {
+    void plan_frames(std::size_t frames, std::uint32_t max_frame) {
         std::uint64_t window = _window.available();
         const std::size_t quantum = _ring_size == 1 ? std::numeric_limits<std::size_t>::max() : kRoundRobinBytes;
         std::uint32_t slot = _next_ring_slot;
         for (std::size_t left = _ring_size; left != 0 && _plan.size() < frames; --left) {
             const std::uint32_t following = _streams.at(slot).ring_next;
             if (plan_stream_frames(slot, frames, max_frame, quantum, window)) {
-                unlink(slot);
+                remove_from_send_ring(slot);
             }
             slot = following;
         }
@@ -285,7 +285,7 @@ class Sender {
             const Slice& slice = _slices[index];
             if (slice.kind == SliceKind::trailers) {
                 if (_plan.size() < frames) {
-                    add_trailers(stream.id, slot, index);
+                    plan_trailers_frame(stream.id, slot, index);
                 }
                 return false;
             }
@@ -297,7 +297,7 @@ class Sender {
                 if (_plan.size() == frames || (size == 0 && left != 0)) {
                     return window == 0 && index == stream.first_slice && at == slice.sent;
                 }
-                add_data(stream.id, slot, index, at, size);
+                plan_data_frame(stream.id, slot, index, at, size);
                 at += size;
                 window -= size;
                 connection_window -= size;
@@ -307,14 +307,15 @@ class Sender {
         return false;
     }
 
-    void add_data(std::uint32_t id, std::uint32_t slot, std::uint32_t index, std::size_t at, std::uint32_t size) {
+    void plan_data_frame(std::uint32_t id, std::uint32_t slot, std::uint32_t index, std::size_t at,
+                         std::uint32_t size) {
         const Slice& slice = _slices[index];
         const bool ends = slice.ends && at + size == slice.size;
         PlannedFrame& frame = _plan.emplace_back(PlannedFrame{{}, ends, slot, index, size, slice.data + at});
         write_frame_header(frame.header.data(), {size, FrameType::data, ends ? flag::kEndStream : std::uint8_t{0}, id});
     }
 
-    void add_trailers(std::uint32_t id, std::uint32_t slot, std::uint32_t index) {
+    void plan_trailers_frame(std::uint32_t id, std::uint32_t slot, std::uint32_t index) {
         const Slice& slice = _slices[index];
         const auto size = static_cast<std::uint32_t>(slice.size);
         PlannedFrame& frame = _plan.emplace_back(PlannedFrame{{}, true, slot, index, size, slice.data});
@@ -334,13 +335,13 @@ class Sender {
         _partial_frame.payload += of_payload;
         if (_partial_frame.left() == 0 && _partial_frame.finishes) {
             const Slice& slice = _slices[_partial_frame.slice];
-            release(_partial_frame.slice, slice.sent == slice.size ? Sent::all : Sent::part);
+            release_slice(_partial_frame.slice, slice.sent == slice.size ? Sent::all : Sent::part);
         }
         return of_header + of_payload;
     }
 
     /// Charge a written frame to the flow control windows. Returns true if it was the last frame of its queued message.
-    [[nodiscard]] bool commit(const PlannedFrame& frame) {
+    [[nodiscard]] bool account_written_frame(const PlannedFrame& frame) {
         Stream& stream = _streams.at(frame.slot);
         Slice& slice = _slices[frame.slice];
         if (slice.kind == SliceKind::data) {
@@ -355,7 +356,7 @@ class Sender {
         stream.first_slice = slice.next;
         if (stream.first_slice == kNone) {
             stream.last_slice = kNone;
-            unlink(frame.slot);
+            remove_from_send_ring(frame.slot);
         }
         return true;
     }
@@ -380,7 +381,7 @@ class Sender {
     std::vector<PlannedFrame> _plan;
     std::vector<Slice> _slices;
     std::vector<std::uint32_t> _free_slices;
-    std::vector<Released> _released;
+    std::vector<ReleasedBuffer> _released;
     std::uint32_t _next_ring_slot = kNone;
     std::size_t _ring_size = 0;
 };

@@ -95,7 +95,7 @@ struct Config {
 };
 
 /// Validate `config` and return it. Throws std::invalid_argument if a value is out of range.
-[[nodiscard]] inline const Config& checked(const Config& config) {
+[[nodiscard]] inline const Config& validate_config(const Config& config) {
     const bool good = config.stream_window <= kMaxWindow && config.connection_window <= kMaxWindow &&
                       config.max_frame_size >= kMinMaxFrameSize && config.max_frame_size <= kMaxMaxFrameSize &&
                       config.header_table_size <= (1U << 20) && config.max_header_list <= (1U << 24) &&

@@ -117,7 +117,7 @@ class StreamTable {
     [[nodiscard]] std::uint32_t add(std::uint32_t id) {
         (is_locally_initiated(id) ? _last_local_id : _last_peer_id) = id;
         if (2 * (_size + 1) > _buckets.size()) {
-            grow();
+            grow_hash_table();
         }
         std::uint32_t slot;
         if (_free.empty()) {
@@ -130,7 +130,7 @@ class StreamTable {
             _slots[slot] = Stream{};
         }
         _slots[slot].id = id;
-        put(id, slot);
+        insert_id(id, slot);
         ++_size;
         return slot;
     }
@@ -161,7 +161,7 @@ class StreamTable {
         return (id * std::uint32_t{0x9e3779b1}) >> (32 - std::countr_zero(_buckets.size()));
     }
 
-    void put(std::uint32_t id, std::uint32_t slot) noexcept {
+    void insert_id(std::uint32_t id, std::uint32_t slot) noexcept {
         std::size_t bucket = home_bucket(id);
         while (_buckets[bucket].id != 0) {
             bucket = (bucket + 1) & (_buckets.size() - 1);
@@ -186,12 +186,12 @@ class StreamTable {
         _buckets[gap] = {};
     }
 
-    void grow() {
+    void grow_hash_table() {
         std::vector<Bucket> old(_buckets.size() * 2);
         old.swap(_buckets);
         for (const Bucket& bucket : old) {
             if (bucket.id != 0) {
-                put(bucket.id, bucket.slot);
+                insert_id(bucket.id, bucket.slot);
             }
         }
     }

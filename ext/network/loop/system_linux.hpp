@@ -37,19 +37,19 @@ class Poller {
         }
     }
 
-    void add(int fd, std::uint32_t events, std::uint64_t id) { control(EPOLL_CTL_ADD, fd, events, id); }
-    void change(int fd, std::uint32_t events, std::uint64_t id) { control(EPOLL_CTL_MOD, fd, events, id); }
+    void add(int fd, std::uint32_t events, std::uint64_t id) { call_epoll_ctl(EPOLL_CTL_ADD, fd, events, id); }
+    void change(int fd, std::uint32_t events, std::uint64_t id) { call_epoll_ctl(EPOLL_CTL_MOD, fd, events, id); }
     void remove(int fd) noexcept { epoll_ctl(_fd.get(), EPOLL_CTL_DEL, fd, nullptr); }
 
     /// Wait up to `timeout_ns` (-1: no limit) for socket events, write them to `buffer`, and return their number. May
     /// return 0 before the timeout.
     [[nodiscard]] std::size_t wait(std::span<Event> buffer, std::int64_t timeout_ns) {
-        const int count = wait_some(buffer.data(), static_cast<int>(buffer.size()), timeout_ns);
+        const int count = call_epoll_wait(buffer.data(), static_cast<int>(buffer.size()), timeout_ns);
         return count > 0 ? static_cast<std::size_t>(count) : 0;
     }
 
   private:
-    int wait_some(Event* buffer, int size, std::int64_t timeout_ns) {
+    int call_epoll_wait(Event* buffer, int size, std::int64_t timeout_ns) {
         if (timeout_ns <= 0) {
             return epoll_wait(_fd.get(), buffer, size, timeout_ns < 0 ? -1 : 0);
         }
@@ -66,7 +66,7 @@ class Poller {
         return epoll_wait(_fd.get(), buffer, size, static_cast<int>(timeout_ns / 1'000'000));
     }
 
-    void control(int what, int fd, std::uint32_t events, std::uint64_t id) {
+    void call_epoll_ctl(int what, int fd, std::uint32_t events, std::uint64_t id) {
         epoll_event event{};
         event.events = events;
         event.data.u64 = id;

@@ -72,7 +72,7 @@ class TlsContext {
         SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
         static constexpr unsigned char kH2[] = {2, 'h', '2'};
         check(!rules.is_http2 || SSL_CTX_set_alpn_protos(context, kH2, sizeof kH2) == 0, "ALPN");
-        const auto authorities = certificates(files.ca);
+        const auto authorities = parse_pem_certificates(files.ca);
         if (!rules.ca_folder.empty()) {
             check(SSL_CTX_load_verify_locations(context, nullptr, rules.ca_folder.c_str()) == 1, "the authorities");
         } else if (rules.check != TlsCheck::nothing) {
@@ -106,12 +106,12 @@ class TlsContext {
     }
 
     /// Prevents OpenSSL from asking for a password on the terminal.
-    static int no_password(char*, int, int, void*) { return 0; }
+    static int refuse_password_prompt(char*, int, int, void*) { return 0; }
 
-    [[nodiscard]] static std::vector<Certificate> certificates(const std::string& pem) {
+    [[nodiscard]] static std::vector<Certificate> parse_pem_certificates(const std::string& pem) {
         const Bio bio = memory_bio(pem);
         std::vector<Certificate> all;
-        while (Certificate one{PEM_read_bio_X509(bio.get(), nullptr, &no_password, nullptr)}) {
+        while (Certificate one{PEM_read_bio_X509(bio.get(), nullptr, &refuse_password_prompt, nullptr)}) {
             all.push_back(std::move(one));
         }
         ERR_clear_error();  // reading past the last certificate sets an error
@@ -119,14 +119,14 @@ class TlsContext {
     }
 
     void use_client_certificate(const TlsFiles& files) {
-        auto chain = certificates(files.cert);
+        auto chain = parse_pem_certificates(files.cert);
         check(!chain.empty() && SSL_CTX_use_certificate(_context.get(), chain.front().get()) == 1, "tikv.cert");
         for (std::size_t i = 1; i < chain.size(); ++i) {
             check(SSL_CTX_add1_chain_cert(_context.get(), chain[i].get()) == 1, "tikv.cert");
         }
         const Bio bio = memory_bio(files.key);
         const detail::Owned<EVP_PKEY, &EVP_PKEY_free> key(
-            PEM_read_bio_PrivateKey(bio.get(), nullptr, &no_password, nullptr));
+            PEM_read_bio_PrivateKey(bio.get(), nullptr, &refuse_password_prompt, nullptr));
         check(key != nullptr && SSL_CTX_use_PrivateKey(_context.get(), key.get()) == 1, "tikv.key");
         check(SSL_CTX_check_private_key(_context.get()) == 1, "tikv.key is not that of tikv.cert");
     }
@@ -328,11 +328,11 @@ class TlsSession {
             if (written <= 0) {
                 return written == 0;
             }
-            discard(out, static_cast<std::size_t>(written));
+            discard_bio_bytes(out, static_cast<std::size_t>(written));
         }
     }
 
-    static void discard(BIO* out, std::size_t count) {
+    static void discard_bio_bytes(BIO* out, std::size_t count) {
         std::array<char, kMaxRecordBytes> sink;
         while (count != 0) {
             count -=

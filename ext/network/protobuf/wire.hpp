@@ -105,9 +105,9 @@ class Reader {
                 return true;
             }
             case WireType::fixed64:
-                return fixed(field, 8);
+                return read_fixed_size_field(field, 8);
             case WireType::fixed32:
-                return fixed(field, 4);
+                return read_fixed_size_field(field, 4);
             default:
                 return fail();  // groups, which are deprecated
         }
@@ -127,7 +127,7 @@ class Reader {
             _at += 2;
             return low | high << 7;
         }
-        const Varint read = long_varint(_at, _end);
+        const Varint read = read_long_varint(_at, _end);
         if (read.end == nullptr) {
             _good = false;
         } else {
@@ -146,7 +146,7 @@ class Reader {
 
     /// Read a varint of any length. Separate from `varint`, so that the compiler inlines the common cases. Static, so
     /// that the reader can stay in registers.
-    [[nodiscard, gnu::noinline]] static Varint long_varint(const char* at, const char* end) noexcept {
+    [[nodiscard, gnu::noinline]] static Varint read_long_varint(const char* at, const char* end) noexcept {
         std::uint64_t value = 0;
 #pragma GCC unroll 10
         for (unsigned shift = 0; shift < 64; shift += 7) {
@@ -168,7 +168,7 @@ class Reader {
         _good = false;
         return false;
     }
-    bool fixed(Field& field, std::size_t size) noexcept {
+    bool read_fixed_size_field(Field& field, std::size_t size) noexcept {
         if (static_cast<std::size_t>(_end - _at) < size) {
             return fail();
         }

@@ -25,13 +25,13 @@ class Session final : public servers::Session {
   public:
     /// Create the session of a new connection. `login` holds the member's address, a TLS flag, the auth token (may be
     /// empty), the timeout for the server's SETTINGS in milliseconds, and the error messages for an expired token.
-    Session(Table& table, const servers::CodecArgs& login)
+    Session(TableContext& table, const servers::CodecArgs& login)
         : _table(table),
-          _settings_timeout_ns(static_cast<std::int64_t>(servers::number(login.at(3))) * 1'000'000),
+          _settings_timeout_ns(static_cast<std::int64_t>(servers::parse_uint(login.at(3))) * 1'000'000),
           _expired_token_errors(login.begin() + 4, login.end()) {
         for (const char* method : {"Range", "Put", "DeleteRange", "Txn"}) {
             const std::string path = std::string("/etcdserverpb.KV/") + method;
-            _heads.push_back(grpc::request_head({path, login[0], "ycsbpy", servers::number(login[1]) != 0}));
+            _heads.push_back(grpc::request_head({path, login[0], "ycsbpy", servers::parse_uint(login[1]) != 0}));
             if (!login[2].empty()) {
                 _heads.back().add("token", login[2], true);
             }
@@ -50,7 +50,7 @@ class Session final : public servers::Session {
         const std::size_t index = _unused.back();
         _unused.pop_back();
         _streams[index].exchange.begin(call);
-        send_next(index);
+        send_next_request(index);
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t now_ns) override {
@@ -112,7 +112,7 @@ class Session final : public servers::Session {
   private:
     /// A driver call in progress, and the HTTP/2 stream of its current gRPC request.
     struct Stream {
-        explicit Stream(Table& table) : exchange(table) {}
+        explicit Stream(TableContext& table) : exchange(table) {}
 
         CallExchange exchange;
         grpc::Call rpc;
@@ -125,10 +125,10 @@ class Session final : public servers::Session {
     static constexpr std::size_t kMaxRetainedBytes = 1 << 20;
 
     /// Send a call's next gRPC request, or finish the call if no request is left.
-    void send_next(std::size_t index) {
+    void send_next_request(std::size_t index) {
         Stream& stream = _streams[index];
         if (!stream.exchange.select_next_requests()) {
-            return finish(index);
+            return finish_call(index);
         }
         stream.id = _http.open(_heads[static_cast<std::size_t>(stream.exchange.method()) - 1], index);
         if (stream.id == 0) {
@@ -164,12 +164,12 @@ class Session final : public servers::Session {
         }
         if (status.origin != grpc::Origin::server) {
             _close_reason = "the server has ended a call without a response";
-            exchange.call().fail_unfinished("connection_lost", status.message);
-            return finish(index);
+            exchange.call().fail_unfinished_rows("connection_lost", status.message);
+            return finish_call(index);
         }
         if (status.code == grpc::StatusCode::ok) {
             exchange.on_response(http2::as_text(_streams[index].response.view()));
-            return send_next(index);
+            return send_next_request(index);
         }
         if (std::ranges::find(_expired_token_errors, status.message) != _expired_token_errors.end()) {
             _close_reason = "the login has expired";
@@ -179,10 +179,10 @@ class Session final : public servers::Session {
             }
         }
         exchange.on_error(std::string(grpc::name(status.code)) + ' ' + status.message, status.message);
-        send_next(index);
+        send_next_request(index);
     }
 
-    void finish(std::size_t index) {
+    void finish_call(std::size_t index) {
         end(_streams[index].exchange.call());
         _unused.push_back(index);
     }
@@ -190,8 +190,8 @@ class Session final : public servers::Session {
     void retry_call(std::size_t index) {
         Call& call = _streams[index].exchange.call();
         if (call.redirects++ >= kMaxRestarts) {
-            call.fail_unfinished("unavailable", "the server takes no calls");
-            return finish(index);
+            call.fail_unfinished_rows("unavailable", "the server takes no calls");
+            return finish_call(index);
         }
         retry_in_pool(call, 0);
         _unused.push_back(index);
@@ -204,7 +204,7 @@ class Session final : public servers::Session {
         }
     }
 
-    Table& _table;
+    TableContext& _table;
     const std::int64_t _settings_timeout_ns;
     const servers::CodecArgs _expired_token_errors;
     std::vector<http2::hpack::Block> _heads;  ///< request headers for each method
@@ -225,7 +225,7 @@ class Codec final : public servers::Codec {
     }
 
   private:
-    Table _table;
+    TableContext _table;
 };
 
 }  // namespace ycsbpy::etcd

@@ -26,19 +26,19 @@ using servers::Rows;
 using servers::Verb;
 
 /// The benchmark table's key range, etcd's request limits, and scratch buffers. Each engine thread has one instance.
-struct Table {
-    explicit Table(servers::Context& context) : json(context.source().field_names()) {
+struct TableContext {
+    explicit TableContext(servers::Context& context) : json(context.source().field_names()) {
         const servers::CodecArgs settings = context.query_python({"settings"});
         prefix = settings.at(0);
         end = settings.at(1);
-        is_serializable = servers::number(settings.at(2)) != 0;
-        max_requests = servers::number(settings.at(3));
-        max_bytes = servers::number(settings.at(4));
+        is_serializable = servers::parse_uint(settings.at(2)) != 0;
+        max_requests = servers::parse_uint(settings.at(3));
+        max_bytes = servers::parse_uint(settings.at(4));
         no_such_key = settings.at(5);
     }
 
     /// Return the row's key with the table prefix. The view is valid until the next call.
-    [[nodiscard]] std::string_view key_of(const Row& row) { return key.assign(prefix).append(row.key); }
+    [[nodiscard]] std::string_view prefixed_key(const Row& row) { return key.assign(prefix).append(row.key); }
 
     std::string prefix;
     std::string end;
@@ -53,7 +53,7 @@ struct Table {
 
 class CallExchange {
   public:
-    explicit CallExchange(Table& table) : _table(table) {}
+    explicit CallExchange(TableContext& table) : _table(table) {}
 
     [[nodiscard]] Call& call() const noexcept { return *_call; }
 
@@ -61,7 +61,7 @@ class CallExchange {
     void begin(Call& call) {
         _call = &call;
         _first = _end = 0;
-        _requests.restart(first_method());
+        _requests.restart(initial_rpc_method());
         _writes.restart(call.rows.size() == 1 ? Method::put : Method::txn);
         for (std::uint32_t row_index = 0; row_index < call.rows.size(); ++row_index) {
             if (!call.rows[row_index].is_finished && rows_sharing_request(row_index).front() == row_index) {
@@ -94,7 +94,7 @@ class CallExchange {
     /// until its response arrives, in case the connection is lost.
     void write(std::string& out) {
         if (_requests.method != Method::range) {
-            each_row([](Row& row) { Call::mark_write_sent({&row, 1}); });
+            for_each_selected_row([](Row& row) { Call::mark_write_sent({&row, 1}); });
         }
         if (_requests.size() == 1) {
             out += _requests.body(0);
@@ -113,24 +113,24 @@ class CallExchange {
             return on_row_response(_requests.items[0].row_index, response);
         }
         std::size_t count = 0;
-        each_response(response, _requests.method, [&](std::string_view) { ++count; });
+        for_each_txn_response(response, _requests.method, [&](std::string_view) { ++count; });
         expect(has_succeeded(response) && count == _end - _first, "a transaction lacks a response to a request");
         std::size_t at = _first;
-        each_response(response, _requests.method,
-                      [&](std::string_view one) { on_row_response(_requests.items[at++].row_index, one); });
+        for_each_txn_response(response, _requests.method,
+                              [&](std::string_view one) { on_row_response(_requests.items[at++].row_index, one); });
     }
 
     /// Called when etcd rejects the gRPC message in flight, to set the outcome of each record in that message. `error`
     /// is the gRPC status name followed by `message`.
     void on_error(std::string_view error, std::string_view message) {
         if (_call->verb == Verb::update && method() == Method::put && message == _table.no_such_key) {
-            return _call->missing(_call->rows[0]);
+            return _call->mark_not_found(_call->rows[0]);
         }
-        each_row([&](Row& row) { _call->on_error({&row, 1}, error, message); });
+        for_each_selected_row([&](Row& row) { _call->on_error({&row, 1}, error, message); });
     }
 
     void mark_not_applied() {
-        each_row([](Row& row) { Call::mark_not_written({&row, 1}); });
+        for_each_selected_row([](Row& row) { Call::mark_not_written({&row, 1}); });
     }
 
   private:
@@ -159,7 +159,7 @@ class CallExchange {
         std::vector<Item> items;
     };
 
-    [[nodiscard]] Method first_method() const noexcept {
+    [[nodiscard]] Method initial_rpc_method() const noexcept {
         if (_call->verb == Verb::insert) {
             return Method::put;
         }
@@ -176,7 +176,7 @@ class CallExchange {
     }
 
     template <class Use>
-    void each_row_of_request(std::uint32_t row_index, Use&& use) {
+    void for_each_row_of_request(std::uint32_t row_index, Use&& use) {
         for (const std::uint32_t each : rows_sharing_request(row_index)) {
             use(_call->rows[each]);
         }
@@ -184,15 +184,15 @@ class CallExchange {
 
     /// Call `use(row)` for each record that the current gRPC message reads or writes.
     template <class Use>
-    void each_row(Use&& use) {
+    void for_each_selected_row(Use&& use) {
         for (std::size_t at = _first; at < _end; ++at) {
-            each_row_of_request(_requests.items[at].row_index, use);
+            for_each_row_of_request(_requests.items[at].row_index, use);
         }
     }
 
     void add_request(std::uint32_t row_index) {
         Row& row = _call->rows[rows_sharing_request(row_index).back()];
-        const std::string_view key = _table.key_of(row);
+        const std::string_view key = _table.prefixed_key(row);
         std::string& out = _requests.bodies;
         switch (_call->verb) {
             case Verb::read:
@@ -200,12 +200,12 @@ class CallExchange {
                 break;
             case Verb::scan:
                 if (row.op->scan_length == 0) {  // in etcd, a limit of 0 means unlimited
-                    return _call->missing(row);
+                    return _call->mark_not_found(row);
                 }
                 append_range(out, key, _table.is_serializable, _table.end, row.op->scan_length);
                 break;
             case Verb::insert:
-                append_put(out, key, _table.json.whole(*_call, row));
+                append_put(out, key, _table.json.encode_new_record(*_call, row));
                 break;
             case Verb::update:
                 append_range(out, key, false);
@@ -225,11 +225,11 @@ class CallExchange {
             case Method::put:
                 return finish_rows(row_index, true);
             case Method::delete_range:
-                return finish_rows(row_index, has_deleted(response));
+                return finish_rows(row_index, has_deleted_keys(response));
             case Method::txn: {
                 const bool is_missing = has_succeeded(response);
                 std::size_t puts = 0;
-                each_response(response, Method::put, [&](std::string_view) { ++puts; });
+                for_each_txn_response(response, Method::put, [&](std::string_view) { ++puts; });
                 expect(puts == (is_missing ? 0 : 1), "a transaction lacks the response to its put");
                 return finish_rows(row_index, !is_missing);
             }
@@ -237,35 +237,36 @@ class CallExchange {
     }
 
     void finish_rows(std::uint32_t row_index, bool record_exists) {
-        each_row_of_request(row_index, [&](Row& row) { record_exists ? _call->done(row) : _call->missing(row); });
+        for_each_row_of_request(
+            row_index, [&](Row& row) { record_exists ? _call->mark_succeeded(row) : _call->mark_not_found(row); });
     }
 
     void on_scan_response(Row& row, std::string_view response) {
-        const std::string_view first = _table.key_of(row);
+        const std::string_view first = _table.prefixed_key(row);
         std::uint64_t count = 0;
         bool are_records = true;
-        each_record(response, [&](std::string_view key, std::string_view value) {
+        for_each_record(response, [&](std::string_view key, std::string_view value) {
             expect(first <= key && key < _table.end && ++count <= row.op->scan_length, "a scan has other records");
             are_records = are_records && _table.json.parse(value);
         });
         if (count == 0) {
-            return _call->missing(row);
+            return _call->mark_not_found(row);
         }
-        return are_records ? _call->done(row) : _call->fail_undecodable(row);
+        return are_records ? _call->mark_succeeded(row) : _call->fail_undecodable(row);
     }
 
     void on_read_response(std::uint32_t row_index, std::string_view response) {
-        const std::string_view key = _table.key_of(_call->rows[row_index]);
+        const std::string_view key = _table.prefixed_key(_call->rows[row_index]);
         std::string_view stored;
         bool is_found = false;
-        each_record(response, [&](std::string_view found, std::string_view value) {
+        for_each_record(response, [&](std::string_view found, std::string_view value) {
             expect(found == key && !std::exchange(is_found, true), "a read has found another record");
             stored = value;
         });
         if (!is_found) {
             finish_rows(row_index, false);
         } else if (!_table.json.parse(stored)) {
-            each_row_of_request(row_index, [&](Row& row) { _call->fail_undecodable(row); });
+            for_each_row_of_request(row_index, [&](Row& row) { _call->fail_undecodable(row); });
         } else if (_call->verb == Verb::update) {
             queue_update_put(row_index, key);
         } else {
@@ -276,11 +277,11 @@ class CallExchange {
     /// Queue the put that writes back an updated record, with the changes of all batch rows that have this key.
     void queue_update_put(std::uint32_t row_index, std::string_view key) {
         std::string_view value;
-        each_row_of_request(row_index, [&](const Row& row) {
+        for_each_row_of_request(row_index, [&](const Row& row) {
             if (!value.empty()) {
                 static_cast<void>(_table.json.parse(_table.copy.assign(value)));
             }
-            value = _table.json.changed(*_call, row);
+            value = _table.json.encode_updated_record(*_call, row);
         });
         if (_writes.method == Method::put) {
             append_put(_writes.bodies, key, value, true);
@@ -290,7 +291,7 @@ class CallExchange {
         _writes.register_request(row_index);
     }
 
-    Table& _table;
+    TableContext& _table;
     Call* _call = nullptr;
     Requests _requests;
     Requests _writes;        ///< the puts that an update collects while it reads

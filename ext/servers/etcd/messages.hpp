@@ -21,12 +21,12 @@ inline void append_field_header(std::string& out, std::uint32_t field, std::size
     out.append(head, kvproto::write_bytes_head(head, field, size));
 }
 
-inline void append_bytes(std::string& out, std::uint32_t field, std::string_view bytes) {
+inline void append_bytes_field(std::string& out, std::uint32_t field, std::string_view bytes) {
     append_field_header(out, field, bytes.size());
     out += bytes;
 }
 
-inline void append_number(std::string& out, std::uint32_t field, std::uint64_t value) {
+inline void append_varint_field(std::string& out, std::uint32_t field, std::uint64_t value) {
     char number[16];
     out.append(number, kvproto::write_number_field(number, field, value));
 }
@@ -34,22 +34,22 @@ inline void append_number(std::string& out, std::uint32_t field, std::uint64_t v
 /// Append a `RangeRequest`. Without `end`, it reads a single key.
 inline void append_range(std::string& out, std::string_view key, bool is_serializable, std::string_view end = {},
                          std::uint64_t limit = 0) {
-    append_bytes(out, 1, key);
+    append_bytes_field(out, 1, key);
     if (!end.empty()) {
-        append_bytes(out, 2, end);
+        append_bytes_field(out, 2, end);
     }
-    append_number(out, 3, limit);
-    append_number(out, 7, is_serializable ? 1 : 0);
+    append_varint_field(out, 3, limit);
+    append_varint_field(out, 7, is_serializable ? 1 : 0);
 }
 
 inline void append_put(std::string& out, std::string_view key, std::string_view value, bool ignores_lease = false) {
-    append_bytes(out, 1, key);
-    append_bytes(out, 2, value);
-    append_number(out, 6, ignores_lease ? 1 : 0);
+    append_bytes_field(out, 1, key);
+    append_bytes_field(out, 2, value);
+    append_varint_field(out, 6, ignores_lease ? 1 : 0);
 }
 
 inline void append_delete(std::string& out, std::string_view key) {
-    append_bytes(out, 1, key);
+    append_bytes_field(out, 1, key);
 }
 
 /// Append an etcd transaction that puts the value only if the key exists. Its condition is "the key is missing", and
@@ -57,7 +57,7 @@ inline void append_delete(std::string& out, std::string_view key) {
 inline void append_put_unless_missing(std::string& out, std::string_view key, std::string_view value) {
     const std::size_t put = kvproto::bytes_field_size(1, key.size()) + kvproto::bytes_field_size(2, value.size());
     append_field_header(out, 1, kvproto::bytes_field_size(3, key.size()));
-    append_bytes(out, 3, key);
+    append_bytes_field(out, 3, key);
     append_field_header(out, 3, kvproto::bytes_field_size(2, put));
     append_field_header(out, 2, put);
     append_put(out, key, value);
@@ -67,14 +67,14 @@ inline void append_put_unless_missing(std::string& out, std::string_view key, st
 inline void append_to_txn(std::string& out, Method method, std::string_view request) {
     const auto field = static_cast<std::uint32_t>(method);
     append_field_header(out, 2, kvproto::bytes_field_size(field, request.size()));
-    append_bytes(out, field, request);
+    append_bytes_field(out, field, request);
 }
 
 // ---- responses; all functions throw `BadReply`
 
 /// Call `use` for each occurrence of a field in a protobuf message.
 template <class Use>
-void each_field(std::string_view message, std::uint32_t number, kvproto::WireType type, Use&& use) {
+void for_each_field(std::string_view message, std::uint32_t number, kvproto::WireType type, Use&& use) {
     kvproto::Reader reader(message);
     for (kvproto::Field field; reader.next(field);) {
         if (field.number == number) {
@@ -87,13 +87,15 @@ void each_field(std::string_view message, std::uint32_t number, kvproto::WireTyp
 
 [[nodiscard]] inline std::string_view read_bytes_field(std::string_view message, std::uint32_t number) {
     std::string_view bytes;
-    each_field(message, number, kvproto::WireType::bytes, [&](const kvproto::Field& field) { bytes = field.bytes; });
+    for_each_field(message, number, kvproto::WireType::bytes,
+                   [&](const kvproto::Field& field) { bytes = field.bytes; });
     return bytes;
 }
 
 [[nodiscard]] inline std::uint64_t read_varint_field(std::string_view message, std::uint32_t number) {
     std::uint64_t value = 0;
-    each_field(message, number, kvproto::WireType::varint, [&](const kvproto::Field& field) { value = field.value; });
+    for_each_field(message, number, kvproto::WireType::varint,
+                   [&](const kvproto::Field& field) { value = field.value; });
     return value;
 }
 
@@ -103,13 +105,13 @@ void each_field(std::string_view message, std::uint32_t number, kvproto::WireTyp
 
 /// Calls `use(key, value)` for each record of a `RangeResponse`.
 template <class Use>
-void each_record(std::string_view response, Use&& use) {
-    each_field(response, 2, kvproto::WireType::bytes, [&](const kvproto::Field& pair) {
+void for_each_record(std::string_view response, Use&& use) {
+    for_each_field(response, 2, kvproto::WireType::bytes, [&](const kvproto::Field& pair) {
         use(read_bytes_field(pair.bytes, 1), read_bytes_field(pair.bytes, 5));
     });
 }
 
-[[nodiscard]] inline bool has_deleted(std::string_view response) {
+[[nodiscard]] inline bool has_deleted_keys(std::string_view response) {
     return read_varint_field(response, 2) != 0;
 }
 
@@ -119,8 +121,8 @@ void each_record(std::string_view response, Use&& use) {
 
 /// Call `use(response)` for each response in a `TxnResponse`. Throws `BadReply` if one is not a response to `method`.
 template <class Use>
-void each_response(std::string_view txn_response, Method method, Use&& use) {
-    each_field(txn_response, 3, kvproto::WireType::bytes, [&](const kvproto::Field& each) {
+void for_each_txn_response(std::string_view txn_response, Method method, Use&& use) {
+    for_each_field(txn_response, 3, kvproto::WireType::bytes, [&](const kvproto::Field& each) {
         const std::string_view response = read_bytes_field(each.bytes, static_cast<std::uint32_t>(method));
         servers::expect(response.data() != nullptr, "a transaction has the response to another request");
         use(response);

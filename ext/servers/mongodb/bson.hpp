@@ -43,7 +43,7 @@ struct Element {
     std::string_view value;  ///< without the length at its start
 
     /// Return an integer value, which servers encode as int32, int64 or double.
-    [[nodiscard]] std::int64_t number() const {
+    [[nodiscard]] std::int64_t as_integer() const {
         expect(type == Type::int32 || type == Type::int64 || type == Type::real, "a number has another type");
         const std::uint64_t bits = servers::Reader(value).little_endian(value.size());
         if (type == Type::int32) {
@@ -63,29 +63,29 @@ struct Element {
     }
 
     /// Whether the element is binary data of the generic subtype.
-    [[nodiscard]] bool is_bytes() const noexcept { return type == Type::binary && value.front() == 0; }
+    [[nodiscard]] bool is_generic_binary() const noexcept { return type == Type::binary && value.front() == 0; }
     [[nodiscard]] std::string_view bytes() const noexcept { return value.substr(1); }
 };
 
 /// Iterates over the elements of a document or array. Throws `BadReply`.
-class Elements {
+class ElementReader {
   public:
-    Elements() = default;
+    ElementReader() = default;
 
-    explicit Elements(const Element& outer) {
+    explicit ElementReader(const Element& outer) {
         expect(outer.type == Type::document || outer.type == Type::array, "a document has another type");
         expect(outer.value.ends_with('\0'), "a document has no end");
         _remaining = servers::Reader(outer.value.substr(0, outer.value.size() - 1));
     }
 
     /// Consume one BSON document from the front of a message, and return a reader for its elements.
-    [[nodiscard]] static Elements of(servers::Reader& message) {
-        return Elements({Type::document, {}, value(Type::document, message)});
+    [[nodiscard]] static ElementReader read_document(servers::Reader& message) {
+        return ElementReader({Type::document, {}, value(Type::document, message)});
     }
 
     [[nodiscard]] bool empty() const noexcept { return _remaining.empty(); }
 
-    Element take() {
+    Element next_element() {
         const auto type = static_cast<Type>(_remaining.byte());
         const std::string_view name = _remaining.text();
         return {type, name, value(type, _remaining)};
@@ -128,7 +128,7 @@ class Elements {
                 from.text();
                 return from.text();
         }
-        servers::bad_reply("an element has an unknown type");
+        servers::throw_bad_reply("an element has an unknown type");
     }
 
     servers::Reader _remaining{{}};
@@ -145,7 +145,7 @@ class Writer {
         _out.little_endian(0, 4);
         return _out.size() - 4;
     }
-    void set_length(std::size_t position) {
+    void patch_length_prefix(std::size_t position) {
         servers::Output::set_little_endian(_out.at(position), _out.size() - position, 4);
     }
 
@@ -155,7 +155,7 @@ class Writer {
     }
     void close(std::size_t position) {
         _out.byte(0);
-        set_length(position);
+        patch_length_prefix(position);
     }
 
     void text(std::string_view name, std::string_view value) {

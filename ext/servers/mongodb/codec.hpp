@@ -35,16 +35,16 @@ class Session final : public servers::Session {
         }
         _written = 0;
         if (call.writes()) {
-            write_next();
+            send_next_write();
         } else if (call.verb == Verb::scan) {
             _commands.scan(call, call.rows[0].op->scan_length);
-            await_documents(CommandStage::scan, call.rows[0].op->scan_length);
+            expect_query_reply(CommandStage::scan, call.rows[0].op->scan_length);
         } else if (call.rows.size() == 1) {
-            _commands.read_one(call);
-            await_documents(CommandStage::read, 1);
+            _commands.encode_find_one(call);
+            expect_query_reply(CommandStage::read, 1);
         } else {
-            _commands.read_many(call, _records);
-            await_documents(CommandStage::read, _records.size());
+            _commands.encode_find_many(call, _records);
+            expect_query_reply(CommandStage::read, _records.size());
         }
     }
 
@@ -60,7 +60,7 @@ class Session final : public servers::Session {
             if (_step == CommandStage::write) {
                 on_write_reply();
             } else {
-                on_documents();
+                on_query_reply();
             }
         }
         return used;
@@ -71,7 +71,7 @@ class Session final : public servers::Session {
     enum class CommandStage : std::uint8_t { read, scan, write, find_updated };
     static constexpr std::int64_t kDuplicateKey = 11000;
 
-    void finish() {
+    void finish_call() {
         end(*_call);
         _call = nullptr;
     }
@@ -79,7 +79,7 @@ class Session final : public servers::Session {
     /// Call `work(row)` for each batch row that still lacks an outcome and has the key of one of `records`. A batch can
     /// contain a key several times.
     template <class Work>
-    void each_row(RowIndexes records, Work work) {
+    void for_each_unfinished_row(RowIndexes records, Work work) {
         for (const std::uint32_t record : records) {
             for (const std::uint32_t position : _call->rows_with_key(_call->rows[record].key)) {
                 if (!_call->rows[position].is_finished) {
@@ -89,24 +89,24 @@ class Session final : public servers::Session {
         }
     }
 
-    void done(RowIndexes records) {
-        each_row(records, [this](Row& row) { _call->done(row); });
+    void mark_succeeded(RowIndexes records) {
+        for_each_unfinished_row(records, [this](Row& row) { _call->mark_succeeded(row); });
     }
 
-    void missing(RowIndexes records) {
-        each_row(records, [this](Row& row) { _call->missing(row); });
+    void mark_not_found(RowIndexes records) {
+        for_each_unfinished_row(records, [this](Row& row) { _call->mark_not_found(row); });
     }
 
     /// Set the outcome of these records from a MongoDB error. The Python driver (`native.py`) classifies the error by
     /// the text "KIND CODE NAME", where `kind` is "error", or "concern" for a write concern error.
     void on_error(RowIndexes records, std::string_view kind, const Error& error) {
         const std::string code = std::string(kind) + ' ' + std::to_string(error.code) + ' ' + std::string(error.name);
-        each_row(records, [&](Row& row) { _call->on_error({&row, 1}, code, error.message); });
+        for_each_unfinished_row(records, [&](Row& row) { _call->on_error({&row, 1}, code, error.message); });
     }
 
     // ---- queries
 
-    void await_documents(CommandStage step, std::uint64_t limit) {
+    void expect_query_reply(CommandStage step, std::uint64_t limit) {
         _step = step;
         _limit = limit;
         _received = 0;
@@ -114,13 +114,13 @@ class Session final : public servers::Session {
         _found.clear();
     }
 
-    void on_documents() {
+    void on_query_reply() {
         if (_reply.error && _step == CommandStage::find_updated) {
             return finish_update_batch(false);
         }
         if (_reply.error) {
             on_error(_records, "error", *_reply.error);
-            return finish();
+            return finish_call();
         }
         expect(_reply.has_batch && _reply.cursor, "the reply to a query has no cursor");
         _received += _reply.documents.size();
@@ -137,10 +137,10 @@ class Session final : public servers::Session {
         if (_step == CommandStage::scan && _has_bad_row) {
             _call->fail_undecodable(_call->rows[0]);
         } else if (_step == CommandStage::scan && _received > 0) {
-            done(_records);
+            mark_succeeded(_records);
         }
-        missing(_records);
-        finish();
+        mark_not_found(_records);
+        finish_call();
     }
 
     void on_document(ResultDocument& document) {
@@ -156,7 +156,7 @@ class Session final : public servers::Session {
             _found.push_back(record.front());
             return;
         }
-        each_row(record.first(1), [&](Row& row) {
+        for_each_unfinished_row(record.first(1), [&](Row& row) {
             if (document.is_record) {
                 _call->found(row, [&](std::size_t field) { return document.value(_fields[field]); });
             } else {
@@ -168,52 +168,52 @@ class Session final : public servers::Session {
     // ---- writes
 
     /// Send a write command for the records not yet sent, or finish the call if none are left.
-    void write_next() {
+    void send_next_write() {
         if (_written == _records.size()) {
-            return finish();
+            return finish_call();
         }
-        Write kind = Write::insert;
+        WriteKind kind = WriteKind::insert;
         if (_call->verb == Verb::update) {
-            kind = Write::update;
+            kind = WriteKind::update;
         } else if (_call->verb == Verb::remove) {
-            kind = Write::remove;
+            kind = WriteKind::remove;
         }
         write(kind, RowIndexes(_records).subspan(_written));
         _written += _sent.size();
     }
 
-    void write(Write kind, RowIndexes records) {
+    void write(WriteKind kind, RowIndexes records) {
         records = records.first(_commands.write(kind, *_call, records));
         _sent.assign(records.begin(), records.end());
         _step = CommandStage::write;
         _kind = kind;
-        each_row(_sent, [](Row& row) { Call::mark_write_sent({&row, 1}); });
+        for_each_unfinished_row(_sent, [](Row& row) { Call::mark_write_sent({&row, 1}); });
     }
 
     void on_write_reply() {
         if (_reply.error) {
             on_error(_sent, "error", *_reply.error);
-            return write_next();
+            return send_next_write();
         }
         handle_write_errors();
         if (_reply.concern_error) {  // the primary has the writes, but can still lose them
             on_error(_accepted, "concern", *_reply.concern_error);
         } else if (_reply.count == 0) {
-            missing(_accepted);
-        } else if (_kind == Write::update && _matched < _accepted.size()) {
-            _commands.read_keys(*_call, _accepted);
-            return await_documents(CommandStage::find_updated, _accepted.size());
-        } else if (_kind == Write::remove && _matched < _accepted.size()) {
+            mark_not_found(_accepted);
+        } else if (_kind == WriteKind::update && _matched < _accepted.size()) {
+            _commands.encode_find_existing_keys(*_call, _accepted);
+            return expect_query_reply(CommandStage::find_updated, _accepted.size());
+        } else if (_kind == WriteKind::remove && _matched < _accepted.size()) {
             // The server only counts the deleted records. The first ones are the oldest, so they count as missing.
-            missing(RowIndexes(_accepted).first(_accepted.size() - _matched));
-            done(_accepted);
+            mark_not_found(RowIndexes(_accepted).first(_accepted.size() - _matched));
+            mark_succeeded(_accepted);
         } else {
-            done(_accepted);
+            mark_succeeded(_accepted);
         }
         if (!_existing.empty()) {
-            return write(Write::replace, _existing);
+            return write(WriteKind::replace, _existing);
         }
-        write_next();
+        send_next_write();
     }
 
     /// Process a write command's per-record errors. Inserts that hit a duplicate key go to `_existing`, to be replaced.
@@ -226,7 +226,7 @@ class Session final : public servers::Session {
             _errors[statement] = &error;
         }
         const std::size_t accepted = _sent.size() - _reply.write_errors.size();
-        const bool can_miss = _kind == Write::update || _kind == Write::remove;
+        const bool can_miss = _kind == WriteKind::update || _kind == WriteKind::remove;
         _matched = static_cast<std::uint64_t>(_reply.count);
         expect(_matched <= _sent.size() && (can_miss || _matched >= accepted), "a write has an impossible count");
         _accepted.clear();
@@ -234,7 +234,7 @@ class Session final : public servers::Session {
         for (std::size_t i = 0; i < _sent.size(); ++i) {
             if (_errors[i] == nullptr) {
                 _accepted.push_back(_sent[i]);
-            } else if (_kind == Write::insert && _errors[i]->code == kDuplicateKey) {
+            } else if (_kind == WriteKind::insert && _errors[i]->code == kDuplicateKey) {
                 _existing.push_back(_sent[i]);
             } else {
                 on_error(RowIndexes(_sent).subspan(i, 1), "error", *_errors[i]);
@@ -244,18 +244,18 @@ class Session final : public servers::Session {
 
     void finish_update_batch(bool is_unambiguous) {
         if (is_unambiguous) {
-            done(_found);
-            missing(_accepted);
+            mark_succeeded(_found);
+            mark_not_found(_accepted);
         }
-        each_row(_accepted, [this](Row& row) {
+        for_each_unfinished_row(_accepted, [this](Row& row) {
             _call->fail(row, servers::Outcome::unknown, "ambiguous",
                         "the server does not say which records were missing");
         });
-        write_next();
+        send_next_write();
     }
 
     const std::vector<std::string>& _fields;
-    Commands _commands;
+    CommandEncoder _commands;
     Reply _reply;
     Call* _call = nullptr;
     CommandStage _step = CommandStage::read;
@@ -265,7 +265,7 @@ class Session final : public servers::Session {
     std::uint64_t _received = 0;
     bool _has_bad_row = false;
 
-    Write _kind = Write::insert;
+    WriteKind _kind = WriteKind::insert;
     std::size_t _written = 0;  ///< how many of the records have been sent
     std::uint64_t _matched = 0;
     std::vector<const Error*> _errors;

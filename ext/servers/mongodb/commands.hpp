@@ -21,7 +21,7 @@ using servers::Row;
 /// The records of a batch, as indexes into `Call::rows`. If a key repeats, only its first occurrence is listed.
 using RowIndexes = std::span<const std::uint32_t>;
 
-enum class Write : std::uint8_t { insert, replace, update, remove };
+enum class WriteKind : std::uint8_t { insert, replace, update, remove };
 
 /// The collection and the options for each MongoDB command, which Python supplies with a new connection. Options, such
 /// as the write concern, are already encoded as BSON.
@@ -40,15 +40,15 @@ struct CommandOptions {
     std::string session;  ///< in each command, so that Python can cancel it; empty if the server has no sessions
 };
 
-class Commands {
+class CommandEncoder {
   public:
-    Commands(const std::vector<std::string>& fields, const servers::CodecArgs& login, servers::Output& out)
+    CommandEncoder(const std::vector<std::string>& fields, const servers::CodecArgs& login, servers::Output& out)
         : _fields(fields), _target(login), _out(out), _bson(out) {}
 
     /// The request ID of the last command, which the reply must echo.
     [[nodiscard]] std::uint32_t request_id() const noexcept { return _request_id; }
 
-    void read_one(const Call& call) {
+    void encode_find_one(const Call& call) {
         begin("find");
         write_id_filter("filter", call.rows[0].key);
         write_projection(call);
@@ -57,16 +57,16 @@ class Commands {
         end(_target.read_options);
     }
 
-    void read_many(const Call& call, RowIndexes records) {
+    void encode_find_many(const Call& call, RowIndexes records) {
         begin_find_by_ids(call, records);
         write_projection(call);
-        end_query(records.size());
+        end_find_command(records.size());
     }
 
-    void read_keys(const Call& call, RowIndexes records) {
+    void encode_find_existing_keys(const Call& call, RowIndexes records) {
         begin_find_by_ids(call, records);
         write_single_field("projection", "_id");
-        end_query(records.size());
+        end_find_command(records.size());
     }
 
     void scan(const Call& call, std::uint64_t count) {
@@ -77,7 +77,7 @@ class Commands {
         _bson.close(filter);
         write_single_field("sort", "_id");
         write_projection(call);
-        end_query(count);
+        end_find_command(count);
     }
 
     void get_more(std::int64_t cursor) {
@@ -88,7 +88,7 @@ class Commands {
     }
 
     /// Encode a write command for as many records as fit, at least one. Returns their number.
-    [[nodiscard]] std::size_t write(Write kind, Call& call, RowIndexes records) {
+    [[nodiscard]] std::size_t write(WriteKind kind, Call& call, RowIndexes records) {
         begin(command_names(kind).command);
         _bson.boolean("ordered", false);
         end(_target.write_options);
@@ -105,8 +105,8 @@ class Commands {
             }
             write_statement(kind, call, key);
         }
-        _bson.set_length(sequence);
-        _bson.set_length(_message);
+        _bson.patch_length_prefix(sequence);
+        _bson.patch_length_prefix(_message);
         return count;
     }
 
@@ -120,14 +120,14 @@ class Commands {
     };
     struct Value {
         const Row* row;
-        const ValuePlan* plan;
+        const FieldValueSpec* plan;
     };
 
-    [[nodiscard]] static CommandNames command_names(Write kind) noexcept {
-        if (kind == Write::insert) {
+    [[nodiscard]] static CommandNames command_names(WriteKind kind) noexcept {
+        if (kind == WriteKind::insert) {
             return {"insert", "documents"};
         }
-        if (kind == Write::remove) {
+        if (kind == WriteKind::remove) {
             return {"delete", "deletes"};
         }
         return {"update", "updates"};
@@ -152,12 +152,12 @@ class Commands {
         _out.bytes(_target.session);
         _bson.text("$db", _target.database);
         _bson.close(_body);
-        _bson.set_length(_message);
+        _bson.patch_length_prefix(_message);
     }
 
     /// Finish a find command that returns at most `count` documents. It asks for a `batchSize` of `count + 1`, because
     /// the server leaves the cursor open after a full batch.
-    void end_query(std::uint64_t count) {
+    void end_find_command(std::uint64_t count) {
         _bson.int64("limit", count);
         _bson.int64("batchSize", count + 1);
         end(_target.read_options);
@@ -207,15 +207,15 @@ class Commands {
 
     /// Collect the field values that a batch writes to one key. MongoDB may apply a batch in any order, so repeated
     /// writes to the key are combined here: the last insert wins, and updates are merged.
-    void collect_values(Write kind, Call& call, std::string_view key) {
+    void collect_values(WriteKind kind, Call& call, std::string_view key) {
         _values.clear();
         for (const std::uint32_t position : call.rows_with_key(key)) {
-            if (kind != Write::update) {
+            if (kind != WriteKind::update) {
                 _values.clear();
             }
             const Row& row = call.rows[position];
             const std::size_t earlier = _values.size();
-            for (const ValuePlan& plan : row.op->values) {
+            for (const FieldValueSpec& plan : row.op->values) {
                 std::size_t at = 0;
                 while (at < earlier && _values[at].plan->field != plan.field) {
                     ++at;
@@ -249,26 +249,26 @@ class Commands {
         _bson.close(position);
     }
 
-    void write_statement(Write kind, const Call& call, std::string_view key) {
+    void write_statement(WriteKind kind, const Call& call, std::string_view key) {
         const std::size_t position = _bson.begin();
         switch (kind) {
-            case Write::insert:
+            case WriteKind::insert:
                 _bson.text("_id", key);
                 values(call);
                 break;
-            case Write::replace:
+            case WriteKind::replace:
                 write_id_filter("q", key);
                 write_values_document("u", call);
                 _bson.boolean("upsert", true);
                 break;
-            case Write::update: {
+            case WriteKind::update: {
                 write_id_filter("q", key);
                 const std::size_t change = _bson.open("u");
                 write_values_document("$set", call);
                 _bson.close(change);
                 break;
             }
-            case Write::remove:
+            case WriteKind::remove:
                 write_id_filter("q", key);
                 _bson.int32("limit", 1);
                 break;

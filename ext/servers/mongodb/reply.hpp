@@ -22,13 +22,13 @@ struct Error {
     std::string_view message;
 
     Error() = default;
-    explicit Error(Elements left) {
+    explicit Error(ElementReader left) {
         while (!left.empty()) {
-            const Element element = left.take();
+            const Element element = left.next_element();
             if (element.name == "code") {
-                code = element.number();
+                code = element.as_integer();
             } else if (element.name == "index") {
-                statement = element.number();
+                statement = element.as_integer();
             } else if (element.name == "codeName") {
                 name = element.text();
             } else if (element.name == "errmsg") {
@@ -41,11 +41,11 @@ struct Error {
 /// A document that a query has found.
 class ResultDocument {
   public:
-    explicit ResultDocument(Elements all) : _all(all), _remaining(all) {
+    explicit ResultDocument(ElementReader all) : _all(all), _remaining(all) {
         while (!all.empty()) {
-            const Element element = all.take();
+            const Element element = all.next_element();
             if (element.name != "_id") {
-                is_record = is_record && element.is_bytes();
+                is_record = is_record && element.is_generic_binary();
             } else if (element.type == Type::text) {
                 key = element.text();
             }
@@ -57,7 +57,8 @@ class ResultDocument {
     [[nodiscard]] std::optional<std::string_view> value(std::string_view name) {
         for (int round = 0; round < 2; ++round) {
             while (!_remaining.empty()) {
-                if (const Element element = _remaining.take(); element.name == name && element.is_bytes()) {
+                if (const Element element = _remaining.next_element();
+                    element.name == name && element.is_generic_binary()) {
                     return element.bytes();
                 }
             }
@@ -70,8 +71,8 @@ class ResultDocument {
     bool is_record = true;
 
   private:
-    Elements _all;
-    Elements _remaining;
+    ElementReader _all;
+    ElementReader _remaining;
 };
 
 /// A parsed reply. Its views point into the message buffer.
@@ -94,7 +95,7 @@ class Reply {
         servers::Reader message(bytes.substr(kHeaderBytes, size - kHeaderBytes));
         expect((message.little_endian(4) & kRequiredFlags) == 0, "a reply has flags that were not asked for");
         expect(message.byte() == 0, "a reply does not begin with its body");
-        const Elements body = Elements::of(message);
+        const ElementReader body = ElementReader::read_document(message);
         expect(message.empty(), "a reply has more than its body");
         read_body(body);
         return size;
@@ -115,7 +116,7 @@ class Reply {
     static constexpr std::size_t kMaxMessageBytes = 48'000'000;
     static constexpr std::uint64_t kRequiredFlags = 0xFFFF;
 
-    void read_body(Elements body) {
+    void read_body(ElementReader body) {
         error = concern_error = std::nullopt;
         cursor = std::nullopt;
         count = -1;
@@ -123,19 +124,19 @@ class Reply {
         write_errors.clear();
         documents.clear();
         std::int64_t ok = -1;
-        for (Elements left = body; !left.empty();) {
-            const Element element = left.take();
+        for (ElementReader left = body; !left.empty();) {
+            const Element element = left.next_element();
             if (element.name == "ok") {
-                ok = element.number();
+                ok = element.as_integer();
             } else if (element.name == "n") {
-                count = element.number();
+                count = element.as_integer();
             } else if (element.name == "cursor") {
-                read_cursor(Elements(element));
+                read_cursor(ElementReader(element));
             } else if (element.name == "writeConcernError") {
-                concern_error.emplace(Elements(element));
+                concern_error.emplace(ElementReader(element));
             } else if (element.name == "writeErrors") {
-                for (Elements errors(element); !errors.empty();) {
-                    write_errors.emplace_back(Elements(errors.take()));
+                for (ElementReader errors(element); !errors.empty();) {
+                    write_errors.emplace_back(ElementReader(errors.next_element()));
                 }
             }
         }
@@ -145,15 +146,15 @@ class Reply {
         }
     }
 
-    void read_cursor(Elements left) {
+    void read_cursor(ElementReader left) {
         while (!left.empty()) {
-            const Element element = left.take();
+            const Element element = left.next_element();
             if (element.name == "id") {
-                cursor = element.number();
+                cursor = element.as_integer();
             } else if (element.name == "firstBatch" || element.name == "nextBatch") {
                 has_batch = true;
-                for (Elements batch(element); !batch.empty();) {
-                    documents.emplace_back(Elements(batch.take()));
+                for (ElementReader batch(element); !batch.empty();) {
+                    documents.emplace_back(ElementReader(batch.next_element()));
                 }
             }
         }

@@ -22,7 +22,7 @@ inline constexpr std::uint8_t kOk = 0x00, kEof = 0xFE, kError = 0xFF;
 inline constexpr std::uint64_t kInTransaction = 1, kMoreResults = 8;
 
 /// Splits requests into packets, and reassembles replies from packets.
-class Packets {
+class PacketFramer {
   public:
     [[nodiscard]] static std::size_t begin_request(Output& out, std::uint8_t command) {
         const std::size_t start = out.size();
@@ -49,7 +49,7 @@ class Packets {
     }
 
     /// Write a request that consists of a command byte and a text.
-    void request(Output& out, std::uint8_t command, std::string_view text = {}) {
+    void write_request(Output& out, std::uint8_t command, std::string_view text = {}) {
         const std::size_t start = begin_request(out, command);
         out.bytes(text);
         end_request(out, start);
@@ -65,7 +65,7 @@ class Packets {
     /// Call `use(reader)` for each complete message in `bytes`, and return the bytes consumed. `max_size` limits the
     /// size of a message.
     template <class Use>
-    [[nodiscard]] std::size_t each_message(std::string_view bytes, std::uint64_t max_size, Use&& use) {
+    [[nodiscard]] std::size_t for_each_message(std::string_view bytes, std::uint64_t max_size, Use&& use) {
         Reader packets(bytes);
         while (packets.rest().size() >= kHeaderBytes) {
             Reader next = packets;
@@ -104,7 +104,7 @@ class Packets {
     std::string _partial_message;  ///< the first packets of a long message
 };
 
-inline void write_length(Output& out, std::uint64_t size) {
+inline void write_lenenc_int(Output& out, std::uint64_t size) {
     if (size < 0xFB) {
         out.byte(size);
     } else if (size <= 0xFFFF) {
@@ -117,7 +117,7 @@ inline void write_length(Output& out, std::uint64_t size) {
     }
 }
 
-inline std::uint64_t read_length(Reader& reader) {
+inline std::uint64_t read_lenenc_int(Reader& reader) {
     const std::uint8_t first = reader.byte();
     if (first < 0xFB) [[likely]] {
         return first;

@@ -51,10 +51,10 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes) override {
-        return _packets.each_message(bytes, reply.max_bytes, [this](Reader reader) { on_message(reader); });
+        return _packets.for_each_message(bytes, reply.max_bytes, [this](Reader reader) { on_message(reader); });
     }
 
-    void leave() override { _packets.request(out, kQuit); }
+    void leave() override { _packets.write_request(out, kQuit); }
 
   private:
     enum class ExpectedMessage : std::uint8_t {
@@ -103,14 +103,14 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             _packets.close_statement(out, handle);
             ++statements_evicted;
         });
-        const std::size_t start = Packets::begin_request(out, kPrepare);
+        const std::size_t start = PacketFramer::begin_request(out, kPrepare);
         std::replace_copy(_text.begin(), _text.end(), out.room(_text.size()), kPlaceholder, '?');
         _packets.end_request(out, start);
         _expected_message = ExpectedMessage::prepared;
     }
 
     void send_as_text() {
-        const std::size_t start = Packets::begin_request(out, kQuery);
+        const std::size_t start = PacketFramer::begin_request(out, kQuery);
         if (!write_with_literals(out, _text, parameters)) {
             out.clear();
             return on_error(std::string(kWrongArguments), "MySQL has no NaN and no infinity");
@@ -125,7 +125,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         if (prepared.parameters != parameters.size()) {
             return on_error(std::string(kWrongArguments), "the marks for values are $1, $2 and so on, and not ?");
         }
-        const std::size_t start = Packets::begin_request(out, kExecute);
+        const std::size_t start = PacketFramer::begin_request(out, kExecute);
         out.little_endian(prepared.handle, 4);
         out.byte(0);              // no cursor
         out.little_endian(1, 4);  // iteration count
@@ -158,7 +158,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             } else if (parameter.type == sql::Type::real) {
                 out.little_endian(std::bit_cast<std::uint64_t>(parameter.real), 8);
             } else if (parameter.type != sql::Type::null) {
-                write_length(out, parameter.data.size());
+                write_lenenc_int(out, parameter.data.size());
                 out.bytes(parameter.data);
             }
         }
@@ -173,7 +173,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         }
         switch (_expected_message) {
             case ExpectedMessage::nothing:
-                servers::bad_reply("nothing was asked");
+                servers::throw_bad_reply("nothing was asked");
             case ExpectedMessage::prepared:
                 return prepared(reader);
             case ExpectedMessage::parameters:
@@ -258,8 +258,8 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     void on_ok_packet(Reader reader) {
         reader.byte();
-        reply.changed = read_length(reader);
-        read_length(reader);  // the last inserted id
+        reply.changed = read_lenenc_int(reader);
+        read_lenenc_int(reader);  // the last inserted id
         on_result_end(reader.little_endian(2));
     }
 
@@ -267,7 +267,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     void on_result_header(Reader reader) {
         reply.clear();
         _columns.clear();
-        _definitions = read_length(reader);
+        _definitions = read_lenenc_int(reader);
         expect(_definitions != 0 && _definitions <= kMaxColumns && reader.empty(), "a result has no number of columns");
         reply.columns = _definitions;
         _expected_message = ExpectedMessage::columns;
@@ -279,7 +279,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         reply.begin_row();
         for (std::size_t i = 0; i < _columns.size(); ++i) {
             const bool is_null = (nulls[(i + 2) / 8] >> (i + 2) % 8 & 1) != 0;
-            is_null ? reply.add_null() : _columns[i].add_binary(reader, reply);
+            is_null ? reply.add_null() : _columns[i].decode_binary_value(reader, reply);
         }
         expect(reader.empty(), "a row is longer than its columns");
     }
@@ -291,7 +291,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
                 reader.byte();
                 reply.add_null();
             } else {
-                column.add_text(reader.bytes(read_length(reader)), reply);
+                column.decode_text_value(reader.bytes(read_lenenc_int(reader)), reply);
             }
         }
         expect(reader.empty(), "a row is longer than its columns");
@@ -306,7 +306,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         complete_reply();
     }
 
-    Packets _packets;
+    PacketFramer _packets;
     sql::PreparedStatements _prepared;
     ExpectedMessage _expected_message = ExpectedMessage::nothing;
     std::string_view _text;                       ///< the current statement's SQL

@@ -19,14 +19,14 @@ namespace ycsbpy::mysql {
 
 class Session final : public sql::SqlSession {
   public:
-    Session(sql::Statements& statements, const servers::CodecArgs&) : SqlSession(statements) {}
+    Session(sql::SqlTextCache& statements, const servers::CodecArgs&) : SqlSession(statements) {}
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
-        return _packets.each_message(bytes, settings().max_message_bytes,
-                                     [this](Reader reader) { on_message(reader); });
+        return _packets.for_each_message(bytes, settings().max_message_bytes,
+                                         [this](Reader reader) { on_message(reader); });
     }
 
-    void leave() override { _packets.request(out, kQuit); }
+    void leave() override { _packets.write_request(out, kQuit); }
 
   private:
     enum class ExpectedMessage : std::uint8_t {
@@ -47,7 +47,7 @@ class Session final : public sql::SqlSession {
         if (const auto oldest = evict_if_full()) {
             _packets.close_statement(out, oldest->handle);
         }
-        _packets.request(out, kPrepare, statement().text);
+        _packets.write_request(out, kPrepare, statement().text);
         _expected_message = ExpectedMessage::prepared;
     }
 
@@ -57,7 +57,7 @@ class Session final : public sql::SqlSession {
             return prepare();
         }
         const std::size_t parameters = statement().parameters;
-        const std::size_t start = Packets::begin_request(out, kExecute);
+        const std::size_t start = PacketFramer::begin_request(out, kExecute);
         out.little_endian(prepared->handle, 4);
         out.byte(0);                           // no cursor
         out.little_endian(1, 4);               // iteration count
@@ -69,7 +69,7 @@ class Session final : public sql::SqlSession {
         }
         std::size_t written = 0;
         const auto length = [&](std::uint64_t size) {
-            write_length(out, size);
+            write_lenenc_int(out, size);
             ++written;
         };
         const auto null = [&] {
@@ -90,7 +90,7 @@ class Session final : public sql::SqlSession {
         }
         switch (_expected_message) {
             case ExpectedMessage::nothing:
-                servers::bad_reply("nothing was asked");
+                servers::throw_bad_reply("nothing was asked");
             case ExpectedMessage::prepared:
                 return prepared(reader);
             case ExpectedMessage::parameters:
@@ -103,7 +103,7 @@ class Session final : public sql::SqlSession {
                 if (first != kEof) {
                     return on_data_row(reader);
                 }
-                return result_ended(read_eof(reader), 0);
+                return on_result_end(read_eof(reader), 0);
         }
     }
 
@@ -126,18 +126,18 @@ class Session final : public sql::SqlSession {
 
     void result(Reader reader) {
         if (statement().columns() != 0) {
-            _definitions = read_length(reader);
+            _definitions = read_lenenc_int(reader);
             expect(_definitions == statement().columns() && reader.empty(), "a result has other columns");
             _expected_message = ExpectedMessage::columns;
             return;
         }
         expect(reader.byte() == kOk, "a write has a result");
-        const std::uint64_t matched = read_length(reader);
-        read_length(reader);  // the last inserted id
-        result_ended(reader.little_endian(2), matched);
+        const std::uint64_t matched = read_lenenc_int(reader);
+        read_lenenc_int(reader);  // the last inserted id
+        on_result_end(reader.little_endian(2), matched);
     }
 
-    void result_ended(std::uint64_t status, std::uint64_t matched) {
+    void on_result_end(std::uint64_t status, std::uint64_t matched) {
         expect((status & kMoreResults) == 0, "a statement has several results");
         if ((status & kInTransaction) != 0) [[unlikely]] {
             fail_not_committed();
@@ -166,7 +166,7 @@ class Session final : public sql::SqlSession {
         } else {
             _expected_message = ExpectedMessage::nothing;
             _prepared.push_back({statement().id, _handle});
-            has_call() ? execute() : prepare_next();
+            has_call_in_progress() ? execute() : prepare_next_statement();
         }
     }
 
@@ -177,13 +177,13 @@ class Session final : public sql::SqlSession {
         _columns.resize(count);
         for (std::size_t i = 0; i < count; ++i) {
             const bool is_null = (nulls[(i + 2) / 8] >> (i + 2) % 8 & 1) != 0;
-            _columns[i] = is_null ? sql::Column() : reader.bytes(read_length(reader));
+            _columns[i] = is_null ? sql::Column() : reader.bytes(read_lenenc_int(reader));
         }
         expect(reader.empty(), "a row is longer than its columns");
         on_row();
     }
 
-    Packets _packets;
+    PacketFramer _packets;
     ExpectedMessage _expected_message = ExpectedMessage::nothing;
     std::uint32_t _handle = 0;  ///< the ID of the statement being prepared
     std::uint64_t _prepared_columns = 0;

@@ -38,7 +38,7 @@ class Column {
     }
 
     /// Decode a value of the binary protocol, and add it to the reply.
-    void add_binary(Reader& row, sql::Reply& reply) const {
+    void decode_binary_value(Reader& row, sql::Reply& reply) const {
         switch (_type) {
             case type::kTiny:
                 return add_integer(row, 1, reply);
@@ -57,16 +57,16 @@ class Column {
             case type::kDate:
             case type::kDateTime:
             case type::kTimestamp:
-                return reply.add_data(sql::Type::text, date_text(Reader(row.bytes(row.byte()))));
+                return reply.add_data(sql::Type::text, format_datetime(Reader(row.bytes(row.byte()))));
             case type::kTime:
-                return reply.add_data(sql::Type::text, time_text(Reader(row.bytes(row.byte()))));
+                return reply.add_data(sql::Type::text, format_time(Reader(row.bytes(row.byte()))));
             default:
-                return add_text(row.bytes(read_length(row)), reply);
+                return decode_text_value(row.bytes(read_lenenc_int(row)), reply);
         }
     }
 
     /// Decode a value of MySQL's text protocol, and add it to the reply with the same type as in the binary protocol.
-    void add_text(std::string_view text, sql::Reply& reply) const {
+    void decode_text_value(std::string_view text, sql::Reply& reply) const {
         if (_is_boolean && (text == "0" || text == "1")) {
             return reply.add_integer(sql::Type::boolean, text == "1");
         }
@@ -119,7 +119,7 @@ class Column {
         return parts.empty() ? 0 : static_cast<unsigned>(parts.little_endian(size));
     }
 
-    [[nodiscard]] std::string date_text(Reader parts) const {
+    [[nodiscard]] std::string format_datetime(Reader parts) const {
         const unsigned year = read_time_component(parts, 2), month = read_time_component(parts, 1),
                        day = read_time_component(parts, 1);
         char text[40];
@@ -127,7 +127,7 @@ class Column {
         return _type == type::kDate ? std::string(text) : text + (" " + format_time_of_day(parts, 0));
     }
 
-    [[nodiscard]] static std::string time_text(Reader parts) {
+    [[nodiscard]] static std::string format_time(Reader parts) {
         const bool is_negative = read_time_component(parts, 1) != 0;
         const unsigned days = read_time_component(parts, 4);
         return std::string(is_negative ? "-" : "") + format_time_of_day(parts, 24 * days);

@@ -20,8 +20,8 @@ inline constexpr std::uint64_t kNullSize = 0xFFFFFFFF;
 /// Call `use(type, reader)` for each whole message at the front of `bytes`, and return their size. A message must have
 /// one of the `types`, and at most `max_size` bytes.
 template <class Use>
-[[nodiscard]] std::size_t each_message(std::string_view bytes, std::string_view types, std::uint64_t max_size,
-                                       Use&& use) {
+[[nodiscard]] std::size_t for_each_message(std::string_view bytes, std::string_view types, std::uint64_t max_size,
+                                           Use&& use) {
     Reader messages(bytes);
     while (messages.rest().size() >= 5) {
         Reader next = messages;

@@ -56,29 +56,29 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         }
         _expected_message = ExpectedMessage::bound;
         if (is_uncached) {
-            parse({}, text);
+            write_parse_message({}, text);
             _expected_message = ExpectedMessage::parsed;
         } else if (const auto* const prepared = _prepared.find(_key)) {
             _handle = prepared->handle;
         } else {
             prepare(text);
         }
-        bind();
+        write_bind_message();
         describe_unnamed('P');
         execute_and_sync(out);
     }
 
     void describe(std::string_view text) override {
         begin_statement();
-        parse({}, text);
+        write_parse_message({}, text);
         describe_unnamed('S');
         write_empty_message(out, 'S');
         _expected_message = ExpectedMessage::parsed_to_describe;
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes) override {
-        return each_message(bytes, "2DCZTn13IENSAGHt", kMaxMessageBytes,
-                            [this](std::uint8_t type, Reader reader) { on_message(type, reader); });
+        return for_each_message(bytes, "2DCZTn13IENSAGHt", kMaxMessageBytes,
+                                [this](std::uint8_t type, Reader reader) { on_message(type, reader); });
     }
 
     void leave() override { write_empty_message(out, 'X'); }
@@ -123,11 +123,11 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         return parameter.oid == sql::Parameter::kDefaultOid ? default_oid(parameter) : parameter.oid;
     }
 
-    [[nodiscard]] static bool is_number(std::uint32_t oid) noexcept {
+    [[nodiscard]] static bool is_numeric_oid(std::uint32_t oid) noexcept {
         return oid == kInt2 || oid == kInt4 || oid == kInt8 || oid == kFloat4 || oid == kFloat8 || oid == kNumeric;
     }
 
-    [[nodiscard]] static bool is_binary(const sql::Parameter& parameter) noexcept {
+    [[nodiscard]] static bool uses_binary_format(const sql::Parameter& parameter) noexcept {
         const std::uint32_t oid = oid_of(parameter);
         if (parameter.type == sql::Type::integer && oid == kInt8) {
             return true;
@@ -163,7 +163,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         });
         _handle = ++_last_handle;
         _text_bytes = text.size();
-        parse(prefix(), text);
+        write_parse_message(prefix(), text);
         _expected_message = ExpectedMessage::parsed;
     }
 
@@ -175,7 +175,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         end_message(out, start);
     }
 
-    void parse(std::string_view name_prefix, std::string_view text) {
+    void write_parse_message(std::string_view name_prefix, std::string_view text) {
         const std::size_t start = begin_message(out, 'P');
         write_statement_name(out, name_prefix, _handle);
         out.text(text);
@@ -186,13 +186,13 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         end_message(out, start);
     }
 
-    [[gnu::flatten]] void bind() {
+    [[gnu::flatten]] void write_bind_message() {
         const std::size_t start = begin_message(out, 'B');
         out.text("");  // the portal
         write_statement_name(out, prefix(), _handle);
         out.big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
-            out.big_endian(is_binary(parameter) ? 1 : 0, 2);
+            out.big_endian(uses_binary_format(parameter) ? 1 : 0, 2);
         }
         out.big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
@@ -211,38 +211,38 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             case sql::Type::null:
                 return out.big_endian(kNullSize, 4);
             case sql::Type::boolean:
-                if (is_binary(parameter)) {
+                if (uses_binary_format(parameter)) {
                     return number(static_cast<std::uint64_t>(parameter.integer), 1);
                 }
-                if (is_number(oid_of(parameter))) {
-                    return write_digits(parameter.integer);
+                if (is_numeric_oid(oid_of(parameter))) {
+                    return write_number_as_text(parameter.integer);
                 }
-                return write_data(parameter.integer != 0 ? "true" : "false");
+                return write_length_prefixed(parameter.integer != 0 ? "true" : "false");
             case sql::Type::integer:
-                if (!is_binary(parameter)) {
-                    return write_digits(parameter.integer);
+                if (!uses_binary_format(parameter)) {
+                    return write_number_as_text(parameter.integer);
                 }
                 return number(static_cast<std::uint64_t>(parameter.integer), oid_of(parameter) == kInt4 ? 4 : 8);
             case sql::Type::real:
-                if (is_binary(parameter)) {
+                if (uses_binary_format(parameter)) {
                     return number(std::bit_cast<std::uint64_t>(parameter.real), 8);
                 }
-                if (sql::is_whole(parameter.real)) {  // integer types reject 1e+06
-                    return write_digits(static_cast<std::int64_t>(parameter.real));
+                if (sql::is_exact_int64(parameter.real)) {  // integer types reject 1e+06
+                    return write_number_as_text(static_cast<std::int64_t>(parameter.real));
                 }
-                return write_digits(parameter.real);
+                return write_number_as_text(parameter.real);
             default:
-                return write_data(parameter.data);
+                return write_length_prefixed(parameter.data);
         }
     }
 
     template <class Number>
-    void write_digits(Number number) {
+    void write_number_as_text(Number number) {
         char digits[32];
-        write_data(sql::number_text(number, digits));
+        write_length_prefixed(sql::number_text(number, digits));
     }
 
-    void write_data(std::string_view data) {
+    void write_length_prefixed(std::string_view data) {
         out.big_endian(data.size(), 4);
         out.bytes(data);
     }
@@ -266,39 +266,40 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             case 'E':
                 return on_error_message(read_error(reader));
             case '3':  // CloseComplete
-                return transition(ExpectedMessage::parsed, ExpectedMessage::parsed);
+                return advance_expected_message(ExpectedMessage::parsed, ExpectedMessage::parsed);
             case '1':
-                transition(ExpectedMessage::parsed, only_prepares ? ExpectedMessage::ready : ExpectedMessage::bound);
+                advance_expected_message(ExpectedMessage::parsed,
+                                         only_prepares ? ExpectedMessage::ready : ExpectedMessage::bound);
                 if (!is_uncached) {
                     _prepared.add(_key, {_handle, parameters.size(), _text_bytes});
                 }
                 return;
             case '2':
                 reply.has_run = true;
-                return transition(ExpectedMessage::bound, ExpectedMessage::description);
+                return advance_expected_message(ExpectedMessage::bound, ExpectedMessage::description);
             case 'T':
-                transition(ExpectedMessage::description, ExpectedMessage::rows);
+                advance_expected_message(ExpectedMessage::description, ExpectedMessage::rows);
                 return description(reader);
             case 'n':  // NoData
-                return transition(ExpectedMessage::description, ExpectedMessage::description);
+                return advance_expected_message(ExpectedMessage::description, ExpectedMessage::description);
             case 'D':
-                transition(ExpectedMessage::rows, ExpectedMessage::rows);
+                advance_expected_message(ExpectedMessage::rows, ExpectedMessage::rows);
                 return on_data_row(reader);
             case 'C':
-                transition(
+                advance_expected_message(
                     _expected_message == ExpectedMessage::rows ? ExpectedMessage::rows : ExpectedMessage::description,
                     ExpectedMessage::ready);
                 return on_command_complete(reader.text());
             case 'I':  // EmptyQueryResponse
-                return transition(ExpectedMessage::description, ExpectedMessage::ready);
+                return advance_expected_message(ExpectedMessage::description, ExpectedMessage::ready);
             case 't':
-                servers::bad_reply("nobody has asked for the types of the marks");
+                servers::throw_bad_reply("nobody has asked for the types of the marks");
             case 'G':
                 return send_copy_data();
             case 'H':
-                servers::bad_reply("COPY cannot receive data here");
+                servers::throw_bad_reply("COPY cannot receive data here");
             case 'Z':
-                transition(ExpectedMessage::ready, ExpectedMessage::nothing);
+                advance_expected_message(ExpectedMessage::ready, ExpectedMessage::nothing);
                 return ready(reader.rest());
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
@@ -309,15 +310,15 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     /// is not part of that description.
     [[nodiscard]] bool on_describe_message(std::uint8_t type, Reader reader) {
         if (type == '1') {
-            transition(ExpectedMessage::parsed_to_describe, ExpectedMessage::parameter_types);
+            advance_expected_message(ExpectedMessage::parsed_to_describe, ExpectedMessage::parameter_types);
         } else if (type == 't') {
-            transition(ExpectedMessage::parameter_types, ExpectedMessage::column_types);
+            advance_expected_message(ExpectedMessage::parameter_types, ExpectedMessage::column_types);
             expect(reader.big_endian(2) == parameters.size(), "a statement has other marks");
             for (std::size_t placeholder = 0; placeholder < parameters.size(); ++placeholder) {
                 _types.push_back(static_cast<std::uint32_t>(reader.big_endian(4)));
             }
         } else if (type == 'T' || type == 'n') {
-            transition(ExpectedMessage::column_types, ExpectedMessage::ready);
+            advance_expected_message(ExpectedMessage::column_types, ExpectedMessage::ready);
             if (type == 'T') {
                 description(reader);
             }
@@ -332,7 +333,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         return true;
     }
 
-    void transition(ExpectedMessage expected, ExpectedMessage then) {
+    void advance_expected_message(ExpectedMessage expected, ExpectedMessage then) {
         expect(_expected_message == expected, "messages are out of order");
         _expected_message = then;
     }
@@ -353,12 +354,12 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         reply.begin_row();
         for (const std::uint32_t type : _types) {
             const std::uint64_t size = reader.big_endian(4);
-            size == kNullSize ? reply.add_null() : add_value(type, reader.bytes(size));
+            size == kNullSize ? reply.add_null() : decode_column_value(type, reader.bytes(size));
         }
         expect(reader.empty(), "a row is longer than its columns");
     }
 
-    void add_value(std::uint32_t type, std::string_view text) {
+    void decode_column_value(std::uint32_t type, std::string_view text) {
         switch (type) {
             case kBool:
                 return reply.add_integer(sql::Type::boolean, text == "t");
@@ -371,7 +372,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             case kFloat8:
                 return reply.add_data(sql::Type::real_text, text);
             case kBytea:
-                return reply.add_data(sql::Type::bytes, decoded_bytea(text));
+                return reply.add_data(sql::Type::bytes, decode_bytea(text));
             case kChar:  // without its padding, as in MySQL
                 return reply.add_data(sql::Type::text, text.substr(0, text.find_last_not_of(' ') + 1));
             default:
@@ -380,7 +381,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     /// Decode a bytea in either `bytea_output` format: `\x6869` or `hi\000`.
-    [[nodiscard]] static std::string decoded_bytea(std::string_view text) {
+    [[nodiscard]] static std::string decode_bytea(std::string_view text) {
         std::string bytes;
         const bool is_hex = text.starts_with("\\x");
         Reader reader(text.substr(is_hex ? 2 : 0));

@@ -19,12 +19,12 @@ class Session final : public sql::SqlSession {
   public:
     /// Create the protocol state of a new connection. `login[0]` is the name prefix for its prepared statements. Each
     /// connection has its own prefix, so that names do not collide behind a connection pooler.
-    Session(sql::Statements& statements, const servers::CodecArgs& login)
+    Session(sql::SqlTextCache& statements, const servers::CodecArgs& login)
         : SqlSession(statements), _prefix(login.at(0)) {}
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
-        return each_message(bytes, kTypes, settings().max_message_bytes,
-                            [this](std::uint8_t type, Reader reader) { on_message(type, reader); });
+        return for_each_message(bytes, kTypes, settings().max_message_bytes,
+                                [this](std::uint8_t type, Reader reader) { on_message(type, reader); });
     }
 
     void leave() override { write_empty_message(out, 'X'); }
@@ -37,7 +37,7 @@ class Session final : public sql::SqlSession {
     // ---- requests
 
     void prepare() override {
-        parse();
+        write_parse_message();
         write_empty_message(out, 'S');
     }
 
@@ -46,7 +46,7 @@ class Session final : public sql::SqlSession {
         if (const auto prepared = find_prepared(); prepared != _prepared.end()) {
             _handle = prepared->handle;
         } else {
-            parse();
+            write_parse_message();
         }
         const std::size_t start = begin_message(out, 'B');
         out.text("");  // the portal
@@ -64,7 +64,7 @@ class Session final : public sql::SqlSession {
         execute_and_sync(out);
     }
 
-    void parse() {
+    void write_parse_message() {
         if (const auto oldest = evict_if_full()) {
             close_statement(out, prefix(), oldest->handle);
         }
@@ -93,27 +93,27 @@ class Session final : public sql::SqlSession {
             case 'E':
                 return on_error_message(read_error(reader));
             case '3':  // CloseComplete
-                return transition(ExpectedMessage::parsed, ExpectedMessage::parsed);
+                return advance_expected_message(ExpectedMessage::parsed, ExpectedMessage::parsed);
             case '1':
-                transition(ExpectedMessage::parsed, ExpectedMessage::bound);
+                advance_expected_message(ExpectedMessage::parsed, ExpectedMessage::bound);
                 return parsed();
             case '2':
-                return transition(ExpectedMessage::bound, ExpectedMessage::rows);
+                return advance_expected_message(ExpectedMessage::bound, ExpectedMessage::rows);
             case 'D':
-                transition(ExpectedMessage::rows, ExpectedMessage::rows);
+                advance_expected_message(ExpectedMessage::rows, ExpectedMessage::rows);
                 return on_data_row(reader);
             case 'C':
-                transition(ExpectedMessage::rows, ExpectedMessage::ready);
+                advance_expected_message(ExpectedMessage::rows, ExpectedMessage::ready);
                 return on_command_complete(reader.text());
             case 'Z':
-                transition(ExpectedMessage::ready, ExpectedMessage::nothing);
+                advance_expected_message(ExpectedMessage::ready, ExpectedMessage::nothing);
                 return reader.rest() == "I" ? ready() : fail_not_committed();
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
         }
     }
 
-    void transition(ExpectedMessage expected, ExpectedMessage then) {
+    void advance_expected_message(ExpectedMessage expected, ExpectedMessage then) {
         expect(_expected_message == expected, "messages are out of order");
         _expected_message = then;
     }
@@ -122,7 +122,7 @@ class Session final : public sql::SqlSession {
         if (settings().max_prepared != 0) {
             _prepared.push_back({statement().id, _handle});
         }
-        if (!has_call()) {
+        if (!has_call_in_progress()) {
             _expected_message = ExpectedMessage::ready;
         }
     }
@@ -156,7 +156,7 @@ class Session final : public sql::SqlSession {
 
     void ready() {
         if (_code.empty()) {
-            return has_call() ? on_statement_committed(_matched) : prepare_next();
+            return has_call_in_progress() ? on_statement_committed(_matched) : prepare_next_statement();
         }
         if (const auto stale = find_prepared(); stale != _prepared.end() && is_stale_statement_error(_code)) {
             _prepared.erase(stale);

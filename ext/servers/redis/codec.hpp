@@ -17,7 +17,7 @@ class Codec final : public servers::Codec {
     /// Create the session of a new connection, for records stored as hashes or as JSON strings. `login[0]` is the index
     /// of the connection's pool; each Redis node has one pool.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
-        const auto pool = static_cast<std::uint32_t>(servers::number(login.at(0)));
+        const auto pool = static_cast<std::uint32_t>(servers::parse_uint(login.at(0)));
         if (_common.is_hash) {
             return std::make_unique<HashSession>(_common, pool, _table);
         }
@@ -25,7 +25,7 @@ class Codec final : public servers::Codec {
     }
 
     [[nodiscard]] std::uint32_t pool_of(const Call& call) override {
-        return _common.is_cluster ? _common.slots.pool_of(_common.stored_key(call.rows.front())) : 0;
+        return _common.is_cluster ? _common.slots.pool_of(_common.prefixed_key(call.rows.front())) : 0;
     }
 
     void on_update(const servers::CodecArgs& ranges) override { _common.slots.set(ranges, 0); }

@@ -39,12 +39,12 @@ class HashSession final : public Session {
           _field_count(common.context.fields().size()) {}
 
   private:
-    [[nodiscard]] RowStep first_step(Call& call, const Row&) override {
+    [[nodiscard]] RecordCommand first_command_for(Call& call, const Row&) override {
         if (call.verb == Verb::update && _table.checked_updates_left != 0) {
             --_table.checked_updates_left;
-            return RowStep::check;
+            return RecordCommand::check;
         }
-        return step_for_verb(call.verb);
+        return default_command_for(call.verb);
     }
 
     // ---- commands
@@ -52,29 +52,29 @@ class HashSession final : public Session {
     void send(PendingCommand sent) override {
         const Operation& op = *sent.row->op;
         switch (sent.step) {
-            case RowStep::read:
+            case RecordCommand::read:
                 return read(sent, op.fields_to_read());
-            case RowStep::insert:
+            case RecordCommand::insert:
                 sent.has_hkeys = _table.expects_existing || !op.writes_only_first_fields(_field_count);
                 hset(sent);
                 if (sent.has_hkeys) {
-                    sent.step = RowStep::names;
+                    sent.step = RecordCommand::names;
                     begin_command(sent, "HKEYS");
                 }
                 return;
-            case RowStep::update:
+            case RecordCommand::update:
                 return hset(sent);
-            case RowStep::undo:
+            case RecordCommand::undo:
                 begin_command(sent, "HDEL", op.values.size());
-                for (const ValuePlan& plan : op.values) {
-                    write_word(out, _names[plan.field]);
+                for (const FieldValueSpec& plan : op.values) {
+                    write_bulk_string(out, _names[plan.field]);
                 }
                 return;
-            case RowStep::check:
+            case RecordCommand::check:
                 return begin_command(sent, "HLEN");
-            case RowStep::exists:
+            case RecordCommand::exists:
                 return begin_command(sent, "EXISTS");
-            case RowStep::names:
+            case RecordCommand::names:
                 return begin_command(sent, "HKEYS");
             default:
                 return begin_write_command(sent, "DEL");
@@ -87,20 +87,20 @@ class HashSession final : public Session {
         }
         begin_command(sent, "HMGET", fields.size());
         for (const std::uint32_t field : fields) {
-            write_word(out, _names[field]);
+            write_bulk_string(out, _names[field]);
         }
     }
 
     void hset(const PendingCommand& sent) {
-        const std::vector<ValuePlan>& values = sent.row->op->values;
+        const std::vector<FieldValueSpec>& values = sent.row->op->values;
         begin_write_command(sent, "HSET", 2 * values.size());
-        for (const ValuePlan& plan : values) {
-            write_word(out, _names[plan.field]);
+        for (const FieldValueSpec& plan : values) {
+            write_bulk_string(out, _names[plan.field]);
             sent.call->write_value(*sent.row, plan, reserve_bulk_string(out, plan.length));
         }
     }
 
-    void send_step(PendingCommand sent, RowStep step) {
+    void send_follow_up(PendingCommand sent, RecordCommand step) {
         sent.step = step;
         send(sent);
     }
@@ -110,26 +110,26 @@ class HashSession final : public Session {
     void on_reply(PendingCommand sent, const Reply& reply, std::int64_t now_ns) override {
         const std::size_t values = sent.row->op->values.size();
         switch (sent.step) {
-            case RowStep::read:
+            case RecordCommand::read:
                 return on_read_reply(sent, reply);
-            case RowStep::insert:
+            case RecordCommand::insert:
                 return on_insert_reply(sent, reply.count(values) < values);
-            case RowStep::names:
+            case RecordCommand::names:
                 return delete_other_fields(sent, expect_string_array(reply));
-            case RowStep::delete_others:
+            case RecordCommand::delete_others:
                 static_cast<void>(reply.count(kAnyCount));
-                return sent.call->done(*sent.row);
-            case RowStep::update:
+                return sent.call->mark_succeeded(*sent.row);
+            case RecordCommand::update:
                 return on_update_reply(sent, reply.count(values) == values, now_ns);
-            case RowStep::undo:
+            case RecordCommand::undo:
                 static_cast<void>(reply.count(values));
                 Call::mark_not_written({sent.row, 1});
-                return send_step(sent, RowStep::check);
-            case RowStep::check:
+                return send_follow_up(sent, RecordCommand::check);
+            case RecordCommand::check:
                 return on_hlen_reply(sent, reply.count(kAnyCount), now_ns);
-            case RowStep::exists:
+            case RecordCommand::exists:
                 if (reply.count(1) == 0) {
-                    return sent.call->missing(*sent.row);
+                    return sent.call->mark_not_found(*sent.row);
                 }
                 return sent.call->found(*sent.row, [](std::size_t) { return std::optional<std::string_view>(); });
             default:
@@ -148,14 +148,14 @@ class HashSession final : public Session {
             expect(reply.kind == Reply::Kind::array && reply.items.size() == fields.size(),
                    "HMGET did not return one value for each field");
             if (std::ranges::all_of(reply.items, Reply::is_nil)) {
-                return send_step(sent, RowStep::exists);
+                return send_follow_up(sent, RecordCommand::exists);
             }
             return sent.call->found(*sent.row, [&](std::size_t) { return std::optional(reply.items[0]); });
         }
         const auto& pairs = expect_string_array(reply);
         expect(pairs.size() % 2 == 0, "a field has no value");
         if (pairs.empty()) {
-            return sent.call->missing(*sent.row);
+            return sent.call->mark_not_found(*sent.row);
         }
         sent.call->found(*sent.row, [&](std::size_t field) -> std::optional<std::string_view> {
             for (std::size_t at = 0; at < pairs.size(); at += 2) {
@@ -173,32 +173,32 @@ class HashSession final : public Session {
         if (sent.has_hkeys) {
             _record_existed = is_old;
         } else if (is_old) {
-            send_step(sent, RowStep::names);
+            send_follow_up(sent, RecordCommand::names);
         } else {
-            sent.call->done(*sent.row);
+            sent.call->mark_succeeded(*sent.row);
         }
     }
 
     void delete_other_fields(PendingCommand sent, const std::vector<std::string_view>& names) {
-        const std::vector<ValuePlan>& values = sent.row->op->values;
+        const std::vector<FieldValueSpec>& values = sent.row->op->values;
         if (names.size() <= values.size() || is_inserted_again(*sent.call, *sent.row)) [[likely]] {
-            return sent.call->done(*sent.row);
+            return sent.call->mark_succeeded(*sent.row);
         }
         std::set<std::string_view> written;
-        for (const ValuePlan& plan : values) {
+        for (const FieldValueSpec& plan : values) {
             written.insert(_names[plan.field]);
         }
         const auto is_other = [&](std::string_view name) { return !written.contains(name); };
         const auto others = std::ranges::count_if(names, is_other);
         if (others == 0) {
-            return sent.call->done(*sent.row);
+            return sent.call->mark_succeeded(*sent.row);
         }
         _table.expects_existing = true;
-        sent.step = RowStep::delete_others;
+        sent.step = RecordCommand::delete_others;
         begin_command(sent, "HDEL", static_cast<std::size_t>(others));
         for (const std::string_view name : names) {
             if (is_other(name)) {
-                write_word(out, name);
+                write_bulk_string(out, name);
             }
         }
     }
@@ -214,7 +214,7 @@ class HashSession final : public Session {
             may_be_missing = are_all_new && sent.undos < kMaxUndos && !_table.has_partial_records;
         }
         if (!may_be_missing) [[likely]] {
-            return sent.call->done(*sent.row);
+            return sent.call->mark_succeeded(*sent.row);
         }
         _table.checked_updates_left = kUpdatesToCheckAfterMiss;
         if (_table.recheck_until.size() > kMaxRecheckRecords) {
@@ -223,7 +223,7 @@ class HashSession final : public Session {
         _table.recheck_until[sent.row->op->record] = now_ns + kMaxUndoWaitNs;
         ++sent.undos;
         sent.since_ns = 0;
-        send_step(sent, RowStep::undo);
+        send_follow_up(sent, RecordCommand::undo);
     }
 
     /// Whether an earlier update of the same key and field in this batch is still in progress. Normally, an HSET that
@@ -241,33 +241,33 @@ class HashSession final : public Session {
     void on_hlen_reply(PendingCommand sent, std::size_t length, std::int64_t now_ns) {
         if (length == 0) {
             _table.checked_updates_left = kUpdatesToCheckAfterMiss;
-            return sent.call->missing(*sent.row);
+            return sent.call->mark_not_found(*sent.row);
         }
         if (length < _field_count && !_table.has_partial_records) {
             sent.since_ns = sent.since_ns == 0 ? now_ns : sent.since_ns;
             _table.has_partial_records = now_ns - sent.since_ns > kMaxUndoWaitNs;
-            return send_step(sent, RowStep::check);
+            return send_follow_up(sent, RecordCommand::check);
         }
         const auto doubted = _table.recheck_until.find(sent.row->op->record);
         if (doubted != _table.recheck_until.end() && now_ns < doubted->second && !_table.has_partial_records) {
-            return send_step(sent, RowStep::check);
+            return send_follow_up(sent, RecordCommand::check);
         }
-        send_step(sent, RowStep::update);
+        send_follow_up(sent, RecordCommand::update);
     }
 
     // ---- errors
 
-    [[nodiscard]] RowStep step_after_redirect(const PendingCommand& sent) override {
+    [[nodiscard]] RecordCommand command_after_redirect(const PendingCommand& sent) override {
         if (!is_partly_written(sent)) {
             Call::mark_not_written({sent.row, 1});
         }
-        return sent.step == RowStep::delete_others ? RowStep::names : sent.step;
+        return sent.step == RecordCommand::delete_others ? RecordCommand::names : sent.step;
     }
 
     void on_error_reply(const PendingCommand& sent, std::string_view code, std::string_view message) override {
-        if (sent.step == RowStep::names && sent.has_hkeys &&
+        if (sent.step == RecordCommand::names && sent.has_hkeys &&
             !_record_existed) {  // the user may lack permission for HKEYS
-            return sent.call->done(*sent.row);
+            return sent.call->mark_succeeded(*sent.row);
         }
         if (!is_partly_written(sent)) {
             return sent.call->on_error({sent.row, 1}, code, message);
@@ -277,7 +277,8 @@ class HashSession final : public Session {
     }
 
     [[nodiscard]] static bool is_partly_written(const PendingCommand& sent) noexcept {
-        return sent.step == RowStep::names || sent.step == RowStep::delete_others || sent.step == RowStep::undo;
+        return sent.step == RecordCommand::names || sent.step == RecordCommand::delete_others ||
+               sent.step == RecordCommand::undo;
     }
 
     static constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();

@@ -16,7 +16,7 @@ using servers::expect;
 using servers::Output;
 
 /// Write an array header (`*` and a count) or a bulk string header (`$` and a length).
-inline void write_head(Output& out, char sign, std::size_t number) {
+inline void write_length_header(Output& out, char sign, std::size_t number) {
     char head[24] = {sign};
     char* const end = std::to_chars(head + 1, head + 21, number).ptr;
     std::memcpy(end, "\r\n", 2);
@@ -25,13 +25,13 @@ inline void write_head(Output& out, char sign, std::size_t number) {
 
 /// Append a bulk string, and return the buffer that the caller must fill.
 [[nodiscard]] inline char* reserve_bulk_string(Output& out, std::size_t size) {
-    write_head(out, '$', size);
+    write_length_header(out, '$', size);
     char* const room = out.room(size + 2);
     std::memcpy(room + size, "\r\n", 2);
     return room;
 }
 
-inline void write_word(Output& out, std::string_view word) {
+inline void write_bulk_string(Output& out, std::string_view word) {
     word.copy(reserve_bulk_string(out, word.size()), word.size());
 }
 
@@ -49,7 +49,7 @@ class Reply {
     /// Consume one reply from the front of `bytes`. Returns false and consumes nothing if the reply is incomplete.
     [[nodiscard]] bool take(std::string_view& bytes) {
         _remaining = bytes;
-        if (_remaining.empty() || !take_value()) {
+        if (_remaining.empty() || !parse_value()) {
             return false;
         }
         bytes = _remaining;
@@ -69,28 +69,28 @@ class Reply {
     static constexpr std::size_t kMaxLineBytes = 64 * 1024;
     static constexpr std::int64_t kMaxNumber = std::int64_t{1} << 32;
 
-    bool take_value() {
+    bool parse_value() {
         kind = static_cast<Kind>(_remaining.front());
         switch (kind) {
             case Kind::status:
             case Kind::error:
-                return take_line();
+                return parse_line();
             case Kind::integer:
-                return take_number();
+                return parse_integer_line();
             case Kind::text:
-                if (!take_text(text)) {
+                if (!parse_string(text)) {
                     return false;
                 }
                 kind = is_nil(text) ? Kind::nil : kind;
                 return true;
             case Kind::array:
-                return take_items();
+                return parse_array();
             default:
-                servers::bad_reply("it is not the protocol of Redis");
+                servers::throw_bad_reply("it is not the protocol of Redis");
         }
     }
 
-    bool take_line() {
+    bool parse_line() {
         const std::size_t end = _remaining.substr(0, kMaxLineBytes).find("\r\n");
         if (end == std::string_view::npos) {
             expect(_remaining.size() < kMaxLineBytes, "a line is too long");
@@ -103,7 +103,7 @@ class Reply {
 
     /// Parse a RESP line that holds an integer or a length, such as `:5` or `$-1` (nil). Returns false if the line is
     /// incomplete. Numbers below -1 are rejected.
-    bool take_number() {
+    bool parse_integer_line() {
         const bool is_negative = _remaining.size() > 1 && _remaining[1] == '-';
         const std::size_t first = is_negative ? 2 : 1;
         std::size_t end = first;
@@ -121,12 +121,12 @@ class Reply {
         return true;
     }
 
-    bool take_text(std::string_view& taken) {
+    bool parse_string(std::string_view& taken) {
         if (_remaining.empty()) {
             return false;
         }
         expect(_remaining.front() == '$', "an array holds something else than texts");
-        if (!take_number()) {
+        if (!parse_integer_line()) {
             return false;
         }
         taken = {};
@@ -143,14 +143,14 @@ class Reply {
         return true;
     }
 
-    bool take_items() {
-        if (!take_number()) {
+    bool parse_array() {
+        if (!parse_integer_line()) {
             return false;
         }
         expect(_number >= 0, "an array is nil");
         items.clear();
         for (std::int64_t left = _number; left > 0; --left) {
-            if (!take_text(items.emplace_back())) {
+            if (!parse_string(items.emplace_back())) {
                 return false;
             }
         }

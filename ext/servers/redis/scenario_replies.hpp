@@ -33,13 +33,13 @@ class ScenarioReplyParser {
     void begin_result() noexcept { _bytes = 0; }
 
     /// Whether the current reply is complete, including all its nested arrays.
-    [[nodiscard]] bool has_ended() const noexcept { return _missing.empty(); }
+    [[nodiscard]] bool is_reply_complete() const noexcept { return _missing.empty(); }
 
     /// Consume one value from the front of `bytes`. Returns false and consumes nothing if the value is incomplete.
     /// Throws `BadReply`, or `std::overflow_error` if the result is too large.
     [[nodiscard]] bool take(std::string_view& bytes) {
         const bool is_number = bytes.starts_with(':') || bytes.starts_with('*');
-        if (!(is_number ? take_number(bytes) : take_text(bytes))) {
+        if (!(is_number ? parse_integer_line(bytes) : parse_string(bytes))) {
             return false;
         }
         _bytes += kValueOverheadBytes + text.size();
@@ -53,7 +53,7 @@ class ScenarioReplyParser {
   private:
     static constexpr std::size_t kMaxNumberLineBytes = sizeof ":-9223372036854775808\r\n" - 1;
 
-    bool take_text(std::string_view& bytes) {
+    bool parse_string(std::string_view& bytes) {
         if (!_flat.take(bytes)) {
             return false;
         }
@@ -62,7 +62,7 @@ class ScenarioReplyParser {
         return true;
     }
 
-    bool take_number(std::string_view& bytes) {
+    bool parse_integer_line(std::string_view& bytes) {
         const std::size_t end = bytes.substr(0, kMaxNumberLineBytes).find("\r\n");
         if (end == std::string_view::npos) {
             expect(bytes.size() < kMaxNumberLineBytes, "a number is too long");

@@ -26,15 +26,15 @@ struct SharedState {
     SharedState(servers::Context& given, const servers::CodecArgs& settings)
         : context(given),
           prefix(settings.at(0)),
-          is_hash(servers::number(settings.at(1)) != 0),
-          is_shared(servers::number(settings.at(2)) != 0),
-          is_cluster(servers::number(settings.at(3)) != 0),
-          max_redirects(servers::number(settings.at(4))) {
+          is_hash(servers::parse_uint(settings.at(1)) != 0),
+          is_shared(servers::parse_uint(settings.at(2)) != 0),
+          is_cluster(servers::parse_uint(settings.at(3)) != 0),
+          max_redirects(servers::parse_uint(settings.at(4))) {
         slots.set(settings, 5);
     }
 
     /// Return the row's key with the table prefix. The view is valid until the next call.
-    [[nodiscard]] std::string_view stored_key(const Row& row) { return _key.assign(prefix).append(row.key); }
+    [[nodiscard]] std::string_view prefixed_key(const Row& row) { return _key.assign(prefix).append(row.key); }
 
     servers::Context& context;
     const std::string prefix;
@@ -49,7 +49,7 @@ struct SharedState {
     std::string _key;
 };
 
-enum class RowStep : std::uint8_t {
+enum class RecordCommand : std::uint8_t {
     none,
     remove,  ///< DEL
     read,    ///< HGETALL, HMGET or GET
@@ -67,7 +67,7 @@ enum class RowStep : std::uint8_t {
 struct PendingCommand {
     Call* call = nullptr;  ///< null if the reply is ignored
     Row* row = nullptr;
-    RowStep step = RowStep::none;
+    RecordCommand step = RecordCommand::none;
     std::uint8_t undos = 0;
     bool has_hkeys = false;     ///< whether HKEYS was sent with this HSET
     std::int64_t since_ns = 0;  ///< when `check` first found an incomplete record
@@ -81,12 +81,12 @@ class Session : public servers::Session {
 
     void begin(Call& call) final {
         if (call.step != 0) {
-            return send({&call, call.rows.data(), static_cast<RowStep>(call.step & ~kAsking)});
+            return send({&call, call.rows.data(), static_cast<RecordCommand>(call.step & ~kAsking)});
         }
         for (Row& row : call.rows) {
             if (call.verb == Verb::scan) {
                 call.fail(row, Outcome::failed, "no_scans", "Redis cannot read records in key order");
-            } else if (const RowStep step = first_step(call, row); step != RowStep::none) {
+            } else if (const RecordCommand step = first_command_for(call, row); step != RecordCommand::none) {
                 send({&call, &row, step});
             }
         }
@@ -109,13 +109,13 @@ class Session : public servers::Session {
   protected:
     /// Choose the first Redis command of an operation on one record. Returns `none` if another row of the batch has the
     /// same key, and its command serves both.
-    [[nodiscard]] virtual RowStep first_step(Call& call, const Row& row) = 0;
+    [[nodiscard]] virtual RecordCommand first_command_for(Call& call, const Row& row) = 0;
     /// Send the Redis command that `sent` describes. An operation on one record can need several commands in sequence.
     virtual void send(PendingCommand sent) = 0;
     /// Called for each reply that is not an error, to set the record's outcome or send its follow-up command.
     virtual void on_reply(PendingCommand sent, const Reply& reply, std::int64_t now_ns) = 0;
     /// Choose the command with which an operation resumes on another node after a MOVED or ASK redirection.
-    [[nodiscard]] virtual RowStep step_after_redirect(const PendingCommand& sent) = 0;
+    [[nodiscard]] virtual RecordCommand command_after_redirect(const PendingCommand& sent) = 0;
     virtual void on_error_reply(const PendingCommand& sent, std::string_view code, std::string_view message) = 0;
 
     /// Write a command's name and key. The caller must append `more` arguments.
@@ -124,8 +124,8 @@ class Session : public servers::Session {
             out.bytes("*1\r\n$6\r\nASKING\r\n");
             _sent.emplace_back();
         }
-        write_head(out, '*', 2 + more);
-        write_word(out, name);
+        write_length_header(out, '*', 2 + more);
+        write_bulk_string(out, name);
         const std::string_view key = sent.row->key;
         char* const room = reserve_bulk_string(out, _common.prefix.size() + key.size());
         key.copy(room + _common.prefix.copy(room, _common.prefix.size()), key.size());
@@ -139,24 +139,24 @@ class Session : public servers::Session {
         begin_command(sent, name, more);
     }
 
-    [[nodiscard]] static RowStep step_for_verb(Verb verb) noexcept {
+    [[nodiscard]] static RecordCommand default_command_for(Verb verb) noexcept {
         switch (verb) {
             case Verb::insert:
-                return RowStep::insert;
+                return RecordCommand::insert;
             case Verb::update:
-                return RowStep::update;
+                return RecordCommand::update;
             case Verb::remove:
-                return RowStep::remove;
+                return RecordCommand::remove;
             default:
-                return RowStep::read;
+                return RecordCommand::read;
         }
     }
 
     static void finish_row(const PendingCommand& sent, bool exists) {
         if (exists) {
-            sent.call->done(*sent.row);
+            sent.call->mark_succeeded(*sent.row);
         } else {
-            sent.call->missing(*sent.row);
+            sent.call->mark_not_found(*sent.row);
         }
     }
 
@@ -172,14 +172,15 @@ class Session : public servers::Session {
             on_reply(sent, reply, now_ns);
             return end_call_if_finished(call);
         }
-        if (sent.has_hkeys && sent.step == RowStep::insert) {
+        if (sent.has_hkeys && sent.step == RecordCommand::insert) {
             ignore_next_reply();
         }
         if (_common.is_cluster && call.rows.size() == 1 && call.redirects < _common.max_redirects) {
-            const auto pool = _common.slots.redirect(_common.context, reply.text, _common.stored_key(*sent.row), _pool);
+            const auto pool =
+                _common.slots.redirect(_common.context, reply.text, _common.prefixed_key(*sent.row), _pool);
             if (pool != servers::kNoPool) {
                 ++call.redirects;
-                call.step = static_cast<std::uint32_t>(step_after_redirect(sent)) |
+                call.step = static_cast<std::uint32_t>(command_after_redirect(sent)) |
                             (reply.text.starts_with("ASK") ? kAsking : 0);
                 return retry_in_pool(call, pool);
             }

@@ -18,7 +18,7 @@ class Slots {
     static constexpr std::size_t kCount = 16384;
 
     /// Return the hash slot of a key, or of its hash tag if it has one.
-    [[nodiscard]] static std::size_t of(std::string_view key) noexcept {
+    [[nodiscard]] static std::size_t slot_of_key(std::string_view key) noexcept {
         if (const std::size_t begin = key.find('{') + 1; begin != 0) {
             if (const std::size_t end = key.find('}', begin); end != std::string_view::npos && end > begin) {
                 key = key.substr(begin, end - begin);
@@ -35,15 +35,15 @@ class Slots {
     /// first slot, end slot (exclusive) and pool.
     void set(const servers::CodecArgs& args, std::size_t first) {
         for (std::size_t at = first; at + 3 <= args.size(); at += 3) {
-            for (std::size_t slot = servers::number(args[at]), end = servers::number(args[at + 1]); slot < end;
+            for (std::size_t slot = servers::parse_uint(args[at]), end = servers::parse_uint(args[at + 1]); slot < end;
                  ++slot) {
-                _pools.at(slot) = static_cast<std::uint32_t>(servers::number(args[at + 2]));
+                _pools.at(slot) = static_cast<std::uint32_t>(servers::parse_uint(args[at + 2]));
             }
         }
         _redirect_cache.clear();
     }
 
-    [[nodiscard]] std::uint32_t pool_of(std::string_view key) const noexcept { return _pools[of(key)]; }
+    [[nodiscard]] std::uint32_t pool_of(std::string_view key) const noexcept { return _pools[slot_of_key(key)]; }
 
     /// Return the target pool of a redirection such as `MOVED 3999 10.0.1.5:6379`; `kNoPool` for other errors.
     [[nodiscard]] std::uint32_t redirect(servers::Context& context, std::string_view error, std::string_view key,
@@ -59,10 +59,10 @@ class Slots {
             if (response.empty()) {
                 return servers::kNoPool;
             }
-            known = _redirect_cache.emplace(query, static_cast<std::uint32_t>(servers::number(response[0]))).first;
+            known = _redirect_cache.emplace(query, static_cast<std::uint32_t>(servers::parse_uint(response[0]))).first;
         }
         if (has_moved) {
-            _pools[of(key)] = known->second;
+            _pools[slot_of_key(key)] = known->second;
         }
         return known->second;
     }

@@ -34,13 +34,13 @@ struct Parameter {
 };
 
 /// Whether the number has no fractional part and fits in a signed 64-bit integer.
-[[nodiscard]] inline bool is_whole(double number) noexcept {
+[[nodiscard]] inline bool is_exact_int64(double number) noexcept {
     return std::abs(number) < 0x1p63 && number == std::trunc(number);
 }
 
 /// Thrown if a reply exceeds `Reply::max_bytes`. The connection is unusable afterwards.
-struct TooLarge : std::overflow_error {
-    TooLarge() : std::overflow_error("a result is too large") {}
+struct ReplyTooLarge : std::overflow_error {
+    ReplyTooLarge() : std::overflow_error("a result is too large") {}
 };
 
 /// The reply to one statement.
@@ -114,7 +114,7 @@ class Reply {
 
     void check_size(std::size_t more) const {
         if (size() + more > max_bytes) {
-            throw TooLarge();
+            throw ReplyTooLarge();
         }
     }
 
@@ -216,7 +216,7 @@ class StatementCodec {
     virtual void describe(std::string_view /*text*/) { throw std::logic_error("this server describes no types"); }
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. May write further requests. Throws
-    /// `BadReply`, `ConnectionLost` and `TooLarge`.
+    /// `BadReply`, `ConnectionLost` and `ReplyTooLarge`.
     [[nodiscard]] virtual std::size_t receive(std::string_view bytes) = 0;
 
     /// Write the quit message, so that the server does not log an aborted connection.

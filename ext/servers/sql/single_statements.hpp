@@ -26,12 +26,12 @@
 
 namespace ycsbpy::sql {
 
-class SingleStatements final : public servers::Codec {
+class SingleStatementCodec final : public servers::Codec {
   public:
     using MakeProtocol =
         std::function<std::unique_ptr<StatementCodec>(const servers::CodecArgs& login, std::size_t max_prepared)>;
 
-    SingleStatements(servers::Context& context, MakeProtocol make_protocol)
+    SingleStatementCodec(servers::Context& context, MakeProtocol make_protocol)
         : _context(context),
           _make_protocol(std::move(make_protocol)),
           _settings(context.query_python({"settings"})),
@@ -45,11 +45,11 @@ class SingleStatements final : public servers::Codec {
     /// Create the session of a new connection. If the last item of `login` is not 0, the session prepares all the
     /// scenario's statements before it accepts operations.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
-        const bool prepares_ahead = servers::number(login.back()) != 0;
+        const bool prepares_ahead = servers::parse_uint(login.back()) != 0;
         return std::make_unique<Session>(*this, _make_protocol(login, _settings.max_prepared), prepares_ahead);
     }
 
-    void call_ended(const servers::Call& call, std::int64_t elapsed_ns) override {
+    void on_call_ended(const servers::Call& call, std::int64_t elapsed_ns) override {
         servers::StatementCounts& counts = find(call.rows.front().key).counts;
         ++counts.calls;
         if (call.step == kSent) {
@@ -65,7 +65,7 @@ class SingleStatements final : public servers::Codec {
             std::ranges::find(_conflicts, call.error()) == _conflicts.end()) {
             return std::nullopt;
         }
-        const auto max_ns = servers::number(_max_backoffs_ns.at(std::min(retries, _max_backoffs_ns.size() - 1)));
+        const auto max_ns = servers::parse_uint(_max_backoffs_ns.at(std::min(retries, _max_backoffs_ns.size() - 1)));
         const auto backoff_ns = static_cast<std::int64_t>(_jitter() % max_ns);
         servers::StatementCounts& counts = find(call.rows.front().key).counts;
         ++counts.retries;
@@ -84,12 +84,12 @@ class SingleStatements final : public servers::Codec {
 
     struct Settings {
         explicit Settings(const servers::CodecArgs& args)
-            : max_prepared(servers::number(args.at(0))),
-              max_result_bytes(servers::number(args.at(1))),
+            : max_prepared(servers::parse_uint(args.at(0))),
+              max_result_bytes(servers::parse_uint(args.at(1))),
               error_without_rows(args.at(2)),
               detail_without_rows(args.at(3)),
-              max_retries(servers::number(args.at(4))),
-              retry_limit_ns(servers::number(args.at(5))) {}
+              max_retries(servers::parse_uint(args.at(4))),
+              retry_limit_ns(servers::parse_uint(args.at(5))) {}
 
         std::size_t max_prepared;
         std::size_t max_result_bytes;
@@ -107,11 +107,11 @@ class SingleStatements final : public servers::Codec {
 
     class Session final : public servers::Session {
       public:
-        Session(SingleStatements& codec, std::unique_ptr<StatementCodec> protocol, bool prepares_ahead)
+        Session(SingleStatementCodec& codec, std::unique_ptr<StatementCodec> protocol, bool prepares_ahead)
             : _codec(codec), _protocol(std::move(protocol)) {
             _protocol->reply.max_bytes = codec._settings.max_result_bytes;
             if (prepares_ahead) {
-                prepare_next();
+                prepare_next_statement();
             }
         }
 
@@ -135,7 +135,7 @@ class SingleStatements final : public servers::Codec {
                 const std::size_t used = _protocol->receive(bytes);
                 handle_complete_reply();
                 return used;
-            } catch (const TooLarge& error) {
+            } catch (const ReplyTooLarge& error) {
                 throw servers::ConnectionLost(error.what());
             }
         }
@@ -153,13 +153,13 @@ class SingleStatements final : public servers::Codec {
         /// Prepare the scenario's next statement before any operation needs it. PostgreSQL requires the parameter
         /// types. They are taken from a sample operation, because all statements of a benchmark phase have the same
         /// ones.
-        void prepare_next() {
-            const std::vector<Operation>& examples = _codec._context.source().external_info()->examples;
+        void prepare_next_statement() {
+            const std::vector<Operation>& examples = _codec._context.source().python_workload_info()->examples;
             if (_prepared == _codec._to_prepare.size() || examples.empty()) {
                 return;
             }
             _protocol->parameters.clear();
-            for (const ValuePlan& value : examples.front().values) {
+            for (const FieldValueSpec& value : examples.front().values) {
                 _protocol->parameters.emplace_back().type = static_cast<Type>(value.field);
             }
             _statement = _codec._to_prepare[_prepared++];
@@ -174,7 +174,7 @@ class SingleStatements final : public servers::Codec {
 
         void set_parameters(const Operation& op) {
             _protocol->parameters.clear();
-            for (const ValuePlan& value : op.values) {
+            for (const FieldValueSpec& value : op.values) {
                 Parameter& parameter = _protocol->parameters.emplace_back();
                 parameter.type = static_cast<Type>(value.field);
                 if (parameter.type == Type::integer) {
@@ -193,7 +193,7 @@ class SingleStatements final : public servers::Codec {
             CachedStatement& statement = *std::exchange(_statement, nullptr);
             statement.counts.evictions += std::exchange(_protocol->statements_evicted, 0);
             if (_call == nullptr) {
-                return prepare_next();  // if this statement was rejected, its first call gets the error
+                return prepare_next_statement();  // if this statement was rejected, its first call gets the error
             }
             if (reply.error_code.empty()) {
                 count_success(statement, reply);
@@ -228,11 +228,11 @@ class SingleStatements final : public servers::Codec {
             if (reply.rows == 0 && reply.changed == 0 && !settings.error_without_rows.empty()) {
                 _call->fail(row, servers::Outcome::failed, settings.error_without_rows, settings.detail_without_rows);
             } else {
-                _call->done(row);
+                _call->mark_succeeded(row);
             }
         }
 
-        SingleStatements& _codec;
+        SingleStatementCodec& _codec;
         std::unique_ptr<StatementCodec> _protocol;
         CachedStatement* _statement = nullptr;  ///< the statement in flight
         servers::Call* _call = nullptr;         ///< null while a statement is only prepared

@@ -46,11 +46,11 @@ class SqlSession : public servers::Session {
 
     /// Prepare the next statement that the workload will need, if any is left. A new connection does this before it
     /// accepts operations.
-    void prepare_next() {
-        const auto& to_prepare = _statements.to_prepare();
+    void prepare_next_statement() {
+        const auto& statements_to_prepare = _statements.statements_to_prepare();
         _statement = nullptr;
-        if (_prepared.size() < std::min(to_prepare.size(), settings().max_prepared)) {
-            _statement = to_prepare[_prepared.size()];
+        if (_prepared.size() < std::min(statements_to_prepare.size(), settings().max_prepared)) {
+            _statement = statements_to_prepare[_prepared.size()];
             prepare();
         }
     }
@@ -61,17 +61,17 @@ class SqlSession : public servers::Session {
         std::uint32_t handle;  ///< the statement's ID on the server
     };
 
-    explicit SqlSession(Statements& statements) : _statements(statements) {}
+    explicit SqlSession(SqlTextCache& statements) : _statements(statements) {}
 
     /// Write a request that prepares the current statement without executing it. When the reply arrives, the subclass
-    /// must call `prepare_next` or `on_error`.
+    /// must call `prepare_next_statement` or `on_error`.
     virtual void prepare() = 0;
     /// Write a request that executes `statement()`. On the reply, call `on_statement_committed` or `on_error`.
     virtual void execute() = 0;
 
     [[nodiscard]] const Settings& settings() const noexcept { return _statements.settings(); }
     [[nodiscard]] const Statement& statement() const noexcept { return *_statement; }
-    [[nodiscard]] bool has_call() const noexcept { return _call != nullptr; }
+    [[nodiscard]] bool has_call_in_progress() const noexcept { return _call != nullptr; }
     [[nodiscard]] bool is_scan() const noexcept { return _call->verb == Verb::scan; }
 
     /// Find the current statement in `_prepared`; returns `end()` if it is not prepared.
@@ -97,12 +97,12 @@ class SqlSession : public servers::Session {
             length(row.key.size());
             out.bytes(row.key);
         };
-        const auto value = [&](const Row& row, const ValuePlan& plan) __attribute__((always_inline)) {
+        const auto value = [&](const Row& row, const FieldValueSpec& plan) __attribute__((always_inline)) {
             length(plan.length);
             _call->write_value(row, plan, out.room(plan.length));
         };
         const auto values = [&](const Row& row) {
-            for (const ValuePlan& plan : row.op->values) {
+            for (const FieldValueSpec& plan : row.op->values) {
                 value(row, plan);
             }
         };
@@ -110,7 +110,7 @@ class SqlSession : public servers::Session {
             const std::size_t columns = _fields.empty() ? _statements.field_count() : _fields.size();
             for (std::uint32_t column = 0; column < columns; ++column) {
                 const std::uint32_t field = _fields.empty() ? column : _fields[column];
-                const auto plan = std::ranges::find(row.op->values, field, &ValuePlan::field);
+                const auto plan = std::ranges::find(row.op->values, field, &FieldValueSpec::field);
                 plan == row.op->values.end() ? null() : value(row, *plan);
             }
         };
@@ -178,9 +178,9 @@ class SqlSession : public servers::Session {
                 continue;
             }
             if (_chunk.size() - index <= found) {
-                _call->done(_chunk[index]);
+                _call->mark_succeeded(_chunk[index]);
             } else {
-                _call->missing(_chunk[index]);
+                _call->mark_not_found(_chunk[index]);
             }
         }
         execute_next_chunk();
@@ -195,8 +195,8 @@ class SqlSession : public servers::Session {
             return;
         }
         _call->on_error(_chunk, code, message);
-        if (_call->after() == servers::ConnectionAction::close) {
-            _call->fail_unfinished("not_sent", "an earlier part of the batch got no response");
+        if (_call->connection_action() == servers::ConnectionAction::close) {
+            _call->fail_unfinished_rows("not_sent", "an earlier part of the batch got no response");
             _chunk = _call->rows;
         }
         execute_next_chunk();
@@ -242,7 +242,7 @@ class SqlSession : public servers::Session {
         _inserts.erase(std::unique(_inserts.begin(), _inserts.end(), is_same), _inserts.end());
     }
 
-    Statements& _statements;
+    SqlTextCache& _statements;
     std::shared_ptr<const Statement> _statement;  ///< the statement in flight
     Call* _call = nullptr;
     servers::Rows _chunk;
@@ -258,12 +258,12 @@ class SqlCodec final : public servers::Codec {
 
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         auto session = std::make_unique<Session>(_statements, login);
-        session->prepare_next();
+        session->prepare_next_statement();
         return session;
     }
 
   private:
-    Statements _statements;
+    SqlTextCache _statements;
 };
 
 }  // namespace ycsbpy::sql

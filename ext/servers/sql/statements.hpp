@@ -34,12 +34,12 @@ struct Statement {
 
 struct Settings {
     explicit Settings(const servers::CodecArgs& args)
-        : is_load(servers::number(args.at(0)) != 0),
-          is_batch(servers::number(args.at(1)) != 0),
-          max_keys(servers::number(args.at(2))),
-          max_insert_rows(servers::number(args.at(3))),
-          max_prepared(servers::number(args.at(4))),
-          max_message_bytes(servers::number(args.at(5))) {}
+        : is_load(servers::parse_uint(args.at(0)) != 0),
+          is_batch(servers::parse_uint(args.at(1)) != 0),
+          max_keys(servers::parse_uint(args.at(2))),
+          max_insert_rows(servers::parse_uint(args.at(3))),
+          max_prepared(servers::parse_uint(args.at(4))),
+          max_message_bytes(servers::parse_uint(args.at(5))) {}
 
     bool is_load;
     bool is_batch;
@@ -49,14 +49,15 @@ struct Settings {
     std::size_t max_message_bytes;
 };
 
-class Statements {
+class SqlTextCache {
   public:
-    explicit Statements(servers::Context& context) : _context(context), _settings(context.query_python({"settings"})) {
+    explicit SqlTextCache(servers::Context& context)
+        : _context(context), _settings(context.query_python({"settings"})) {
         if (_settings.is_batch) {
             return;
         }
-        if (const ExternalWorkloadInfo* const external_info = context.source().external_info()) {
-            plan_prepares_from_examples(external_info->examples);
+        if (const ExternalWorkloadInfo* const python_workload_info = context.source().python_workload_info()) {
+            plan_prepares_from_examples(python_workload_info->examples);
         } else {
             plan_prepares_from_mix();
         }
@@ -67,7 +68,7 @@ class Statements {
 
     /// The statements that each new connection prepares in advance: those that the workload will use, unless there are
     /// too many.
-    [[nodiscard]] const std::vector<std::shared_ptr<const Statement>>& to_prepare() const noexcept {
+    [[nodiscard]] const std::vector<std::shared_ptr<const Statement>>& statements_to_prepare() const noexcept {
         return _to_prepare;
     }
 
@@ -78,7 +79,7 @@ class Statements {
         if (verb == Verb::read || verb == Verb::scan) {
             choose_query_fields(rows, fields);
         } else if (verb == Verb::update && !rows.front().op->writes_only_first_fields(field_count())) {
-            for (const ValuePlan& plan : rows.front().op->values) {
+            for (const FieldValueSpec& plan : rows.front().op->values) {
                 fields.push_back(plan.field);
             }
         }
@@ -92,7 +93,7 @@ class Statements {
             return;
         }
         for (const servers::Row* const row : rows) {
-            for (const ValuePlan& plan : row->op->values) {
+            for (const FieldValueSpec& plan : row->op->values) {
                 if (plan.field >= field_count() && std::ranges::find(fields, plan.field) == fields.end()) {
                     fields.push_back(plan.field);
                 }
@@ -168,11 +169,11 @@ class Statements {
         };
         const bool modifies = occurs(OpKind::read_modify_write);
         const bool updates = occurs(OpKind::update);
-        plan_prepares_for_verb(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
-        plan_prepares_for_verb(occurs(OpKind::scan), Verb::scan, spec.readallfields);
-        plan_prepares_for_verb(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
-        plan_prepares_for_verb(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
-        plan_prepares_for_verb(occurs(OpKind::remove), Verb::remove, true);
+        add_statements_to_prepare(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
+        add_statements_to_prepare(occurs(OpKind::scan), Verb::scan, spec.readallfields);
+        add_statements_to_prepare(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
+        add_statements_to_prepare(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
+        add_statements_to_prepare(occurs(OpKind::remove), Verb::remove, true);
     }
 
     void plan_prepares_from_examples(const std::vector<Operation>& examples) {
@@ -182,7 +183,7 @@ class Statements {
             if (op.kind == OpKind::read_modify_write) {
                 plan_prepare_for_operation(op, Verb::read);
             }
-            const bool is_blind = _context.spec().writes_blindly(op.kind);
+            const bool is_blind = _context.spec().writes_without_reading(op.kind);
             plan_prepare_for_operation(op, is_blind ? Verb::insert : kVerbs[static_cast<std::size_t>(op.kind)]);
         }
     }
@@ -201,7 +202,7 @@ class Statements {
         }
     }
 
-    void plan_prepares_for_verb(bool is_needed, Verb verb, bool has_all_fields) {
+    void add_statements_to_prepare(bool is_needed, Verb verb, bool has_all_fields) {
         const std::size_t count = _context.fields().size();
         if (is_needed && (has_all_fields || count == 1)) {
             _to_prepare.push_back(get(verb, 1, {}));

@@ -17,13 +17,13 @@ struct BadReply : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
 
-[[noreturn, gnu::noinline]] inline void bad_reply(const char* what) {
+[[noreturn, gnu::noinline]] inline void throw_bad_reply(const char* what) {
     throw BadReply(what);
 }
 
 inline void expect(bool condition, const char* otherwise) {
     if (!condition) [[unlikely]] {
-        bad_reply(otherwise);
+        throw_bad_reply(otherwise);
     }
 }
 

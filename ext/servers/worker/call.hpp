@@ -43,7 +43,7 @@ class Call {
     [[nodiscard]] bool writes() const noexcept { return verb != Verb::read && verb != Verb::scan; }
 
     /// Return the row indexes, stably sorted by key.
-    [[nodiscard]] const std::vector<std::uint32_t>& by_key() {
+    [[nodiscard]] const std::vector<std::uint32_t>& row_indexes_by_key() {
         if (_by_key.empty()) {
             _by_key.resize(rows.size());
             std::iota(_by_key.begin(), _by_key.end(), 0U);
@@ -58,15 +58,15 @@ class Call {
     [[nodiscard]] std::span<const std::uint32_t> rows_with_key(std::string_view key) {
         const auto key_at = [this](std::uint32_t index) { return rows[index].key; };
         // Clang 14 cannot compile the result of equal_range.
-        return {std::ranges::lower_bound(by_key(), key, {}, key_at),
-                std::ranges::upper_bound(by_key(), key, {}, key_at)};
+        return {std::ranges::lower_bound(row_indexes_by_key(), key, {}, key_at),
+                std::ranges::upper_bound(row_indexes_by_key(), key, {}, key_at)};
     }
 
     // ---- sending
 
     /// Generate one field value of a record into `out`. Writes exactly `plan.length` bytes, and returns a pointer past
     /// them.
-    [[gnu::always_inline]] char* write_value(const Row& row, const ValuePlan& plan, char* out) const noexcept {
+    [[gnu::always_inline]] char* write_value(const Row& row, const FieldValueSpec& plan, char* out) const noexcept {
         return _context->source().write_value(*row.op, plan, row.key, out);
     }
 
@@ -88,30 +88,32 @@ class Call {
     // ---- responses
 
     /// Whether this call is a read whose values are verified (`dataintegrity`). If not, a codec need not decode them.
-    [[nodiscard]] bool checks_values() const noexcept { return verb == Verb::read && _context->spec().dataintegrity; }
+    [[nodiscard]] bool verifies_read_values() const noexcept {
+        return verb == Verb::read && _context->spec().dataintegrity;
+    }
 
     /// Finish a read that found its record, and verify the values if `dataintegrity` is on. `value_of(field_index)`
     /// must return a `std::optional<std::string_view>` that is valid until its next call.
     template <class ValueOf>
     void found(Row& row, ValueOf&& value_of) {
-        if (checks_values()) [[unlikely]] {
-            if (const std::string problem = find_mismatch(row, value_of); !problem.empty()) {
+        if (verifies_read_values()) [[unlikely]] {
+            if (const std::string problem = describe_value_mismatch(row, value_of); !problem.empty()) {
                 return fail_wrong_data(row, problem);
             }
         }
-        done(row);
+        mark_succeeded(row);
     }
 
     /// Mark the operation on one record as successful, for example when its write is acknowledged.
-    void done(Row& row) noexcept { set_final_outcome(row, Outcome::ok); }
+    void mark_succeeded(Row& row) noexcept { set_final_outcome(row, Outcome::ok); }
 
     /// Set the outcome of an operation that found no record. The outcome is normally "not found", but a deliberate read
     /// of an absent key succeeds, and a `dataintegrity` read may fail.
-    void missing(Row& row) {
-        if (is_absent(row.op->record)) {
-            return done(row);
+    void mark_not_found(Row& row) {
+        if (has_absent_key_flag(row.op->record)) {
+            return mark_succeeded(row);
         }
-        if (checks_values() && !engine::missing_record_message(_context->spec()).empty()) {
+        if (verifies_read_values() && !engine::missing_record_message(_context->spec()).empty()) {
             return fail_wrong_data(row, engine::missing_record_message(_context->spec()));
         }
         set_final_outcome(row, Outcome::not_found);
@@ -121,12 +123,12 @@ class Call {
     /// "unknown" (possibly applied) is only given to writes that were already sent.
     void on_error(Rows some, std::string_view code, std::string_view message) {
         const ErrorClass& error_class = _context->error_class(code, message);
-        _after = std::max(_after, error_class.after);
+        _after = std::max(_after, error_class.connection_action);
         for (Row& row : some) {
             Outcome outcome = std::min(error_class.outcome, std::max(row.outcome, Outcome::failed));
             if (outcome == Outcome::not_found) {  // the table does not exist
                 if (verb != Verb::insert) {
-                    missing(row);
+                    mark_not_found(row);
                     continue;
                 }
                 outcome = Outcome::failed;
@@ -170,10 +172,10 @@ class Call {
                 fail(row, Outcome::failed, name, detail);
             }
         }
-        fail_unfinished(name, detail);
+        fail_unfinished_rows(name, detail);
     }
 
-    void fail_unfinished(std::string_view name, std::string_view detail) {
+    void fail_unfinished_rows(std::string_view name, std::string_view detail) {
         for (Row& row : rows) {
             if (!row.is_finished) {
                 fail(row, row.outcome, name, detail);
@@ -183,7 +185,7 @@ class Call {
 
     /// The number of this call's records whose outcome is final.
     [[nodiscard]] std::size_t finished_rows() const noexcept { return _finished_rows; }
-    [[nodiscard]] ConnectionAction after() const noexcept { return _after; }
+    [[nodiscard]] ConnectionAction connection_action() const noexcept { return _after; }
     /// The name of the most severe error since `clear_error`. An error that leaves a write's outcome unknown outranks a
     /// definite failure.
     [[nodiscard]] const std::string& error() const noexcept { return _error; }
@@ -203,8 +205,8 @@ class Call {
     }
 
     template <class ValueOf>
-    [[nodiscard]] std::string find_mismatch(const Row& row, ValueOf& value_of) {
-        if (is_absent(row.op->record)) {
+    [[nodiscard]] std::string describe_value_mismatch(const Row& row, ValueOf& value_of) {
+        if (has_absent_key_flag(row.op->record)) {
             return std::string(engine::kNeverWrittenMessage);
         }
         const auto& names = _context->fields();
@@ -215,7 +217,7 @@ class Call {
             if (!value) {
                 return "field " + names[field] + " is missing";
             }
-            if (!_context->is_expected(row.key, field, *value)) {
+            if (!_context->is_expected_value(row.key, field, *value)) {
                 return "field " + names[field] + " is not what was written";
             }
         }

@@ -88,7 +88,7 @@ class Codec {
     // ---- for a codec that counts a scenario's statements
 
     /// Called after each attempt of a call, even one without a reply, so that the codec can record its duration.
-    virtual void call_ended(const Call&, std::int64_t /*elapsed_ns*/) {}
+    virtual void on_call_ended(const Call&, std::int64_t /*elapsed_ns*/) {}
     /// Return the delay in nanoseconds before a failed call is retried, or nothing to give up. `total_ns` is the time
     /// spent on all attempts so far.
     [[nodiscard]] virtual std::optional<std::int64_t> plan_retry(const Call&, std::size_t /*retries*/,

@@ -15,7 +15,7 @@ using CodecArgs = std::vector<std::string>;
 using QueryCallback = std::function<CodecArgs(const CodecArgs&)>;
 
 /// Parse an integer or boolean that Python has sent as a string.
-[[nodiscard]] inline std::uint64_t number(const std::string& word) {
+[[nodiscard]] inline std::uint64_t parse_uint(const std::string& word) {
     return std::stoull(word);
 }
 

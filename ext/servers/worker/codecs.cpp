@@ -23,14 +23,15 @@ std::unique_ptr<Codec> make_codec(std::string_view name, Context& context) {
         return std::make_unique<sql::SqlCodec<postgres::Session>>(context);
     }
     if (name == "mysql statements") {
-        return std::make_unique<sql::SingleStatements>(context, [](const CodecArgs&, std::size_t max_prepared) {
+        return std::make_unique<sql::SingleStatementCodec>(context, [](const CodecArgs&, std::size_t max_prepared) {
             return std::make_unique<mysql::ScenarioStatementCodec>(max_prepared);
         });
     }
     if (name == "postgres statements") {
-        return std::make_unique<sql::SingleStatements>(context, [](const CodecArgs& login, std::size_t max_prepared) {
-            return std::make_unique<postgres::ScenarioStatementCodec>(login.at(0), max_prepared);
-        });
+        return std::make_unique<sql::SingleStatementCodec>(
+            context, [](const CodecArgs& login, std::size_t max_prepared) {
+                return std::make_unique<postgres::ScenarioStatementCodec>(login.at(0), max_prepared);
+            });
     }
     if (name == "redis") {
         return std::make_unique<redis::Codec>(context);

@@ -30,14 +30,14 @@ class Connection {
     [[nodiscard]] int fd() const noexcept { return _wire.fd(); }
     [[nodiscard]] Session& session() noexcept { return *_session; }
 
-    /// Let `prefetch` block on this socket for up to `timeout_us`. Does nothing on a TLS connection.
-    void allow_prefetch(int timeout_us) noexcept {
+    /// Let `try_blocking_read` block on this socket for up to `timeout_us`. Does nothing on a TLS connection.
+    void enable_blocking_read(int timeout_us) noexcept {
         _can_prefetch = _wire.is_plain() && loop::allow_blocking_reads(fd(), timeout_us);
     }
 
     /// Wait for a response with a blocking read, which saves the system call for polling. Returns true if the read has
     /// a result; the caller must then pass the same buffer to `receive`.
-    [[nodiscard]] bool prefetch(std::span<std::byte> buffer) noexcept {
+    [[nodiscard]] bool try_blocking_read(std::span<std::byte> buffer) noexcept {
         if (_can_prefetch && calls != 0 && !is_blocked) {
             _prefetched = loop::read_blocking(fd(), buffer);
         }
@@ -113,7 +113,7 @@ class Connection {
     std::uint64_t _max_message_bytes;
     http2::Buffer _partial_message;                  ///< an incomplete message
     std::size_t _sent = 0;                           ///< bytes of the session's output already sent
-    std::ptrdiff_t _prefetched = loop::kWouldBlock;  ///< the result of the read in `prefetch`
+    std::ptrdiff_t _prefetched = loop::kWouldBlock;  ///< the result of the read in `try_blocking_read`
     bool _can_prefetch = false;
 };
 

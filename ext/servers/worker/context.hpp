@@ -30,7 +30,7 @@ struct ErrorClass {
     std::string name;
     std::string detail;
     Outcome outcome = Outcome::unknown;  ///< the outcome if the call was a write
-    ConnectionAction after = ConnectionAction::keep;
+    ConnectionAction connection_action = ConnectionAction::keep;
 };
 
 class Context {
@@ -60,15 +60,15 @@ class Context {
         const CodecArgs response =
             query_python({"error", std::string(code), std::string(message.substr(0, kMaxErrorTextBytes))});
         return _error_classes[std::string(code)] = {response.at(0), response.at(1),
-                                                    static_cast<Outcome>(number(response.at(2))),
-                                                    static_cast<ConnectionAction>(number(response.at(3)))};
+                                                    static_cast<Outcome>(parse_uint(response.at(2))),
+                                                    static_cast<ConnectionAction>(parse_uint(response.at(3)))};
     }
 
     /// Whether a value that was read equals the deterministic value that `dataintegrity=true` writes for this key and
     /// field.
-    [[nodiscard]] bool is_expected(std::string_view key, std::size_t field, std::string_view value) {
+    [[nodiscard]] bool is_expected_value(std::string_view key, std::size_t field, std::string_view value) {
         _expected.resize(spec().fieldlength);
-        return values::is_deterministic(value, key, fields()[field], _expected, spec().go_ycsb_values);
+        return values::matches_deterministic_value(value, key, fields()[field], _expected, spec().go_ycsb_values);
     }
 
   private:

@@ -21,9 +21,9 @@ class JsonRecord {
     explicit JsonRecord(const std::vector<std::string>& names) : _names(names) {}
 
     /// Encode a new record from the values of this row.
-    [[nodiscard]] std::string_view whole(const Call& call, const Row& row) {
+    [[nodiscard]] std::string_view encode_new_record(const Call& call, const Row& row) {
         _members.clear();
-        return changed(call, row);
+        return encode_updated_record(call, row);
     }
 
     /// Parse a stored JSON value; returns false if it is not a record. `stored` is not copied, so it must stay valid
@@ -31,13 +31,13 @@ class JsonRecord {
     [[nodiscard]] bool parse(std::string_view stored) {
         _members.clear();
         _remaining = stored;
-        if (!take('{')) {
+        if (!consume_char('{')) {
             return false;
         }
-        while (!take('}')) {
+        while (!consume_char('}')) {
             Member member;
-            const bool is_next = _members.empty() || take(',');
-            if (!is_next || !take_text(member.name) || !take(':') || !take_text(member.value) ||
+            const bool is_next = _members.empty() || consume_char(',');
+            if (!is_next || !consume_string(member.name) || !consume_char(':') || !consume_string(member.value) ||
                 !is_base64(member.value)) {
                 return false;
             }
@@ -57,7 +57,7 @@ class JsonRecord {
         std::uint32_t bits = 0;
         unsigned count = 0;
         for (const char letter : member->value) {
-            if (const std::uint8_t digit = digit_of(letter); digit != kNoDigit) {
+            if (const std::uint8_t digit = base64_digit_of(letter); digit != kNoDigit) {
                 bits = bits << 6 | digit;
                 count += 6;
             }
@@ -71,9 +71,9 @@ class JsonRecord {
 
     /// Apply the row's new field values to the record last parsed, and return the JSON. The result points into an
     /// internal buffer, so copy it before parsing it for another update.
-    [[nodiscard]] std::string_view changed(const Call& call, const Row& row) {
+    [[nodiscard]] std::string_view encode_updated_record(const Call& call, const Row& row) {
         const bool was_empty = _members.empty();
-        for (const ValuePlan& plan : row.op->values) {
+        for (const FieldValueSpec& plan : row.op->values) {
             if (Member* member = was_empty ? nullptr : find(plan.field)) {
                 member->plan = &plan;
             } else {
@@ -103,7 +103,7 @@ class JsonRecord {
     struct Member {
         std::string_view name;
         std::string_view value;
-        const ValuePlan* plan = nullptr;
+        const FieldValueSpec* plan = nullptr;
     };
 
     static constexpr std::string_view kBase64Alphabet =
@@ -118,7 +118,7 @@ class JsonRecord {
         return digits;
     }();
 
-    [[nodiscard]] static std::uint8_t digit_of(char letter) noexcept {
+    [[nodiscard]] static std::uint8_t base64_digit_of(char letter) noexcept {
         return kDigits[static_cast<std::uint8_t>(letter)];
     }
 
@@ -130,12 +130,12 @@ class JsonRecord {
         }
         unsigned all = 0;
         for (const char letter : text) {
-            all |= digit_of(letter);
+            all |= base64_digit_of(letter);
         }
         for (std::size_t at = 0; all == kNoDigit && at < text.size(); ++at) {
             if (text.substr(at, 2) == "\\/") {
                 --size;
-            } else if (digit_of(text[at]) == kNoDigit) {
+            } else if (base64_digit_of(text[at]) == kNoDigit) {
                 return false;
             }
         }
@@ -180,7 +180,7 @@ class JsonRecord {
         }
     }
 
-    bool take(char sign) noexcept {
+    bool consume_char(char sign) noexcept {
         skip_spaces();
         if (!_remaining.starts_with(sign)) {
             return false;
@@ -190,8 +190,8 @@ class JsonRecord {
     }
 
     /// Consume a JSON string. `text` gets its contents, with escapes left undecoded.
-    bool take_text(std::string_view& text) noexcept {
-        if (!take('"')) {
+    bool consume_string(std::string_view& text) noexcept {
+        if (!consume_char('"')) {
             return false;
         }
         for (std::size_t end = _remaining.find('"'); end != std::string_view::npos;

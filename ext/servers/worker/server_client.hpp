@@ -27,7 +27,7 @@ class Client : public engine::PhaseClient {
     void begin_first_call(Context& context) {
         static constexpr Verb kFirst[kOpKinds] = {Verb::read, Verb::update, Verb::insert,
                                                   Verb::scan, Verb::read,   Verb::remove};
-        const bool is_blind = context.spec().writes_blindly(op.kind);
+        const bool is_blind = context.spec().writes_without_reading(op.kind);
         read_ns = 0;
         call.clear_error();
         begin_call(context, is_blind ? Verb::insert : kFirst[static_cast<std::size_t>(op.kind)]);
@@ -53,7 +53,7 @@ class Client : public engine::PhaseClient {
 
     /// Whether more records of the batch have finished since this method was last called. If so, the caller restarts
     /// the timeout instead of failing the batch.
-    [[nodiscard]] bool has_progressed() noexcept {
+    [[nodiscard]] bool has_batch_progressed() noexcept {
         return std::exchange(_finished_rows, call.finished_rows()) != call.finished_rows();
     }
 

@@ -100,18 +100,18 @@ void ServerEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t s
     _impl->shared.mailboxes.at(thread).put(NewConnection{std::exchange(*wire._wire, {}), pool, slot_id, login});
 }
 
-int ServerEngine::lost_fd() const noexcept {
+int ServerEngine::lost_connection_event_fd() const noexcept {
     return _impl->shared.lost.fd();
 }
 
-std::vector<std::uint64_t> ServerEngine::take_lost() {
+std::vector<std::uint64_t> ServerEngine::take_lost_connections() {
     return _impl->shared.lost.take();
 }
 
-std::vector<std::pair<std::uint64_t, int>> ServerEngine::take_unanswered() {
+std::vector<std::pair<std::uint64_t, int>> ServerEngine::take_interrupted_connections() {
     std::vector<std::pair<std::uint64_t, int>> taken;
     for (const AbandonedConnection& connection : _impl->shared.unanswered.take()) {
-        taken.emplace_back(connection.slot_id, duplicate(connection.socket.get()));
+        taken.emplace_back(connection.slot_id, duplicate_socket(connection.socket.get()));
     }
     return taken;
 }

@@ -72,18 +72,19 @@ class ServerEngine final : public engine::PhaseEngine {
     ServerEngine(const ServerPlan& plan, const OperationSource& source, QueryCallback query_python);
     ~ServerEngine() override;
 
-    /// Hand an authenticated connection to an engine thread. If the connection is lost later, `take_lost` reports its
-    /// `slot_id`, so that Python can reconnect.
+    /// Hand an authenticated connection to an engine thread. If the connection is lost later, `take_lost_connections`
+    /// reports its `slot_id`, so that Python can reconnect.
     void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id, Wire& wire, const CodecArgs& login);
 
     /// A descriptor that becomes readable when a connection is lost.
-    [[nodiscard]] int lost_fd() const noexcept;
-    [[nodiscard]] std::vector<std::uint64_t> take_lost();
+    [[nodiscard]] int lost_connection_event_fd() const noexcept;
+    [[nodiscard]] std::vector<std::uint64_t> take_lost_connections();
     /// Return the connections that were closed with a request in flight, so that Python can cancel the requests on the
     /// server. Each item is an ID and a socket (or -1), which the caller must close.
     ///
-    /// A connection is reported here before `take_lost` reports it. Those closed by a forced stop are included.
-    [[nodiscard]] std::vector<std::pair<std::uint64_t, int>> take_unanswered();
+    /// A connection is reported here before `take_lost_connections` reports it. Those closed by a forced stop are
+    /// included.
+    [[nodiscard]] std::vector<std::pair<std::uint64_t, int>> take_interrupted_connections();
 
     /// Record why Python cannot connect to a pool's server. Operations that time out waiting for a connection report
     /// this message. An empty string clears it.

@@ -26,7 +26,7 @@ class Mailbox {
         {
             const std::lock_guard lock(_mutex);
             _messages.push_back(std::move(letter));
-            _has_mail = true;
+            _has_messages = true;
         }
         _waker.notify();
     }
@@ -35,17 +35,17 @@ class Mailbox {
     [[nodiscard]] std::vector<Message> take() {
         _waker.take();
         const std::lock_guard lock(_mutex);
-        _has_mail = false;
+        _has_messages = false;
         return std::exchange(_messages, {});
     }
-    [[nodiscard]] bool has_mail() const noexcept { return _has_mail; }
+    [[nodiscard]] bool has_messages() const noexcept { return _has_messages; }
     [[nodiscard]] int fd() const noexcept { return _waker.fd(); }
 
   private:
     loop::Waker _waker;
     std::mutex _mutex;
     std::vector<Message> _messages;
-    std::atomic<bool> _has_mail{false};
+    std::atomic<bool> _has_messages{false};
 };
 
 /// A connection that Python has opened and authenticated, on its way to an engine thread.
@@ -57,7 +57,7 @@ struct NewConnection {
 };
 
 /// Duplicate a descriptor to keep its socket open. Returns -1 if the process has too many open files.
-[[nodiscard]] inline int duplicate(int socket) noexcept {
+[[nodiscard]] inline int duplicate_socket(int socket) noexcept {
     return ::fcntl(socket, F_DUPFD_CLOEXEC, 0);
 }
 
@@ -71,11 +71,11 @@ class ServerShared final : public engine::SharedPhase {
   public:
     explicit ServerShared(const ServerPlan& given) : SharedPhase(given), plan(given), mailboxes(plan.threads) {}
 
-    void set_connect_error(std::uint32_t pool, std::string problem) {
+    void set_connect_error(std::uint32_t pool, std::string connect_error) {
         const std::lock_guard lock(_mutex);
-        _connect_errors[pool] = std::move(problem);
+        _connect_errors[pool] = std::move(connect_error);
     }
-    [[nodiscard]] std::string problem(std::uint32_t pool) {
+    [[nodiscard]] std::string connect_error(std::uint32_t pool) {
         const std::lock_guard lock(_mutex);
         return _connect_errors[pool];
     }

@@ -60,7 +60,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         for (const auto& connection : std::exchange(_connections, {})) {
             try {
                 if (connection != nullptr && !connection->is_closed) {
-                    cancel_unanswered(*connection);
+                    cancel_requests_in_flight(*connection);
                     connection->session().leave();
                     static_cast<void>(connection->send());
                 }
@@ -101,9 +101,9 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     /// stay exact, and a stop request is noticed within `kMaxBlockedNs`.
     [[nodiscard]] std::span<const loop::Event> wait_for_events(std::int64_t until) {
         static constexpr std::array<loop::Event, 1> kFirstIsReadable{{{loop::kReadable, {.u64 = 0}}}};
-        const bool may_block =
-            has_single_connection() && !_shared.mailboxes[_number].has_mail() && until - loop::now_ns() > kMaxBlockedNs;
-        return may_block && _connections[0]->prefetch(_read_buffer) ? kFirstIsReadable : _reactor.wait(until);
+        const bool may_block = has_single_connection() && !_shared.mailboxes[_number].has_messages() &&
+                               until - loop::now_ns() > kMaxBlockedNs;
+        return may_block && _connections[0]->try_blocking_read(_read_buffer) ? kFirstIsReadable : _reactor.wait(until);
     }
 
     [[nodiscard]] bool has_single_connection() const noexcept {
@@ -204,7 +204,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         connection.pool = arrival.pool;
         connection.slot_id = arrival.slot_id;
         if (has_single_connection()) {
-            connection.allow_prefetch(kBlockingReadUs);
+            connection.enable_blocking_read(kBlockingReadUs);
         }
         _reactor.add(connection.fd(), loop::kReadable, id);
         with_connection(connection, [&] { _received_ns = connection.receive(_read_buffer); });
@@ -257,14 +257,14 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         std::optional<std::string> failover_message;
         for (const auto [call, retry_pool] : ended) {
             --connection.calls;
-            must_close = must_close || call->after() == ConnectionAction::close;
-            if (call->after() == ConnectionAction::renew) {
+            must_close = must_close || call->connection_action() == ConnectionAction::close;
+            if (call->connection_action() == ConnectionAction::renew) {
                 failover_message = call->detail();
             }
             if (retry_pool != kNoPool) {
                 wait_for_connection(retry_pool, call->client);
             } else {
-                call_ended(call->client, now);
+                on_call_ended(call->client, now);
             }
         }
         ended.clear();
@@ -282,7 +282,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             return;
         }
         if (is_free) {
-            schedule_pool(connection.pool).free.push_back(&connection);
+            queue_pool_for_matching(connection.pool).free.push_back(&connection);
         } else {
             std::erase(_pools[connection.pool].free, &connection);
         }
@@ -297,7 +297,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         const bool was_busy = std::exchange(_is_busy, true);
         _reactor.remove(connection.fd());
         _closed.push_back(connection.id);
-        cancel_unanswered(connection);
+        cancel_requests_in_flight(connection);
         if (!_is_force_stopping) {
             _shared.lost.put(connection.slot_id);
         }
@@ -312,16 +312,16 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
                 } else {
                     client.call.abort_call(error, detail);
                 }
-                call_ended(index, now);
+                on_call_ended(index, now);
             }
         }
         _is_busy = was_busy;
     }
 
     /// Pass a closing connection to Python if it has requests in flight, so that Python cancels them on the server.
-    void cancel_unanswered(Connection& connection) {
+    void cancel_requests_in_flight(Connection& connection) {
         if (connection.calls > connection.session().ended.size() || connection.session().is_preparing()) {
-            _shared.unanswered.put({connection.slot_id, loop::Fd(duplicate(connection.fd()))});
+            _shared.unanswered.put({connection.slot_id, loop::Fd(duplicate_socket(connection.fd()))});
         }
     }
 
@@ -353,7 +353,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     // ---- calls
 
     /// Return a connection pool, and queue it so that its waiting calls are matched with its free connections.
-    [[nodiscard]] Pool& schedule_pool(std::uint32_t number) {
+    [[nodiscard]] Pool& queue_pool_for_matching(std::uint32_t number) {
         if (number >= _pools.size()) {
             _pools.resize(number + std::size_t{1});
         }
@@ -366,7 +366,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     void wait_for_connection(std::uint32_t pool, std::uint32_t index) {
         _clients[index].wait = Wait::connection;
         _clients[index].pool = pool;
-        schedule_pool(pool).waiting.push_back(index);
+        queue_pool_for_matching(pool).waiting.push_back(index);
     }
 
     void reroute_waiting_calls() {
@@ -424,10 +424,10 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         assign_connections();
     }
 
-    void call_ended(std::uint32_t index, std::int64_t now) {
+    void on_call_ended(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
-        client.call.fail_unfinished("bad_reply", "the reply says nothing about a record");
-        _codec->call_ended(client.call, now - (client.deadline_ns - _plan.timeout_ns));
+        client.call.fail_unfinished_rows("bad_reply", "the reply says nothing about a record");
+        _codec->on_call_ended(client.call, now - (client.deadline_ns - _plan.timeout_ns));
         const bool may_retry = client.call.rows.front().outcome == Outcome::failed && !_is_force_stopping;
         if (const auto backoff_ns =
                 may_retry ? _codec->plan_retry(client.call, client.retries, now - client.start_ns) : std::nullopt) {
@@ -436,7 +436,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             end_operation(client, index, client.outcome(), client.call.error(), client.call.detail(), now);
         } else if (_is_force_stopping) {
             client.call.abort_call("interrupted", {});
-            call_ended(index, now);
+            on_call_ended(index, now);
         } else {
             renew(client, index, now);
             wait_for_connection(_codec->pool_of(client.call), index);
@@ -445,14 +445,14 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     void timed_out(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
-        if (client.has_progressed()) {
+        if (client.has_batch_progressed()) {
             renew(client, index, now);
         } else if (client.wait == Wait::response) {
             close(*client.connection, "connection_lost", "it was closed, because another call got no response");
         } else {
-            const std::string problem = _shared.problem(client.pool);
-            fail_waiting_call(index, "no_connection", problem.empty() ? timeout_message("no connection") : problem,
-                              now);
+            const std::string connect_error = _shared.connect_error(client.pool);
+            fail_waiting_call(index, "no_connection",
+                              connect_error.empty() ? timeout_message("no connection") : connect_error, now);
         }
     }
 
@@ -471,7 +471,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         auto& waiting = _pools[_clients[index].pool].waiting;
         waiting.erase(std::ranges::find(waiting, index));
         _clients[index].call.abort_call(error, detail);
-        call_ended(index, now);
+        on_call_ended(index, now);
     }
 
     [[nodiscard]] std::string timeout_message(const char* what) const {

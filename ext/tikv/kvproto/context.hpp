@@ -9,7 +9,7 @@
 
 namespace ycsbpy::kvproto {
 
-struct ContextSpec {
+struct RequestContextFields {
     std::uint64_t region_id = 0;
     Epoch epoch;
     Peer peer;
@@ -21,7 +21,7 @@ struct ContextSpec {
 };
 
 /// Encode a kvrpcpb.Context.
-[[nodiscard]] inline std::string encode_context(const ContextSpec& spec) {
+[[nodiscard]] inline std::string encode_context(const RequestContextFields& spec) {
     const std::size_t epoch = epoch_size(spec.epoch);
     const std::size_t peer = peer_size(spec.peer);
     std::string bytes(number_field_size(1, spec.region_id) + bytes_field_size(2, epoch) + bytes_field_size(3, peer) +

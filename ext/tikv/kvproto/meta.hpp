@@ -35,7 +35,7 @@ struct Region {
     [[nodiscard]] bool contains(std::string_view key) const noexcept {
         return key >= start && (end.empty() || key < end);
     }
-    [[nodiscard]] const Peer* peer_on(std::uint64_t store_id) const noexcept {
+    [[nodiscard]] const Peer* peer_on_store(std::uint64_t store_id) const noexcept {
         const auto found =
             std::find_if(peers.begin(), peers.end(), [&](const Peer& peer) { return peer.store_id == store_id; });
         return found == peers.end() ? nullptr : &*found;

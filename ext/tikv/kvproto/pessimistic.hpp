@@ -39,7 +39,7 @@ void kv_lock(http2::Buffer& batch, std::string_view context, const LockOptions& 
     for (std::size_t i = 0; i < count; ++i) {
         size += bytes_field_size(2, mutation_size(i));
     }
-    char* out = write_bytes_field(open(batch, Command::kv_lock, size), 1, context);
+    char* out = write_bytes_field(begin_command(batch, Command::kv_lock, size), 1, context);
     for (std::size_t i = 0; i < count; ++i) {
         out = write_number_field(write_bytes_head(out, 2, mutation_size(i)), 1, kPessimisticLock);
         out = write_bytes_field(out, 2, key_at(i));
@@ -59,7 +59,7 @@ inline void kv_unlock(http2::Buffer& batch, std::string_view context, std::uint6
     for (const std::string& key : keys) {
         size += bytes_field_size(4, key.size());
     }
-    char* out = write_bytes_field(open(batch, Command::kv_unlock, size), 1, context);
+    char* out = write_bytes_field(begin_command(batch, Command::kv_unlock, size), 1, context);
     out = write_number_field(write_number_field(out, 2, start_ts), 3, for_update_ts);
     for (const std::string& key : keys) {
         out = write_bytes_field(out, 4, key);
@@ -71,7 +71,7 @@ inline void kv_heart_beat(http2::Buffer& batch, std::string_view context, std::s
                           std::uint64_t start_ts, std::uint64_t lock_ttl_ms) {
     const std::size_t size = bytes_field_size(1, context.size()) + bytes_field_size(2, primary.size()) +
                              number_field_size(3, start_ts) + number_field_size(4, lock_ttl_ms);
-    char* const out = write_bytes_field(open(batch, Command::kv_heart_beat, size), 1, context);
+    char* const out = write_bytes_field(begin_command(batch, Command::kv_heart_beat, size), 1, context);
     write_number_field(write_number_field(write_bytes_field(out, 2, primary), 3, start_ts), 4, lock_ttl_ms);
 }
 

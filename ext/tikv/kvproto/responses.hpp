@@ -33,7 +33,7 @@ struct ResponseLayout {
     bool is_get = false;      ///< field 3 is the value, and field 4 the not-found flag
 };
 
-[[nodiscard]] constexpr ResponseLayout layout_of(std::uint32_t command) noexcept {
+[[nodiscard]] constexpr ResponseLayout response_layout_for(std::uint32_t command) noexcept {
     switch (static_cast<Command>(command)) {
         case Command::raw_get:
         case Command::kv_get:
@@ -56,7 +56,7 @@ struct ResponseLayout {
     response = Response{};
     response.command = command;
     response.body = body;
-    const ResponseLayout layout = layout_of(command);
+    const ResponseLayout layout = response_layout_for(command);
     Reader reader(body);
     for (Field field; reader.next(field);) {
         if (field.number == 1 && field.type == WireType::bytes) {
@@ -75,7 +75,7 @@ struct ResponseLayout {
     return reader.good();
 }
 
-struct Pair {
+struct KvPair {
     std::string_view key;
     std::string_view value;
     std::string_view error;  ///< an encoded KeyError
@@ -90,7 +90,7 @@ template <class OnPair>
         if (field.number != 2 || field.type != WireType::bytes) {
             continue;
         }
-        Pair pair;
+        KvPair pair;
         Reader inner(field.bytes);
         for (Field part; inner.next(part);) {
             if (part.type == WireType::bytes && part.number == 1) {
@@ -111,7 +111,7 @@ template <class OnPair>
 }
 
 /// Decodes TiKV's BatchCommandsResponse messages. Reuse the object to avoid allocations.
-class BatchReader {
+class BatchResponseReader {
   public:
     /// Decode a BatchCommandsResponse, and call `on_response(id, response)` for each command. Returns false if the
     /// message is invalid or has unequal numbers of ids and responses. Some callbacks may already have run by then.

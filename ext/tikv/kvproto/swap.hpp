@@ -14,8 +14,8 @@ namespace ycsbpy::kvproto {
 inline constexpr std::string_view kSwapPath = "/tikvpb.Tikv/RawCompareAndSwap";
 
 /// Append a RawCASRequest. `expected` is null if the key must be absent.
-inline void write_swap(http2::Buffer& message, std::string_view context, const SplitKey& key,
-                       const std::string* expected, std::string_view value, const RawOptions& options) {
+inline void write_cas_request(http2::Buffer& message, std::string_view context, const PrefixedKey& key,
+                              const std::string* expected, std::string_view value, const RawOptions& options) {
     const std::size_t size = commands::key_command_size(context, key) + bytes_field_size(3, value.size()) +
                              (expected == nullptr ? number_field_size(4, 1) : bytes_field_size(5, expected->size())) +
                              commands::text_field_size(6, options.cf) + number_field_size(7, options.ttl);

@@ -19,8 +19,8 @@ namespace ycsbpy::kvproto {
 enum class MutationOp : std::uint8_t { put = 0, remove = 1, lock = 2 };
 
 /// The parameters that all prewrites of one transaction share, including the allowed commit protocols.
-struct Prewrite {
-    SplitKey primary;
+struct PrewriteOptions {
+    PrefixedKey primary;
     std::uint64_t start_ts = 0;
     std::uint64_t lock_ttl_ms = 0;
     std::uint64_t keys_in_region = 0;
@@ -34,19 +34,19 @@ struct Prewrite {
 namespace commands {
 
 /// Append a KvGet request that reads a key at the timestamp `version`.
-[[gnu::flatten]] inline void kv_get(http2::Buffer& batch, std::string_view context, const SplitKey& key,
+[[gnu::flatten]] inline void kv_get(http2::Buffer& batch, std::string_view context, const PrefixedKey& key,
                                     std::uint64_t version) {
     const std::size_t size = key_command_size(context, key) + number_field_size(3, version);
-    write_number_field(write_key_command(open(batch, Command::kv_get, size), context, key), 3, version);
+    write_number_field(write_key_command(begin_command(batch, Command::kv_get, size), context, key), 3, version);
 }
 
 /// Append a KvScan request that reads at most `limit` keys in [start, end) at the timestamp `version`.
-inline void kv_scan(http2::Buffer& batch, std::string_view context, const SplitKey& start, std::uint64_t limit,
+inline void kv_scan(http2::Buffer& batch, std::string_view context, const PrefixedKey& start, std::uint64_t limit,
                     std::string_view end, std::uint64_t version, ScanOptions scan = {}) {
     const std::size_t size = key_command_size(context, start) + number_field_size(3, limit) +
                              number_field_size(4, version) + number_field_size(5, scan.is_keys_only) +
                              number_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
-    char* out = write_key_command(open(batch, Command::kv_scan, size), context, start);
+    char* out = write_key_command(begin_command(batch, Command::kv_scan, size), context, start);
     out = write_number_field(write_number_field(out, 3, limit), 4, version);
     out = write_number_field(write_number_field(out, 5, scan.is_keys_only), 6, scan.is_reverse);
     write_bytes_field(out, 7, end);
@@ -61,9 +61,9 @@ void kv_batch_get(http2::Buffer& batch, std::string_view context, std::size_t co
     for (std::size_t i = 0; i < count; ++i) {
         size += bytes_field_size(2, key_at(i).size());
     }
-    char* out = write_bytes_field(open(batch, Command::kv_batch_get, size), 1, context);
+    char* out = write_bytes_field(begin_command(batch, Command::kv_batch_get, size), 1, context);
     for (std::size_t i = 0; i < count; ++i) {
-        const SplitKey key = key_at(i);
+        const PrefixedKey key = key_at(i);
         out = key.write(write_bytes_head(out, 2, key.size()));
     }
     write_number_field(out, 3, version);
@@ -75,7 +75,7 @@ void kv_batch_get(http2::Buffer& batch, std::string_view context, std::size_t co
 /// An async commit must list the transaction's other keys in the primary lock: `secondaries` is their number, and
 /// `secondary_at(i)` returns each one.
 template <class OpAt, class KeyAt, class ValueSize, class WriteValue, class SecondaryAt>
-void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite& prewrite, OpAt&& op_at,
+void kv_prewrite(http2::Buffer& batch, std::string_view context, const PrewriteOptions& prewrite, OpAt&& op_at,
                  std::size_t count, KeyAt&& key_at, ValueSize&& value_size, WriteValue&& write_value,
                  std::size_t secondaries, SecondaryAt&& secondary_at) {
     const auto is_put = [&](std::size_t i) { return op_at(i) == MutationOp::put; };
@@ -100,7 +100,7 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite&
     if (prewrite.for_update_ts != 0) {
         size += bytes_field_size(7, count) + number_field_size(9, prewrite.for_update_ts);
     }
-    char* out = write_bytes_field(open(batch, Command::kv_prewrite, size), 1, context);
+    char* out = write_bytes_field(begin_command(batch, Command::kv_prewrite, size), 1, context);
     if (prewrite.for_update_ts != 0) {
         constexpr char kMustBeLocked = 1;
         out = std::fill_n(write_bytes_head(out, 7, count), count, kMustBeLocked);
@@ -114,11 +114,11 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite&
     out = write_number_field(out, 13, static_cast<std::uint64_t>(prewrite.try_one_pc));
     out = write_number_field(out, 14, prewrite.max_commit_ts);
     for (std::size_t i = 0; i < secondaries; ++i) {
-        const SplitKey key = secondary_at(i);
+        const PrefixedKey key = secondary_at(i);
         out = key.write(write_bytes_head(out, 12, key.size()));
     }
     for (std::size_t i = 0; i < count; ++i) {
-        const SplitKey key = key_at(i);
+        const PrefixedKey key = key_at(i);
         out = write_number_field(write_bytes_head(out, 2, mutation_size(i)), 1, op_number(i));
         out = key.write(write_bytes_head(out, 2, key.size()));
         if (is_put(i)) {
@@ -137,10 +137,10 @@ void kv_commit_or_rollback(http2::Buffer& batch, std::string_view context, std::
         size += bytes_field_size(3, key_at(i).size());
     }
     const Command command = commit_ts == 0 ? Command::kv_batch_rollback : Command::kv_commit;
-    char* out = write_bytes_field(open(batch, command, size), 1, context);
+    char* out = write_bytes_field(begin_command(batch, command, size), 1, context);
     out = write_number_field(write_number_field(out, 2, start_ts), 4, commit_ts);
     for (std::size_t i = 0; i < count; ++i) {
-        const SplitKey key = key_at(i);
+        const PrefixedKey key = key_at(i);
         out = key.write(write_bytes_head(out, 3, key.size()));
     }
 }

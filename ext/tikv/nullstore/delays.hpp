@@ -13,7 +13,7 @@
 namespace ycsbpy::nullstore {
 
 /// The parameters of a fake store's simulated service time. If all are 0, the store responds immediately.
-struct Delay {
+struct DelayConfig {
     std::int64_t floor_ns = 0;
     std::int64_t mean_ns = 0;  ///< mean of the exponential part
     double spike_probability = 0;
@@ -23,9 +23,9 @@ struct Delay {
     [[nodiscard]] bool is_zero() const noexcept { return floor_ns == 0 && mean_ns == 0 && spike_ns == 0; }
 };
 
-class Delays {
+class DelaySimulator {
   public:
-    explicit Delays(const Delay& config) : _config(config), _free_ns(config.workers) {}
+    explicit DelaySimulator(const DelayConfig& config) : _config(config), _free_ns(config.workers) {}
 
     [[nodiscard]] bool is_disabled() const noexcept { return _config.is_zero(); }
 
@@ -54,7 +54,7 @@ class Delays {
     /// A random number in [0, 1).
     [[nodiscard]] double random_fraction() noexcept { return static_cast<double>(_rng.next() >> 11) * 0x1p-53; }
 
-    Delay _config;
+    DelayConfig _config;
     std::vector<std::int64_t> _free_ns;  ///< when each worker is free again
     SplitMix64 _rng{1, kGoldenGamma};
 };

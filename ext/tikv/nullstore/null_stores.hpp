@@ -23,7 +23,7 @@ namespace ycsbpy::nullstore {
 class NullStores {
   public:
     /// Listens on one free port of 127.0.0.1 for each store. Throws std::system_error if that fails.
-    NullStores(std::size_t stores, std::string_view value, std::uint64_t drop_after = 0, const Delay& delay = {})
+    NullStores(std::size_t stores, std::string_view value, std::uint64_t drop_after = 0, const DelayConfig& delay = {})
         : _responses(value), _drop_after(drop_after), _delays(delay), _read_buffer(kReadBufferBytes) {
         _reactor.add(_waker.fd(), loop::kReadable, kWakerId);
         for (std::size_t i = 0; i < stores; ++i) {
@@ -83,7 +83,7 @@ class NullStores {
         recorder.add(taken);
     }
 
-    [[nodiscard]] Counts counts() {
+    [[nodiscard]] TrafficCounters counts() {
         const std::lock_guard lock(_mutex);
         return _counts;
     }
@@ -127,7 +127,7 @@ class NullStores {
 
     void serve(std::size_t index) {
         if (_sessions[index].session != nullptr) {
-            update_session(index, _sessions[index].session->serve(_read_buffer));
+            update_session_polling(index, _sessions[index].session->serve(_read_buffer));
         }
     }
 
@@ -143,12 +143,12 @@ class NullStores {
     void send_due_responses() {
         for (std::size_t i = 0; !_delays.is_disabled() && i < _sessions.size(); ++i) {
             if (_sessions[i].session != nullptr) {
-                update_session(i, _sessions[i].session->send_due_responses());
+                update_session_polling(i, _sessions[i].session->send_due_responses());
             }
         }
     }
 
-    void update_session(std::size_t index, bool alive) {
+    void update_session_polling(std::size_t index, bool alive) {
         auto& [session, watches_write] = _sessions[index];
         if (!alive) {
             _reactor.remove(session->fd());
@@ -168,7 +168,7 @@ class NullStores {
 
     CannedResponses _responses;
     std::uint64_t _drop_after;
-    Delays _delays;
+    DelaySimulator _delays;
     Recorder _times{1, 1, false};
     std::vector<std::byte> _read_buffer;
     loop::Waker _waker;
@@ -177,7 +177,7 @@ class NullStores {
     std::vector<SessionSlot> _sessions;
     std::vector<std::size_t> _free;
     std::mutex _mutex;
-    Counts _counts;
+    TrafficCounters _counts;
     std::atomic<bool> _stopped{false};
 };
 

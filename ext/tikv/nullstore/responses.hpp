@@ -55,14 +55,14 @@ class CannedResponses {
             out.append(http2::as_bytes(_kv_get));
         } else {
             std::string body;
-            add_body(field.number, field.bytes, body);
+            append_response_body(field.number, field.bytes, body);
             out.append(http2::as_bytes(wrap_for_batch(field.number, body)));
         }
         return true;
     }
 
     /// Append the body of the response to one command.
-    void add_body(std::uint32_t command, std::string_view request, std::string& body) const {
+    void append_response_body(std::uint32_t command, std::string_view request, std::string& body) const {
         switch (static_cast<kvproto::Command>(command)) {
             case kvproto::Command::raw_get:
             case kvproto::Command::kv_get:
@@ -88,7 +88,7 @@ class CannedResponses {
                 break;
             case kvproto::Command::raw_batch_get:
             case kvproto::Command::kv_batch_get:
-                add_pairs(request, body);
+                append_batch_get_result(request, body);
                 break;
             default:
                 break;
@@ -135,7 +135,7 @@ class CannedResponses {
             key = field.number == lowest ? field.bytes : key;
         }
         std::string pair;
-        add_pair(key, pair);
+        append_kv_pair(key, pair);
         for (std::uint64_t left = std::min<std::uint64_t>(read_number_field(request, 3), kMaxRows); left != 0; --left) {
             body += pair;
         }
@@ -154,16 +154,16 @@ class CannedResponses {
     }
 
     /// Append the result of a batch get: each requested key with the fake store's fixed value.
-    void add_pairs(std::string_view request, std::string& body) const {
+    void append_batch_get_result(std::string_view request, std::string& body) const {
         kvproto::Reader reader(request);
         for (kvproto::Field field; reader.next(field);) {
             if (field.number == 2 && field.type == kvproto::WireType::bytes) {
-                add_pair(field.bytes, body);
+                append_kv_pair(field.bytes, body);
             }
         }
     }
 
-    void add_pair(std::string_view key, std::string& body) const {
+    void append_kv_pair(std::string_view key, std::string& body) const {
         const std::size_t pair = kvproto::bytes_field_size(2, key.size()) + _row.size();
         const std::size_t before = body.size();
         body.resize(before + kvproto::bytes_field_size(2, pair));
@@ -208,7 +208,7 @@ class BatchResponder {
 };
 
 /// Map a gRPC path, such as "/tikvpb.Tikv/RawGet", to its `kvproto::Command` number; 0 if it is not supported.
-[[nodiscard]] inline std::uint32_t command_of(std::string_view path) noexcept {
+[[nodiscard]] inline std::uint32_t command_for_grpc_path(std::string_view path) noexcept {
     struct MethodEntry {
         std::string_view path;
         kvproto::Command command;

@@ -26,7 +26,7 @@
 namespace ycsbpy::nullstore {
 
 /// Traffic counters, summed over all fake stores.
-struct Counts {
+struct TrafficCounters {
     std::uint64_t connections = 0;  ///< accepted connections
     std::uint64_t commands = 0;
     std::uint64_t batches = 0;  ///< messages of BatchCommands
@@ -38,8 +38,8 @@ struct Counts {
 class Session {
   public:
     /// Serve an accepted client connection. It is closed after `drop_after` responses (0: never).
-    Session(loop::Fd fd, const CannedResponses& responses, Counts& counts, std::uint64_t drop_after, Delays& delays,
-            Recorder& times)
+    Session(loop::Fd fd, const CannedResponses& responses, TrafficCounters& counts, std::uint64_t drop_after,
+            DelaySimulator& delays, Recorder& times)
         : _fd(std::move(fd)),
           _responses(responses),
           _counts(counts),
@@ -69,7 +69,7 @@ class Session {
             send(held.stream, held.tag);
             some = true;
         }
-        return !some || write();
+        return !some || flush_to_socket();
     }
 
     /// Read all available requests and write the responses. Returns false if the connection has ended.
@@ -93,7 +93,7 @@ class Session {
             }
         }
         _response_count += _counts.commands - before;
-        return write() && alive && (_drop_after == 0 || _response_count < _drop_after);
+        return flush_to_socket() && alive && (_drop_after == 0 || _response_count < _drop_after);
     }
 
     // ---- http2::Handler
@@ -104,7 +104,7 @@ class Session {
         const bool is_batch = path == "/tikvpb.Tikv/BatchCommands";
         const bool is_health = path == "/grpc.health.v1.Health/Check";
         const bool is_tso = path == "/pdpb.PD/Tso";
-        const std::uint32_t command = is_batch || is_health || is_tso ? 0 : command_of(path);
+        const std::uint32_t command = is_batch || is_health || is_tso ? 0 : command_for_grpc_path(path);
         if (end || (!is_batch && !is_health && !is_tso && command == 0)) {
             _http2.send_head(ref.id, grpc::trailers_only(grpc::StatusCode::unimplemented, "a null store"), true);
             _http2.reset(ref.id, http2::ErrorCode::no_error);
@@ -115,7 +115,7 @@ class Session {
         stream.is_batch = is_batch;
         stream.is_health = is_health;
         stream.is_tso = is_tso;
-        if (stream.stays_open()) {
+        if (stream.is_streaming_rpc()) {
             _http2.send_head(ref.id, _head);
         }
     }
@@ -131,9 +131,9 @@ class Session {
             _streams.erase(found);
             _http2.reset(ref.id, http2::ErrorCode::internal_error);
         } else if (end) {
-            const bool stays_open = stream.stays_open();
+            const bool is_streaming_rpc = stream.is_streaming_rpc();
             _streams.erase(found);
-            if (stays_open) {
+            if (is_streaming_rpc) {
                 _http2.send_trailers(ref.id, _trailers, kNoBuffer);
             }
         }
@@ -171,7 +171,7 @@ class Session {
         bool is_tso = false;
 
         /// Whether this is a streaming RPC, on which the client may send several messages.
-        [[nodiscard]] bool stays_open() const noexcept { return is_batch || is_tso; }
+        [[nodiscard]] bool is_streaming_rpc() const noexcept { return is_batch || is_tso; }
     };
 
     [[nodiscard]] static http2::Config config() {
@@ -203,11 +203,11 @@ class Session {
         } else if (stream.is_health) {
             out.append(http2::as_bytes(kServing));
         } else if (stream.is_tso) {
-            add_timestamps(http2::as_text(message), out);
+            append_tso_response(http2::as_text(message), out);
         } else {
             ++_counts.commands;
             _body.clear();
-            _responses.add_body(stream.command, http2::as_text(message), _body);
+            _responses.append_response_body(stream.command, http2::as_text(message), _body);
             out.append(http2::as_bytes(_body));
         }
         _free.pop_back();
@@ -217,18 +217,18 @@ class Session {
             _delayed.push({_delays.response_due_ns(_arrived_ns, commands), _arrived_ns, id, tag, commands});
             return;
         }
-        if (!stream.stays_open()) {
+        if (!stream.is_streaming_rpc()) {
             _http2.send_head(id, _head);
         }
         if (!_http2.send(id, out.view(), tag)) {
             on_released(tag, http2::Sent::nothing);
-        } else if (!stream.stays_open()) {
+        } else if (!stream.is_streaming_rpc()) {
             _http2.send_trailers(id, _trailers, kNoBuffer);
         }
     }
 
     /// Append the response to a pdpb.TsoRequest. All sessions take their timestamps from one counter.
-    void add_timestamps(std::string_view request, http2::Buffer& out) {
+    void append_tso_response(std::string_view request, http2::Buffer& out) {
         const std::uint64_t count = read_number_field(request, 2);
         _counts.timestamps += count;
         const std::string response = kvproto::encode_tso_response(_counts.timestamps, count);
@@ -241,7 +241,7 @@ class Session {
         }
     }
 
-    [[nodiscard]] bool write() {
+    [[nodiscard]] bool flush_to_socket() {
         _wants_write = false;
         std::array<iovec, 64> iovecs;
         for (;;) {
@@ -269,10 +269,10 @@ class Session {
 
     loop::Fd _fd;
     const CannedResponses& _responses;
-    Counts& _counts;
+    TrafficCounters& _counts;
     std::uint64_t _drop_after;
     std::uint64_t _response_count = 0;
-    Delays& _delays;
+    DelaySimulator& _delays;
     Recorder& _times;
     std::priority_queue<DelayedResponse, std::vector<DelayedResponse>, std::greater<>> _delayed;
     std::int64_t _arrived_ns = 0;

@@ -11,9 +11,9 @@
 
 namespace ycsbpy::tikv {
 
-class FollowerReads {
+class ReadReplicaChooser {
   public:
-    FollowerReads(const RegionMap& map, bool includes_leader) : _map(map), _includes_leader(includes_leader) {}
+    ReadReplicaChooser(const RegionMap& map, bool includes_leader) : _map(map), _includes_leader(includes_leader) {}
 
     /// Choose a random replica for a read, among the stores that satisfy `is_usable(store_id)`. If no store does,
     /// choose the leader. Returns the Region's routing entry for the chosen replica, which is valid until the next
@@ -31,7 +31,7 @@ class FollowerReads {
         if (_usable.empty()) {
             return region;
         }
-        const Replica replica = _usable[below(random_bits, _usable.size())];
+        const Replica replica = _usable[scale_to_range(random_bits, _usable.size())];
         if (replica.store_id == region.store_id) {
             return region;
         }

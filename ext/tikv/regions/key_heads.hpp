@@ -35,7 +35,7 @@ class CommonPrefix {
     }
 
     /// The key's eight bytes after the common prefix, as an integer. Short keys are padded with zeros.
-    [[nodiscard]] std::uint64_t head_of(std::string_view key) const noexcept {
+    [[nodiscard]] std::uint64_t eight_bytes_after_prefix(std::string_view key) const noexcept {
         std::uint64_t head = 0;
         if (key.size() >= _size + sizeof head) [[likely]] {
             std::memcpy(&head, key.data() + _size, sizeof head);  // the fixed size lets this compile to one instruction
@@ -52,7 +52,7 @@ class CommonPrefix {
 
 /// Binary-search sorted `keys`, and return how many are less than or equal to `key`. For speed, the search compares
 /// `heads`: each key's eight bytes after the common prefix `start`. Ties are decided by the complete keys, from
-/// `keys.key_at(i)`.
+/// `keys.separator_key(i)`.
 template <class Keys>
 [[nodiscard]] std::size_t count_keys_up_to(std::string_view key, const CommonPrefix& start,
                                            std::span<const std::uint64_t> heads, const Keys& keys) {
@@ -62,7 +62,7 @@ template <class Keys>
     if (const int order = start.compare(key); order != 0) {
         return order < 0 ? 0 : heads.size();
     }
-    const std::uint64_t head = start.head_of(key);
+    const std::uint64_t head = start.eight_bytes_after_prefix(key);
     const std::uint64_t* at = heads.data();
     for (std::size_t left = heads.size(); left != 0;) {
         const std::size_t half = (left + 1) / 2;
@@ -77,7 +77,7 @@ template <class Keys>
     auto behind = static_cast<std::size_t>(std::ranges::upper_bound(heads.subspan(below), head) - heads.begin());
     while (index != behind) {
         const std::size_t middle = index + (behind - index) / 2;
-        if (keys.key_at(middle) <= key) {
+        if (keys.separator_key(middle) <= key) {
             index = middle + 1;
         } else {
             behind = middle;

@@ -15,7 +15,7 @@ namespace ycsbpy::tikv {
 
 inline constexpr std::size_t kGroupBytes = 8;
 
-[[nodiscard]] inline std::string memcomparable(std::string_view key) {
+[[nodiscard]] inline std::string encode_memcomparable(std::string_view key) {
     std::string encoded;
     encoded.reserve((key.size() / kGroupBytes + 1) * (kGroupBytes + 1));
     for (std::size_t at = 0; at <= key.size(); at += kGroupBytes) {
@@ -27,7 +27,7 @@ inline constexpr std::size_t kGroupBytes = 8;
 }
 
 /// Decode a key. Returns false if the encoding is invalid; the content of `key` is then undefined.
-[[nodiscard]] inline bool from_memcomparable(std::string_view encoded, std::string& key) {
+[[nodiscard]] inline bool decode_memcomparable(std::string_view encoded, std::string& key) {
     key.clear();
     for (;; encoded.remove_prefix(kGroupBytes + 1)) {
         if (encoded.size() < kGroupBytes + 1) {
@@ -47,12 +47,12 @@ inline constexpr std::size_t kGroupBytes = 8;
 }
 
 /// Decode a Region boundary in place. An empty boundary means unbounded and stays empty.
-[[nodiscard]] inline bool decode_bound(std::string& bound) {
+[[nodiscard]] inline bool decode_region_boundary(std::string& bound) {
     std::string key;
     if (bound.empty()) {
         return true;
     }
-    if (!from_memcomparable(bound, key)) {
+    if (!decode_memcomparable(bound, key)) {
         return false;
     }
     bound = std::move(key);

@@ -3,10 +3,10 @@
 // Regions are sorted by start key, do not overlap, and are stored in leaves of up to `RegionLeaf::kMaxRegions`.
 // Published data is immutable: a writer copies the leaves that change and publishes a new snapshot, which shares the
 // other leaves with the previous one. Each thread reads its own reference to a snapshot without locks, and fetches the
-// latest snapshot when the version has changed (`RegionReader`).
+// latest snapshot when the version has changed (`RegionCacheReader`).
 //
 // A Region stays cached until PD or a store reports a newer one, or a store reports that it does not have the Region
-// (`forget`). An unreachable store does not invalidate its Regions.
+// (`evict_region`). An unreachable store does not invalidate its Regions.
 #pragma once
 
 #include <algorithm>
@@ -107,7 +107,7 @@ class RegionLeaf {
         char* out = _texts.get();
         for (std::size_t i = 0; i != _regions.size(); ++i) {
             if (i != 0) {
-                _heads[i - 1] = _common_prefix.head_of(_regions[i].start());
+                _heads[i - 1] = _common_prefix.eight_bytes_after_prefix(_regions[i].start());
             }
             std::memcpy(out, _regions[i].text, _regions[i].key_storage_size());
             _regions[i].set_key_storage(out);
@@ -121,11 +121,11 @@ class RegionLeaf {
     [[nodiscard]] std::string_view start() const noexcept { return _regions.front().start(); }
 
     /// Index of the last Region that starts at or before the key. The key must not be less than `start()`.
-    [[nodiscard]] std::size_t index_of(std::string_view key) const {
+    [[nodiscard]] std::size_t region_index_for_key(std::string_view key) const {
         return count_keys_up_to(key, _common_prefix, std::span(_heads).first(_regions.size() - 1), *this);
     }
     /// Separator key `i` for the binary search, as in a B-tree node: the start key of Region `i + 1`.
-    [[nodiscard]] std::string_view key_at(std::size_t i) const noexcept { return _regions[i + 1].start(); }
+    [[nodiscard]] std::string_view separator_key(std::size_t i) const noexcept { return _regions[i + 1].start(); }
 
     /// Prefetch this leaf's search keys into the CPU cache, ahead of a lookup.
     void prefetch() const noexcept {
@@ -152,11 +152,11 @@ class RegionSnapshot {
     RegionSnapshot(Leaves leaves, std::shared_ptr<const Addresses> addresses)
         : _leaves(std::move(leaves)), _addresses(std::move(addresses)) {
         if (_leaves.size() > 1) {
-            _common_prefix = CommonPrefix(key_at(0), key_at(_leaves.size() - 2));
+            _common_prefix = CommonPrefix(separator_key(0), separator_key(_leaves.size() - 2));
         }
         _heads.reserve(_leaves.size());
         for (std::size_t i = 1; i < _leaves.size(); ++i) {
-            _heads.push_back(_common_prefix.head_of(key_at(i - 1)));
+            _heads.push_back(_common_prefix.eight_bytes_after_prefix(separator_key(i - 1)));
         }
     }
 
@@ -177,12 +177,12 @@ class RegionSnapshot {
     }
 
     /// The uncached key range around a key. It extends to the nearest cached Regions.
-    [[nodiscard]] KeyRange gap_around(std::string_view key) const {
+    [[nodiscard]] KeyRange uncached_range_around(std::string_view key) const {
         KeyRange gap;
         if (_leaves.empty()) {
             return gap;
         }
-        const std::size_t position = leaf_of(key);
+        const std::size_t position = leaf_index_for_key(key);
         const RegionLeaf& leaf = *_leaves[position];
         const std::size_t count = count_regions_up_to(position, key);
         if (count != 0) {
@@ -191,7 +191,7 @@ class RegionSnapshot {
         if (count != leaf.regions().size()) {
             gap.end = leaf.regions()[count].start();
         } else if (position + 1 != _leaves.size()) {
-            gap.end = key_at(position);
+            gap.end = separator_key(position);
         }
         return gap;
     }
@@ -227,7 +227,7 @@ class RegionSnapshot {
     }
 
     /// The index of the leaf (a group of neighbouring Regions) in which to search for a key's Region.
-    [[nodiscard]] std::size_t leaf_of(std::string_view key) const {
+    [[nodiscard]] std::size_t leaf_index_for_key(std::string_view key) const {
         return count_keys_up_to(key, _common_prefix, _heads, *this);
     }
     [[nodiscard]] const Leaves& leaves() const noexcept { return _leaves; }
@@ -235,21 +235,21 @@ class RegionSnapshot {
     [[nodiscard]] const std::shared_ptr<const Addresses>& addresses() const noexcept { return _addresses; }
 
     /// Separator key `i` for the binary search, as in a B-tree node: the start key of leaf `i + 1`.
-    [[nodiscard]] std::string_view key_at(std::size_t i) const noexcept { return _leaves[i + 1]->start(); }
+    [[nodiscard]] std::string_view separator_key(std::size_t i) const noexcept { return _leaves[i + 1]->start(); }
 
   private:
     static constexpr std::size_t kLookupBatchSize = 16;
 
-    /// How many Regions of a leaf start at or before a key. `leaf` must be `leaf_of(key)`.
+    /// How many Regions of a leaf start at or before a key. `leaf` must be `leaf_index_for_key(key)`.
     [[nodiscard]] std::size_t count_regions_up_to(std::size_t leaf, std::string_view key) const {
-        return leaf == 0 && key < _leaves[0]->start() ? 0 : _leaves[leaf]->index_of(key) + 1;
+        return leaf == 0 && key < _leaves[0]->start() ? 0 : _leaves[leaf]->region_index_for_key(key) + 1;
     }
 
     [[gnu::flatten]] void find_group(std::span<const std::string_view> keys,
                                      std::span<const CachedRegion*> regions) const {
         std::array<std::size_t, kLookupBatchSize> leaf_indexes;
         for (std::size_t i = 0; i != keys.size(); ++i) {
-            leaf_indexes[i] = leaf_of(keys[i]);
+            leaf_indexes[i] = leaf_index_for_key(keys[i]);
             _leaves[leaf_indexes[i]]->prefetch();
         }
         for (std::size_t i = 0; i != keys.size(); ++i) {
@@ -291,8 +291,8 @@ class RegionMap {
             return one.leader.id == 0 || !decode_and_check_bounds(one.region);
         });
         drop_stale_overlaps(reported);
-        const auto before = latest().first;
-        std::erase_if(reported, [&](const RegionWithLeader& one) { return is_known(*before, one); });
+        const auto before = latest_snapshot().first;
+        std::erase_if(reported, [&](const RegionWithLeader& one) { return is_already_cached(*before, one); });
         bool has_changed = false;
         for (std::span<const RegionWithLeader> rest = reported; !rest.empty();) {
             const std::lock_guard lock(_write_mutex);
@@ -307,7 +307,7 @@ class RegionMap {
     /// changed since the caller saw `revision`.
     bool set_leader(std::string_view key, std::uint64_t revision, const kvproto::Peer& leader) {
         std::string text;
-        return edit_region(key, revision, [&](std::vector<CachedRegion>& regions, std::size_t position) {
+        return modify_cached_region(key, revision, [&](std::vector<CachedRegion>& regions, std::size_t position) {
             CachedRegion& region = regions[position];
             const std::string context = context_of(region.id, {region.conf_ver, region.version}, leader);
             text.append(region.start()).append(region.end()).append(context).append(region.packed_replicas());
@@ -319,21 +319,21 @@ class RegionMap {
     }
 
     /// Evict the Region that holds a key, unless its cache entry has changed since the caller saw `revision`.
-    bool forget(std::string_view key, std::uint64_t revision) {
-        return edit_region(key, revision, [this](std::vector<CachedRegion>& regions, std::size_t position) {
+    bool evict_region(std::string_view key, std::uint64_t revision) {
+        return modify_cached_region(key, revision, [this](std::vector<CachedRegion>& regions, std::size_t position) {
             _invalidated.push_back({std::string(regions[position].start()), std::string(regions[position].end())});
             regions.erase(regions.begin() + static_cast<std::ptrdiff_t>(position));
         });
     }
 
     /// Return the key ranges of the Regions that were evicted from the cache since the last call.
-    std::vector<KeyRange> take_invalidated() {
+    std::vector<KeyRange> take_invalidated_ranges() {
         const std::lock_guard lock(_write_mutex);
         return std::exchange(_invalidated, {});
     }
 
     /// Set the address of a store. An empty address removes it.
-    void set_address(std::uint64_t store_id, const std::string& address) {
+    void set_store_address(std::uint64_t store_id, const std::string& address) {
         const std::lock_guard lock(_write_mutex);
         const std::string* const known = _latest->address(store_id);
         if (known == nullptr ? address.empty() : *known == address) {
@@ -345,7 +345,7 @@ class RegionMap {
         } else {
             all->insert_or_assign(store_id, address);
         }
-        publish(std::make_shared<RegionSnapshot>(_latest->leaves(), std::move(all)));
+        publish_snapshot(std::make_shared<RegionSnapshot>(_latest->leaves(), std::move(all)));
     }
 
     // ---- for readers
@@ -357,7 +357,7 @@ class RegionMap {
 
     [[nodiscard]] std::uint64_t version() const noexcept { return _version.load(std::memory_order_acquire); }
     /// The latest snapshot, and its version.
-    [[nodiscard]] std::pair<std::shared_ptr<const RegionSnapshot>, std::uint64_t> latest() const {
+    [[nodiscard]] std::pair<std::shared_ptr<const RegionSnapshot>, std::uint64_t> latest_snapshot() const {
         const std::lock_guard lock(_publish_mutex);
         return {_latest, version()};
     }
@@ -368,7 +368,7 @@ class RegionMap {
     static constexpr std::size_t kMaxLeavesPerMerge = 32;
 
     [[nodiscard]] bool decode_and_check_bounds(kvproto::Region& region) const {
-        return (!_has_encoded_bounds || (decode_bound(region.start) && decode_bound(region.end))) &&
+        return (!_has_encoded_bounds || (decode_region_boundary(region.start) && decode_region_boundary(region.end))) &&
                (region.end.empty() || region.start < region.end);
     }
 
@@ -381,12 +381,12 @@ class RegionMap {
         return id == other.id && known.conf_ver > other.epoch.conf_ver;
     }
 
-    [[nodiscard]] static bool is_same(const CachedRegion& one, const CachedRegion& other) noexcept {
+    [[nodiscard]] static bool has_same_route(const CachedRegion& one, const CachedRegion& other) noexcept {
         return one.start() == other.start() && one.end() == other.end() && one.context() == other.context();
     }
 
     /// Whether a snapshot already has this Region with this leader.
-    [[nodiscard]] bool is_known(const RegionSnapshot& snapshot, const RegionWithLeader& reported) const {
+    [[nodiscard]] bool is_already_cached(const RegionSnapshot& snapshot, const RegionWithLeader& reported) const {
         const auto& [region, leader] = reported;
         const CachedRegion* const known = snapshot.find(region.start);
         return known != nullptr && known->start() == region.start && known->end() == region.end &&
@@ -415,7 +415,7 @@ class RegionMap {
 
     [[nodiscard]] std::string context_of(std::uint64_t id, const kvproto::Epoch& epoch, const kvproto::Peer& peer,
                                          bool is_replica_read = false) const {
-        kvproto::ContextSpec spec;
+        kvproto::RequestContextFields spec;
         spec.region_id = id;
         spec.epoch = epoch;
         spec.peer = peer;
@@ -443,7 +443,7 @@ class RegionMap {
     /// Region in the key range that it spans, so that range is limited too.
     [[nodiscard]] std::size_t merge_batch_size(std::span<const RegionWithLeader> reported) const {
         const auto some = reported.first(std::min(reported.size(), kMaxRegionsPerMerge));
-        const std::size_t end_leaf = _latest->leaf_of(reported.front().region.start) + kMaxLeavesPerMerge;
+        const std::size_t end_leaf = _latest->leaf_index_for_key(reported.front().region.start) + kMaxLeavesPerMerge;
         if (end_leaf >= _latest->leaves().size()) {
             return some.size();
         }
@@ -456,8 +456,9 @@ class RegionMap {
     bool merge(std::span<const RegionWithLeader> reported) {
         const auto& leaves = _latest->leaves();
         const std::string& end = reported.back().region.end;
-        const std::size_t first = leaves.empty() ? 0 : _latest->leaf_of(reported.front().region.start);
-        const std::size_t end_leaf = leaves.empty() || end.empty() ? leaves.size() : _latest->leaf_of(end) + 1;
+        const std::size_t first = leaves.empty() ? 0 : _latest->leaf_index_for_key(reported.front().region.start);
+        const std::size_t end_leaf =
+            leaves.empty() || end.empty() ? leaves.size() : _latest->leaf_index_for_key(end) + 1;
         std::vector<CachedRegion> known;
         for (std::size_t i = first; i != end_leaf; ++i) {
             known.insert(known.end(), leaves[i]->regions().begin(), leaves[i]->regions().end());
@@ -489,8 +490,8 @@ class RegionMap {
             bool is_rejected = false;
             auto next = old;
             for (; next != known.end() && (region.end.empty() || next->start() < region.end); ++next) {
-                is_rejected =
-                    is_rejected || is_newer(next->id, {next->conf_ver, next->version}, region) || is_same(*next, made);
+                is_rejected = is_rejected || is_newer(next->id, {next->conf_ver, next->version}, region) ||
+                              has_same_route(*next, made);
             }
             if (!is_rejected) {
                 merged.push_back(made);
@@ -510,13 +511,13 @@ class RegionMap {
     /// neighbouring Regions and the index of the one to modify. Does nothing and returns false if the cache entry has
     /// changed since the caller saw `revision`.
     template <class Change>
-    bool edit_region(std::string_view key, std::uint64_t revision, Change&& change) {
+    bool modify_cached_region(std::string_view key, std::uint64_t revision, Change&& change) {
         const std::lock_guard lock(_write_mutex);
         const CachedRegion* const known = _latest->find(key);
         if (known == nullptr || known->revision != revision) {
             return false;
         }
-        const std::size_t leaf = _latest->leaf_of(key);
+        const std::size_t leaf = _latest->leaf_index_for_key(key);
         const auto present = _latest->leaves()[leaf]->regions();
         std::vector<CachedRegion> regions(present.begin(), present.end());
         change(regions, static_cast<std::size_t>(known - present.data()));
@@ -537,7 +538,7 @@ class RegionMap {
             leaves.push_back(std::make_shared<const RegionLeaf>(regions.subspan(from, to - from)));
         }
         leaves.insert(leaves.end(), present.begin() + static_cast<std::ptrdiff_t>(end_leaf), present.end());
-        publish(std::make_shared<RegionSnapshot>(std::move(leaves), addresses_with_new_stores(regions)));
+        publish_snapshot(std::make_shared<RegionSnapshot>(std::move(leaves), addresses_with_new_stores(regions)));
     }
 
     /// Return the map of store addresses, extended by any new stores that host `regions`. A new store gets an empty
@@ -561,7 +562,7 @@ class RegionMap {
         return all;
     }
 
-    void publish(std::shared_ptr<const RegionSnapshot> next) {
+    void publish_snapshot(std::shared_ptr<const RegionSnapshot> next) {
         const std::lock_guard lock(_publish_mutex);
         _latest.swap(next);
         _version.fetch_add(1, std::memory_order_release);
@@ -581,9 +582,9 @@ class RegionMap {
 };
 
 /// One thread's view of the Region cache.
-class RegionReader {
+class RegionCacheReader {
   public:
-    explicit RegionReader(const RegionMap& map) : _map(map) { refresh(); }
+    explicit RegionCacheReader(const RegionMap& map) : _map(map) { refresh(); }
 
     /// The Region that holds a key; null if it is unknown. The pointer is valid until the next call.
     [[nodiscard]] const CachedRegion* find(std::string_view key) {
@@ -615,7 +616,7 @@ class RegionReader {
     [[nodiscard]] const std::string* address(std::uint64_t store_id) const { return _snapshot->address(store_id); }
 
   private:
-    void refresh() { std::tie(_snapshot, _version) = _map.latest(); }
+    void refresh() { std::tie(_snapshot, _version) = _map.latest_snapshot(); }
 
     const RegionMap& _map;
     std::shared_ptr<const RegionSnapshot> _snapshot;

@@ -34,7 +34,7 @@ struct RetryVerdict {
     RetryAction next;
 };
 
-[[nodiscard]] constexpr RetryVerdict verdict_for(kvproto::RegionErrorKind kind) noexcept {
+[[nodiscard]] constexpr RetryVerdict retry_verdict_for(kvproto::RegionErrorKind kind) noexcept {
     using enum kvproto::RegionErrorKind;
     switch (kind) {
         case not_leader:
@@ -81,14 +81,14 @@ struct ClassifiedError {
 
 namespace detail {
 
-[[nodiscard]] constexpr char lower(char c) noexcept {
+[[nodiscard]] constexpr char to_ascii_lower(char c) noexcept {
     return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
 }
 
 /// Whether `text` contains `substring`, ignoring case. `substring` must be in lower case.
-[[nodiscard]] inline bool contains(std::string_view text, std::string_view substring) noexcept {
+[[nodiscard]] inline bool contains_ignoring_case(std::string_view text, std::string_view substring) noexcept {
     return std::search(text.begin(), text.end(), substring.begin(), substring.end(),
-                       [](char a, char b) { return lower(a) == b; }) != text.end();
+                       [](char a, char b) { return to_ascii_lower(a) == b; }) != text.end();
 }
 
 struct ErrorPattern {
@@ -99,8 +99,8 @@ struct ErrorPattern {
 /// Classify an error message by the first pattern that it contains; null if there is none.
 [[nodiscard]] inline const ClassifiedError* match_error_text(std::string_view text,
                                                              std::span<const ErrorPattern> texts) noexcept {
-    const auto known =
-        std::ranges::find_if(texts, [&](const ErrorPattern& one) { return contains(text, one.substring); });
+    const auto known = std::ranges::find_if(
+        texts, [&](const ErrorPattern& one) { return contains_ignoring_case(text, one.substring); });
     return known == texts.end() ? nullptr : &known->classified;
 }
 
@@ -127,12 +127,12 @@ struct ErrorPattern {
     if (error.kind == kvproto::RegionErrorKind::region_not_found && error.message == "region is not found") {
         return {"region_not_found", {ApplyGuarantee::not_applied, RetryAction::relocate}};
     }
-    return {kvproto::kRegionErrorNames[static_cast<std::size_t>(error.kind)], verdict_for(error.kind)};
+    return {kvproto::kRegionErrorNames[static_cast<std::size_t>(error.kind)], retry_verdict_for(error.kind)};
 }
 
 /// Classify the `error` text of a TiKV response. Known validation errors, such as a key that is too large, prove that
 /// the request was not applied. After any other error, it may have been.
-[[nodiscard]] inline ClassifiedError store_error(std::string_view text) noexcept {
+[[nodiscard]] inline ClassifiedError classify_store_error(std::string_view text) noexcept {
     static constexpr RetryVerdict kRejected{ApplyGuarantee::always_rejected, RetryAction::give_up};
     static constexpr std::array<detail::ErrorPattern, 12> kTexts{{
         {"max key size exceeded", {"key_too_large", kRejected}},

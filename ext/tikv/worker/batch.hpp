@@ -55,7 +55,7 @@ class BatchGetValues {
         bool good = true;
         _pairs.clear();
         good = kvproto::for_each_pair(response,
-                                      [&](const kvproto::Pair& pair) {
+                                      [&](const kvproto::KvPair& pair) {
                                           good = good && !pair.has_error;
                                           _pairs.emplace_back(pair.key, pair.value);
                                       }) &&

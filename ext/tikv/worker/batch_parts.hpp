@@ -24,19 +24,20 @@ namespace ycsbpy::engine {
 
 /// Splits batches into one request per Region, and processes the responses. A CRTP base of `Worker`.
 template <class Worker>
-class BatchParts {
+class BatchSplitter {
   protected:
-    [[nodiscard]] Batch& batch_of(const Client& part) { return *self()._clients[part.owner].batch; }
+    [[nodiscard]] Batch& parent_batch_of(const Client& part) { return *self()._clients[part.owner].batch; }
 
     /// Queue a request for all rows of a batch. The request is split by Region when it is sent.
     void begin_batch_requests(Client& client, std::uint32_t index) {
         _all_rows.resize(client.batch->count);
         std::iota(_all_rows.begin(), _all_rows.end(), 0U);
-        begin_sub_batch(client, index, self().first_stage(client.op.kind), _all_rows);
+        begin_sub_batch(client, index, self().first_request_type(client.op.kind), _all_rows);
     }
 
     /// Queue a request for the given rows of a batch. The request is split by Region when it is sent.
-    void begin_sub_batch(Client& client, std::uint32_t index, Stage stage, const std::vector<std::uint32_t>& rows) {
+    void begin_sub_batch(Client& client, std::uint32_t index, RequestType stage,
+                         const std::vector<std::uint32_t>& rows) {
         client.wait = Wait::parts;
         ++client.turn;
         const std::uint32_t number = new_sub_batch(client, index);
@@ -71,7 +72,7 @@ class BatchParts {
     /// Move the rows that do not fit in one request to `region` into a new sub-batch. Returns the index of the internal
     /// client that will send the moved rows, or `kNoClient` if all rows fit.
     [[nodiscard]] std::uint32_t split_sub_batch(Client& part, const tikv::CachedRegion& region) {
-        const Batch& batch = batch_of(part);
+        const Batch& batch = parent_batch_of(part);
         const std::size_t stay =
             rows_that_fit(batch, part.rows, self()._plan.key_prefix, region, [&](std::uint32_t row) {
                 return part.call != nullptr ? part.call->row_buffer[row].value.size()
@@ -93,7 +94,7 @@ class BatchParts {
     /// Process the response to a batch get for one Region. If the batch is an update, continue by writing the rows that
     /// were found.
     void on_sub_batch_read(Client& part, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
-        Batch& batch = batch_of(part);
+        Batch& batch = parent_batch_of(part);
         BatchGetValues found;
         if (!found.read(response)) {
             return self().finish(part, index, Outcome::failed, "bad_row", "the response cannot be read", now);
@@ -114,13 +115,14 @@ class BatchParts {
         if (self()._plan.transactions.enabled) {  // all rows are written together when all parts have read
             return self().finish(part, index, Outcome::ok, {}, {}, now);
         }
-        self().next_stage(part, index, part.stage == Stage::read ? Stage::read_for_update : Stage::write);
+        self().queue_next_request(part, index,
+                                  part.stage == RequestType::read ? RequestType::read_for_update : RequestType::write);
     }
 
     /// Whether the values from this batch get must be kept, because an update will modify them. In a transaction, this
     /// includes the first read of a read-modify-write, which is not repeated.
     [[nodiscard]] bool is_read_for_update(const Client& part) {
-        return part.stage == Stage::read_for_update ||
+        return part.stage == RequestType::read_for_update ||
                (self()._plan.transactions.enabled && part.op.kind != OpKind::read);
     }
 
@@ -143,7 +145,7 @@ class BatchParts {
             return false;
         }
         if (value == nullptr) {
-            batch.settle({number}, is_absent(row.op.record) ? Outcome::ok : Outcome::not_found, {}, {});
+            batch.settle({number}, has_absent_key_flag(row.op.record) ? Outcome::ok : Outcome::not_found, {}, {});
             return false;
         }
         if (is_read_for_update(part)) {
@@ -165,7 +167,7 @@ class BatchParts {
         _free_sub_batches.push_back(index);
         std::erase(batch.parts, index);
         if (batch.parts.empty()) {
-            if (self()._plan.transactions.enabled && self().continue_batch(owner, part.owner)) {
+            if (self()._plan.transactions.enabled && self().advance_batch_transaction(owner, part.owner)) {
                 return;
             }
             const bool is_write = owner.op.kind != OpKind::read;

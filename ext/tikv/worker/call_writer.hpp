@@ -15,12 +15,12 @@
 namespace ycsbpy::engine {
 
 /// The row limit for the next request of a scan.
-[[nodiscard]] inline std::uint64_t scan_page_limit(const Call& call) noexcept {
+[[nodiscard]] inline std::uint64_t scan_page_limit(const KeyValueCall& call) noexcept {
     return std::min<std::uint64_t>(call.limit - call.count, kMaxScanPageRows);
 }
 
 /// The start key for the next request of a scan. The request ends at `call.bound`.
-[[nodiscard]] inline kvproto::SplitKey scan_start_key(const Call& call) noexcept {
+[[nodiscard]] inline kvproto::PrefixedKey scan_start_key(const KeyValueCall& call) noexcept {
     return {call.is_reverse ? call.end : call.start, {}};
 }
 
@@ -29,25 +29,26 @@ namespace ycsbpy::engine {
 inline void write_raw_call(const Client& client, http2::Buffer& out, std::string_view context, std::string_view cf) {
     namespace commands = kvproto::commands;
     using kvproto::Command;
-    const Call& call = *client.call;
-    const kvproto::RawOptions options{cf, call.ttl, call.is_atomic && client.writes()};
-    const auto row = [&](std::size_t i) -> const CallRow& {
+    const KeyValueCall& call = *client.call;
+    const kvproto::RawOptions options{cf, call.ttl, call.is_atomic && client.is_write_request()};
+    const auto row = [&](std::size_t i) -> const CallKeyValue& {
         return call.row_buffer[client.is_sub_batch() ? client.rows[i] : 0];
     };
-    const auto key = [&](std::size_t i) { return kvproto::SplitKey{row(i).key, {}}; };
+    const auto key = [&](std::size_t i) { return kvproto::PrefixedKey{row(i).key, {}}; };
     const auto size = [&](std::size_t i) { return row(i).value.size(); };
     const auto value = [&](std::size_t i, char* destination) {
         return std::ranges::copy(row(i).value, destination).out;
     };
-    const bool is_read = client.stage == Stage::read;
+    const bool is_read = client.stage == RequestType::read;
     if (call.kind == CallKind::scan) {
         commands::raw_scan(out, context, scan_start_key(call), scan_page_limit(call), call.bound, options,
                            {call.is_reverse, call.is_keys_only});
     } else if (call.kind == CallKind::swap) {
-        kvproto::write_swap(out, context, key(0), call.expects_value ? &call.expected : nullptr, row(0).value, options);
-    } else if (client.stage == Stage::write && client.is_sub_batch()) {
+        kvproto::write_cas_request(out, context, key(0), call.expects_value ? &call.expected : nullptr, row(0).value,
+                                   options);
+    } else if (client.stage == RequestType::write && client.is_sub_batch()) {
         commands::raw_batch_put(out, context, client.rows.size(), key, size, value, options);
-    } else if (client.stage == Stage::write) {
+    } else if (client.stage == RequestType::write) {
         value(0, commands::raw_put(out, context, key(0), size(0), options));
     } else if (client.is_sub_batch()) {
         const Command command = is_read ? Command::raw_batch_get : Command::raw_batch_delete;

@@ -27,12 +27,12 @@ enum class CallKind : std::uint8_t {
 };
 
 /// The mutation of a row. The values match kvrpcpb.Op.
-enum class Change : std::uint8_t { put = 0, remove = 1, none = 2 };
+enum class RowMutation : std::uint8_t { put = 0, remove = 1, none = 2 };
 
-struct CallRow {
+struct CallKeyValue {
     std::string key;  ///< including the table's prefix
     std::string value;
-    Change change = Change::none;
+    RowMutation change = RowMutation::none;
     bool exists = false;     ///< whether a read has found the key
     bool is_locked = false;  ///< whether an earlier call of the transaction has locked the key
 };
@@ -42,7 +42,7 @@ inline constexpr std::uint64_t kLatestTimestamp = ~std::uint64_t{0};
 
 /// The state of a transaction that Python drives. It travels with each get, lock or commit call, because the engine
 /// keeps no state between calls.
-struct CallTransaction {
+struct PythonTransactionState {
     std::uint64_t start_ts = 0;       ///< 0: fetch it from PD
     std::uint64_t for_update_ts = 0;  ///< timestamp of the latest pessimistic lock
     std::int64_t began_ns = 0;        ///< start time; 0: the transaction begins with this call
@@ -69,12 +69,12 @@ struct CallOptions {
 };
 
 /// A key-value call from Python, and its result. The engine owns it while it is in flight.
-struct alignas(64) Call : CallOptions {
-    std::size_t number = 0;           ///< index in its `CallQueue`
-    std::vector<CallRow> row_buffer;  ///< rows with distinct keys; those after `count` keep their memory for reuse
+struct alignas(64) KeyValueCall : CallOptions {
+    std::size_t number = 0;                ///< index in its `CallQueue`
+    std::vector<CallKeyValue> row_buffer;  ///< rows with distinct keys; those after `count` keep their memory for reuse
     int outcome = 0;
     std::int64_t ended_ns = 0;
-    CallTransaction transaction;
+    PythonTransactionState transaction;
 
     std::string start;  ///< the range that remains to be scanned
     std::string end;
@@ -83,13 +83,13 @@ struct alignas(64) Call : CallOptions {
     std::string error;
     std::string detail;
 
-    [[nodiscard]] std::span<CallRow> rows() noexcept { return std::span(row_buffer).first(count); }
+    [[nodiscard]] std::span<CallKeyValue> rows() noexcept { return std::span(row_buffer).first(count); }
 
-    CallRow* add(std::string_view prefix, std::string_view key, std::string_view value, Change change) {
+    CallKeyValue* add(std::string_view prefix, std::string_view key, std::string_view value, RowMutation change) {
         if (count == row_buffer.size()) {
             row_buffer.emplace_back();
         }
-        CallRow& row = row_buffer[count++];
+        CallKeyValue& row = row_buffer[count++];
         row.key.assign(prefix).append(key);
         row.value = value;
         row.change = change;
@@ -105,7 +105,7 @@ class CallChannel {
     [[nodiscard]] int fd() const noexcept { return _waker.fd(); }
 
     /// Queue the calls for the other thread and wake it. Clears `calls`.
-    void put(std::vector<Call*>& calls) {
+    void put(std::vector<KeyValueCall*>& calls) {
         if (calls.empty()) {
             return;
         }
@@ -120,7 +120,7 @@ class CallChannel {
     }
 
     /// Move all queued calls into the vector, replacing its contents.
-    void take(std::vector<Call*>& calls) {
+    void take(std::vector<KeyValueCall*>& calls) {
         calls.clear();
         _waker.take();
         {
@@ -133,14 +133,14 @@ class CallChannel {
   private:
     /// Prefetch the call objects, which another thread has just written, into this CPU's cache. All are requested
     /// together, so that the cache misses overlap.
-    static void prefetch(std::span<Call* const> calls) noexcept {
-        for (const Call* const call : calls) {
+    static void prefetch(std::span<KeyValueCall* const> calls) noexcept {
+        for (const KeyValueCall* const call : calls) {
             __builtin_prefetch(call);
             __builtin_prefetch(&call->outcome);
             __builtin_prefetch(&call->transaction.is_single_call);
         }
-        for (Call* const call : calls) {
-            for (const CallRow& row : call->rows()) {
+        for (KeyValueCall* const call : calls) {
+            for (const CallKeyValue& row : call->rows()) {
                 __builtin_prefetch(row.key.data());
                 __builtin_prefetch(row.value.data());
             }
@@ -149,7 +149,7 @@ class CallChannel {
 
     loop::Waker _waker;
     std::mutex _mutex;
-    std::vector<Call*> _calls;
+    std::vector<KeyValueCall*> _calls;
 };
 
 /// Connects Python to the TiKV engine, with one queue for new key-value calls and one for completed calls. It also
@@ -159,24 +159,24 @@ class CallQueue {
     CallChannel sent;
     CallChannel ended;
 
-    [[nodiscard]] Call* make(CallKind kind) {
+    [[nodiscard]] KeyValueCall* allocate_call(CallKind kind) {
         if (_free.empty()) {
             _free.push_back(&_all.emplace_back());
             _all.back().number = _all.size() - 1;
         }
-        Call* const call = _free.back();
+        KeyValueCall* const call = _free.back();
         _free.pop_back();
         static_cast<CallOptions&>(*call) = {.kind = kind};
         return call;
     }
 
-    void release(Call* call) {
+    void release(KeyValueCall* call) {
         std::size_t bytes = 0;
-        for (const CallRow& row : call->row_buffer) {
+        for (const CallKeyValue& row : call->row_buffer) {
             bytes += sizeof row + row.value.capacity();
         }
         if (bytes > kMaxRetainedRowBytes) {
-            std::vector<CallRow>().swap(call->row_buffer);
+            std::vector<CallKeyValue>().swap(call->row_buffer);
         }
         _free.push_back(call);
     }
@@ -184,8 +184,8 @@ class CallQueue {
   private:
     static constexpr std::size_t kMaxRetainedRowBytes = std::size_t{16} << 10;
 
-    std::deque<Call> _all;
-    std::vector<Call*> _free;
+    std::deque<KeyValueCall> _all;
+    std::vector<KeyValueCall*> _free;
 };
 
 }  // namespace ycsbpy::engine

@@ -19,7 +19,7 @@ inline constexpr std::uint64_t kMaxScanPageRows = 10'240;
 
 /// The type of TiKV request that an operation is currently making. An update, for example, reads and then writes. The
 /// comments name the RawKV command, then the transactional one.
-enum class Stage : std::uint8_t {
+enum class RequestType : std::uint8_t {
     read,             ///< RawGet / KvGet of a read or read-modify-write
     read_for_update,  ///< RawGet / KvGet for the row that an update changes
     write,            ///< RawPut / KvPrewrite
@@ -42,7 +42,7 @@ enum class Wait : std::uint8_t {
     lock,       ///< the control plane's resolution of a lock or a transaction
 };
 
-struct Call;
+struct KeyValueCall;
 struct Transaction;
 
 /// The state of one client's current TiKV operation. For a scan, `key` is the next start key, with the table's prefix.
@@ -58,8 +58,8 @@ struct Client : PhaseClient {
     std::uint32_t owner = kNoClient;           ///< for a part of a batch: the client that the batch belongs to
     std::vector<std::uint32_t> rows;           ///< for a part of a batch: its rows, sorted by key
     std::shared_ptr<Transaction> transaction;  ///< only if operations are transactions; parts of batches have none
-    Call* call = nullptr;                      ///< the call from Python that is being served, if any
-    Stage stage = Stage::read;
+    KeyValueCall* call = nullptr;              ///< the call from Python that is being served, if any
+    RequestType stage = RequestType::read;
     Wait wait = Wait::nothing;
     bool uncertain = false;       ///< an earlier attempt of this write may have been applied
     std::string_view last_error;  ///< name of the last error; must be a string literal
@@ -71,8 +71,8 @@ struct Client : PhaseClient {
         return std::min(op.scan_length - scanned, kMaxScanPageRows);
     }
     [[nodiscard]] bool is_sub_batch() const noexcept { return owner != kNoClient; }
-    [[nodiscard]] bool writes() const noexcept {
-        return stage == Stage::write || stage == Stage::remove || stage == Stage::commit;
+    [[nodiscard]] bool is_write_request() const noexcept {
+        return stage == RequestType::write || stage == RequestType::remove || stage == RequestType::commit;
     }
 };
 

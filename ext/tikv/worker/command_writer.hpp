@@ -19,33 +19,33 @@ namespace ycsbpy::engine {
 
 class CommandWriter {
   public:
-    CommandWriter(const Plan& plan, const OperationSource& source, RowLayout& layout)
+    CommandWriter(const TikvPhasePlan& plan, const OperationSource& source, RowLayout& layout)
         : _plan(plan), _source(source), _layout(layout), _options{plan.column_family, plan.ttl} {}
 
     /// Encode the current request of a single-row operation or a scan.
     void write(const Client& client, http2::Buffer& out, std::string_view context) const {
         namespace commands = kvproto::commands;
-        const kvproto::SplitKey key{_plan.key_prefix, client.key};
+        const kvproto::PrefixedKey key{_plan.key_prefix, client.key};
         switch (client.stage) {
-            case Stage::read:
-            case Stage::read_for_update:
+            case RequestType::read:
+            case RequestType::read_for_update:
                 commands::raw_get_or_delete(out, kvproto::Command::raw_get, context, key, _options);
                 break;
-            case Stage::write:
+            case RequestType::write:
                 write_value(client, [&](std::size_t size) {
                     const std::uint64_t ttl = client.op.ttl != 0 ? client.op.ttl : _options.ttl;
                     return commands::raw_put(out, context, key, size, {_options.cf, ttl});
                 });
                 break;
-            case Stage::remove:
+            case RequestType::remove:
                 commands::raw_get_or_delete(out, kvproto::Command::raw_delete, context, key, _options);
                 break;
-            case Stage::scan:
+            case RequestType::scan:
                 commands::raw_scan(out, context, {client.key, {}}, client.scan_request_limit(), _plan.key_end,
                                    _options);
                 break;
-            case Stage::commit:  // only in transactions
-            case Stage::lock:
+            case RequestType::commit:  // only in transactions
+            case RequestType::lock:
                 break;
         }
     }
@@ -53,11 +53,11 @@ class CommandWriter {
     /// Encode a raw batch get, put or delete for the rows of a batch that are in one Region.
     void write_sub_batch(const Client& part, const Batch& batch, http2::Buffer& out, std::string_view context) const {
         const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };
-        const auto key = [&](std::size_t i) { return kvproto::SplitKey{_plan.key_prefix, row(i).key}; };
+        const auto key = [&](std::size_t i) { return kvproto::PrefixedKey{_plan.key_prefix, row(i).key}; };
         const std::size_t count = part.rows.size();
-        if (part.stage != Stage::write) {
-            const auto command =
-                part.stage == Stage::remove ? kvproto::Command::raw_batch_delete : kvproto::Command::raw_batch_get;
+        if (part.stage != RequestType::write) {
+            const auto command = part.stage == RequestType::remove ? kvproto::Command::raw_batch_delete
+                                                                   : kvproto::Command::raw_batch_get;
             kvproto::commands::raw_batch_get_or_delete(out, command, context, count, key, _options);
         } else {
             write_values(part, batch, [&](auto&& size, auto&& value) {
@@ -69,7 +69,7 @@ class CommandWriter {
     /// Write the new value of a client's row into the buffer that `reserve(size)` returns.
     template <class Reserve>
     void write_value(const Client& client, Reserve&& reserve) const {
-        if (_source.spec().writes_blindly(client.op.kind)) {
+        if (_source.spec().writes_without_reading(client.op.kind)) {
             write_row(client.op, client.key, reserve(OperationSource::row_size(client.op)));
             return;
         }
@@ -83,7 +83,7 @@ class CommandWriter {
     template <class Write>
     void write_values(const Client& part, const Batch& batch, Write&& write) const {
         const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };
-        if (_source.spec().writes_blindly(part.op.kind)) {
+        if (_source.spec().writes_without_reading(part.op.kind)) {
             write([&](std::size_t i) { return OperationSource::row_size(row(i).op); },
                   [&](std::size_t i, char* destination) { return write_row(row(i).op, row(i).key, destination); });
             return;
@@ -109,7 +109,7 @@ class CommandWriter {
 
     /// Estimate the bytes that a row's value adds to a batch request; 0 unless the request writes values.
     [[nodiscard]] static std::size_t value_size(const Client& part, const BatchRow& row) noexcept {
-        if (part.stage != Stage::write) {
+        if (part.stage != RequestType::write) {
             return 0;
         }
         return row.value.size() + OperationSource::row_size(row.op);
@@ -123,7 +123,7 @@ class CommandWriter {
     }
 
     char* write_updated_row(const RowUpdate& update, const Operation& op, std::string_view key, char* out) const {
-        update.write(out, [&](const ValuePlan& plan, char* destination) {
+        update.write(out, [&](const FieldValueSpec& plan, char* destination) {
             return _source.write_value(op, plan, key, destination);
         });
         stamp(op, out, out + update.size());
@@ -132,12 +132,12 @@ class CommandWriter {
 
     void stamp(const Operation& op, char* row, const char* end) const {
         if (_plan.strict != nullptr) {
-            _plan.strict->stamp(op.record, integrity::write_number(op.number, _plan.domain), row,
+            _plan.strict->stamp(op.record, integrity::make_write_id(op.number, _plan.domain), row,
                                 static_cast<std::size_t>(end - row));
         }
     }
 
-    const Plan& _plan;
+    const TikvPhasePlan& _plan;
     const OperationSource& _source;
     RowLayout& _layout;
     kvproto::RawOptions _options;

@@ -25,15 +25,15 @@
 namespace ycsbpy::engine {
 
 template <class Owner, class Connection = StoreConnection<Owner>>
-class Connections {
+class ConnectionPools {
   public:
     /// The event id that signals finished DNS lookups.
     static constexpr std::uint32_t kDnsEventId = 0xFFFFFFFE;
 
     /// Create empty connection pools, which grow to `pool_size` connections per store and serve `clients` clients. Uses
     /// TLS if `tls` is not null. Connection n is registered in the event loop with the id `first_id + n`.
-    Connections(Owner& owner, loop::Reactor& reactor, loop::Resolver& resolver, std::uint32_t pool_size,
-                std::uint64_t clients, const loop::TlsContext* tls, std::uint64_t first_id = 0)
+    ConnectionPools(Owner& owner, loop::Reactor& reactor, loop::Resolver& resolver, std::uint32_t pool_size,
+                    std::uint64_t clients, const loop::TlsContext* tls, std::uint64_t first_id = 0)
         : _owner(owner),
           _reactor(reactor),
           _resolver(resolver),
@@ -96,7 +96,7 @@ class Connections {
         });
     }
 
-    void socket_event(std::uint32_t number, std::uint32_t events) {
+    void dispatch_socket_event(std::uint32_t number, std::uint32_t events) {
         if (number == kDnsEventId) {
             connect_resolved_hosts();
             return;
@@ -118,7 +118,7 @@ class Connections {
     }
 
     /// Write the pending data of all connections, and return whether any connection was lost. If so, the caller must
-    /// handle it with `take_lost`, and then flush again to send the retries.
+    /// handle it with `take_lost_connection`, and then flush again to send the retries.
     [[nodiscard]] bool flush() {
         _flushing.clear();
         std::swap(_flushing, _dirty);
@@ -132,7 +132,7 @@ class Connections {
     }
 
     /// Remove and return a lost connection; null if there is none.
-    [[nodiscard]] std::unique_ptr<Connection> take_lost() {
+    [[nodiscard]] std::unique_ptr<Connection> take_lost_connection() {
         while (!_lost.empty()) {
             const std::uint32_t number = _lost.back();
             _lost.pop_back();

@@ -19,7 +19,7 @@ namespace ycsbpy::engine {
 
 /// Verifies the rows that are read, and logs writes. A CRTP base of `Worker`.
 template <class Worker>
-class DataChecks {
+class DataVerifier {
   protected:
     /// An error in the data that a read returned. `error` is empty if the data is valid.
     struct DataError {
@@ -28,14 +28,14 @@ class DataChecks {
     };
 
     /// Verify the result of a read. `value` is null if the record does not exist.
-    [[nodiscard]] DataError verify_read(const Operation& op, Stage stage, std::string_view key,
+    [[nodiscard]] DataError verify_read(const Operation& op, RequestType stage, std::string_view key,
                                         const std::string_view* value) {
-        if (is_absent(op.record)) [[unlikely]] {
+        if (has_absent_key_flag(op.record)) [[unlikely]] {
             const bool is_checked = self()._plan.strict != nullptr || self()._source.spec().dataintegrity;
             return make_wrong_data_error(
                 record_violation(key, is_checked && value != nullptr ? kNeverWrittenMessage : ""));
         }
-        if (stage == Stage::read && self()._plan.strict != nullptr) {
+        if (stage == RequestType::read && self()._plan.strict != nullptr) {
             return make_wrong_data_error(verify_strictly(op, key, value));  // also finds values that cannot be decoded
         }
         if (value != nullptr) {
@@ -44,7 +44,7 @@ class DataChecks {
             }
         }
         const WorkloadSpec& spec = self()._source.spec();
-        if (stage != Stage::read || !spec.dataintegrity) {
+        if (stage != RequestType::read || !spec.dataintegrity) {
             return {};
         }
         if (value != nullptr) {
@@ -75,14 +75,14 @@ class DataChecks {
 
     [[nodiscard]] std::string verify_strictly(const Operation& op, std::string_view key,
                                               const std::string_view* value) {
-        integrity::StrictData& strict = *self()._plan.strict;
-        integrity::Difference difference = strict.check(op.record, value);
+        integrity::IntegrityChecker& strict = *self()._plan.strict;
+        integrity::RowCheckResult difference = strict.check(op.record, value);
         if (difference.owner) {
             std::string owner(self()._source.key_buffer_size(), '\0');
             owner.resize(self()._source.write_key(*difference.owner, owner.data()));
             difference.found = "the value of " + owner + " (" + difference.found + ")";
         }
-        if (strict.is_verifying() && (difference.is_uncertain || !difference.found.empty())) {
+        if (strict.has_write_logs() && (difference.is_uncertain || !difference.found.empty())) {
             const auto* const region = self()._regions.find(std::string(self()._plan.key_prefix).append(key));
             strict.add_finding({std::string(key), region == nullptr ? 0 : region->id,
                                 region == nullptr ? 0 : region->store_id, difference.expected, difference.found});
@@ -99,7 +99,7 @@ class DataChecks {
     /// Add one write to the log for `dataintegrity=strict`. `uncertain` means that an earlier attempt has an unknown
     /// outcome, and could still take effect after a successful retry.
     void log_write(const Operation& op, Outcome outcome, bool uncertain, std::int64_t began, std::int64_t ended) const {
-        const std::uint64_t number = integrity::write_number(op.number, self()._plan.domain);
+        const std::uint64_t number = integrity::make_write_id(op.number, self()._plan.domain);
         integrity::WriteLog& log = self()._plan.strict->log();
         if (outcome == Outcome::unknown || (outcome == Outcome::ok && uncertain)) {
             log.add(op.record, number, began, ended, false);

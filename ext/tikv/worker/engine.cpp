@@ -19,28 +19,30 @@ namespace ycsbpy::engine {
 
 namespace {
 
-Plan limit_threads(Plan plan) {
+TikvPhasePlan cap_threads_at_client_count(TikvPhasePlan plan) {
     plan.threads =
         static_cast<std::uint32_t>(std::max<std::uint64_t>(1, std::min<std::uint64_t>(plan.threads, plan.clients)));
     return plan;
 }
 
 /// Create a dummy operation generator, for an engine whose requests all come from Python clients.
-OperationSource unused_source() {
+OperationSource make_dummy_operation_source() {
     return OperationSource::for_external({""}, false, nullptr);
 }
 
 }  // namespace
 
 struct Engine::Impl {
-    Impl(Plan plan, const OperationSource& drawn) : source(drawn), shared(limit_threads(std::move(plan))) {}
+    Impl(TikvPhasePlan plan, const OperationSource& drawn)
+        : source(drawn), shared(cap_threads_at_client_count(std::move(plan))) {}
 
     /// Create one worker per thread, and divide the clients and connections among them. The Region cache must be filled
     /// first, because the sizes depend on the number of stores. Fewer threads are used if each would have too few
     /// clients per store. Fewer connections are used if the open-file limit requires it.
     void make_workers() {
-        Plan& p = shared.plan;
-        const std::uint64_t stores = std::max<std::uint64_t>(1, shared.regions.latest().first->addresses()->size());
+        TikvPhasePlan& p = shared.plan;
+        const std::uint64_t stores =
+            std::max<std::uint64_t>(1, shared.regions.latest_snapshot().first->addresses()->size());
         const std::uint64_t enough = p.clients * p.batch_size / (p.clients_per_store * stores);
         p.threads = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(enough, 1, p.threads));
         // Half of the files that may be open are left for other purposes, and for stores that are added.
@@ -60,22 +62,22 @@ struct Engine::Impl {
 
     /// Call `use(worker)` for each worker, between two passes of its event loop.
     template <class Use>
-    void for_each(Use&& use) {
+    void for_each_worker(Use&& use) {
         for (const auto& worker : workers) {
             worker->with_counts_locked([&] { use(*worker); });
         }
     }
 
     OperationSource source;
-    Shared shared;
+    SharedEngineState shared;
     PdQueries pending_queries;
     std::vector<std::unique_ptr<Worker>> workers;
 };
 
-Engine::Engine(Plan plan, const OperationSource& source)
+Engine::Engine(TikvPhasePlan plan, const OperationSource& source)
     : PhaseEngine(plan, source), _impl(std::make_unique<Impl>(std::move(plan), source)) {}
 
-Engine::Engine(Plan plan) : Engine(std::move(plan), unused_source()) {}
+Engine::Engine(TikvPhasePlan plan) : Engine(std::move(plan), make_dummy_operation_source()) {}
 
 Engine::~Engine() {
     stop(true);
@@ -102,8 +104,8 @@ void Engine::set_pd_leader(const std::string& address, std::uint64_t cluster_id)
     _impl->shared.set_pd_leader({address, cluster_id});
 }
 
-void Engine::set_address(std::uint64_t store_id, const std::string& address) {
-    _impl->shared.regions.set_address(store_id, address);
+void Engine::set_store_address(std::uint64_t store_id, const std::string& address) {
+    _impl->shared.regions.set_store_address(store_id, address);
 }
 
 tikv::RegionMap& Engine::regions() noexcept {
@@ -124,11 +126,11 @@ PdQueries Engine::pd_queries(std::int64_t wait_ns) {
     return _impl->pending_queries = _impl->shared.take_due_pd_queries(wait_ns);
 }
 
-void Engine::on_response(std::string problem) {
+void Engine::complete_pd_queries(std::string problem) {
     _impl->shared.reply(std::exchange(_impl->pending_queries, {}), std::move(problem));
 }
 
-std::optional<LockQuery> Engine::take_lock_query(std::int64_t wait_ns) {
+std::optional<LockResolveRequest> Engine::take_lock_query(std::int64_t wait_ns) {
     return _impl->shared.lock_queries.take(wait_ns);
 }
 
@@ -164,30 +166,30 @@ void Engine::on_all_threads_ended() {
 
 std::vector<LostStore> Engine::lost_stores() {
     StoreHealthTracker all;
-    _impl->for_each([&](const Worker& one) { all.add(one.stores()); });
+    _impl->for_each_worker([&](const Worker& one) { all.add(one.stores()); });
     return all.lost(loop::now_ns());
 }
 
 std::map<std::uint64_t, std::string> Engine::addresses() const {
-    const auto known = _impl->shared.regions.latest().first;
+    const auto known = _impl->shared.regions.latest_snapshot().first;
     return {known->addresses()->begin(), known->addresses()->end()};
 }
 
 std::vector<StoreStatsRow> Engine::take_store_counts() {
-    StoreCounts all;
-    _impl->for_each([&](Worker& one) { one.store_counts().move_to(all); });
+    StoreRequestStats all;
+    _impl->for_each_worker([&](Worker& one) { one.store_request_stats().drain_into(all); });
     return all.rows();
 }
 
 std::vector<TimeBreakdownRow> Engine::take_latency_breakdown() {
     std::vector<TimeBreakdownRow> rows;
-    _impl->for_each([&](Worker& one) { one.times().move_to(rows); });
+    _impl->for_each_worker([&](Worker& one) { one.times().drain_into(rows); });
     return rows;
 }
 
 std::vector<SampledRequest> Engine::take_key_sample() {
-    KeySample all(static_cast<std::uint64_t>(loop::now_ns()));
-    _impl->for_each([&](Worker& one) { one.key_sample().move_to(all); });
+    KeySampler all(static_cast<std::uint64_t>(loop::now_ns()));
+    _impl->for_each_worker([&](Worker& one) { one.key_sample().drain_into(all); });
     return all.take();
 }
 

@@ -26,9 +26,9 @@ class Engine final : public PhaseEngine {
   public:
     /// Create an engine that runs the operations from `source` on TiKV. Throws std::invalid_argument if the settings in
     /// `plan` are inconsistent or do not fit the workload.
-    Engine(Plan plan, const OperationSource& source);
+    Engine(TikvPhasePlan plan, const OperationSource& source);
     /// Create an engine that only serves calls from Python, and generates no operations.
-    explicit Engine(Plan plan);
+    explicit Engine(TikvPhasePlan plan);
     ~Engine() override;
 
     /// Whether the engine was compiled with TLS.
@@ -44,7 +44,7 @@ class Engine final : public PhaseEngine {
     void set_pd_leader(const std::string& address, std::uint64_t cluster_id);
 
     /// Set the address of a store. An empty address removes it.
-    void set_address(std::uint64_t store_id, const std::string& address);
+    void set_store_address(std::uint64_t store_id, const std::string& address);
 
     [[nodiscard]] tikv::RegionMap& regions() noexcept;
 
@@ -57,10 +57,10 @@ class Engine final : public PhaseEngine {
 
     /// Notify the threads that the last PD queries are complete and the Region cache is up to date. `problem` is the
     /// error message if PD did not respond.
-    void on_response(std::string problem);
+    void complete_pd_queries(std::string problem);
 
     /// Take the next request for Python to resolve a blocking lock or an unknown commit status. Waits up to `wait_ns`.
-    [[nodiscard]] std::optional<LockQuery> take_lock_query(std::int64_t wait_ns);
+    [[nodiscard]] std::optional<LockResolveRequest> take_lock_query(std::int64_t wait_ns);
     void complete_lock_query(LockResolution reply);
 
     // ---- results, also during the phase

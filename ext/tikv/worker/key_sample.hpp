@@ -17,21 +17,21 @@
 
 namespace ycsbpy::engine {
 
-class KeySample {
+class KeySampler {
   public:
-    explicit KeySample(std::uint64_t seed) noexcept : _rng(mix64(seed), kGoldenGamma) {}
+    explicit KeySampler(std::uint64_t seed) noexcept : _rng(mix64(seed), kGoldenGamma) {}
 
     void record_request(std::string_view key, const tikv::CachedRegion& region) {
         if (--_until_next == 0) [[unlikely]] {
             _keys.push_back({std::string(key), region.id, region.store_id});
             downsample(_sampling_interval);
-            _until_next =
-                1 + below(_rng.next(), 2 * _sampling_interval - 1);  // random, because requests may come in a pattern
+            _until_next = 1 + scale_to_range(_rng.next(), 2 * _sampling_interval -
+                                                              1);  // random, because requests may come in a pattern
         }
     }
 
     /// Merge this thread's sampled keys into `all`, and start a new sample.
-    void move_to(KeySample& all) {
+    void drain_into(KeySampler& all) {
         downsample(all._sampling_interval);
         all.downsample(_sampling_interval);
         std::ranges::move(_keys, std::back_inserter(all._keys));

@@ -16,9 +16,9 @@
 
 namespace ycsbpy::engine {
 
-class LockQueryQueue {
+class LockResolveQueue {
   public:
-    void submit(LockQuery query) {
+    void submit(LockResolveRequest query) {
         {
             const std::lock_guard lock(_mutex);
             _queries.push_back(std::move(query));
@@ -27,14 +27,14 @@ class LockQueryQueue {
     }
 
     /// Take the oldest request for lock resolution. Waits up to `wait_ns` for one, unless the queue is closed.
-    [[nodiscard]] std::optional<LockQuery> take(std::int64_t wait_ns) {
+    [[nodiscard]] std::optional<LockResolveRequest> take(std::int64_t wait_ns) {
         std::unique_lock lock(_mutex);
         _not_empty.wait_for(lock, std::chrono::nanoseconds(wait_ns),
                             [this] { return _is_closed || !_queries.empty(); });
         if (_queries.empty()) {
             return std::nullopt;
         }
-        LockQuery query = std::move(_queries.front());
+        LockResolveRequest query = std::move(_queries.front());
         _queries.pop_front();
         return query;
     }
@@ -50,7 +50,7 @@ class LockQueryQueue {
   private:
     std::mutex _mutex;
     std::condition_variable _not_empty;
-    std::deque<LockQuery> _queries;
+    std::deque<LockResolveRequest> _queries;
     bool _is_closed = false;
 };
 

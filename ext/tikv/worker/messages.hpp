@@ -23,7 +23,7 @@ struct PdQueries {
 };
 
 /// Identifies the client that waits for a lock to be resolved.
-struct LockTicket {
+struct LockWaiterId {
     std::uint32_t thread = 0;
     std::uint32_t client = 0;
     std::uint64_t turn = 0;
@@ -32,8 +32,8 @@ struct LockTicket {
 
 /// A request to resolve a lock that blocks a client. If `lock` is empty, it requests the commit status of the client's
 /// own transaction.
-struct LockQuery {
-    LockTicket lock_ticket;
+struct LockResolveRequest {
+    LockWaiterId lock_ticket;
     std::uint64_t start_ts = 0;
     std::string lock;  ///< an encoded kvrpcpb.LockInfo
     bool is_write = false;
@@ -46,7 +46,7 @@ struct LockQuery {
 enum class LockState : std::uint8_t { removed = 0, ignored = 1, committed = 2, alive = 3, unresolved = 4 };
 
 struct LockResolution {
-    LockTicket lock_ticket;
+    LockWaiterId lock_ticket;
     LockState state = LockState::unresolved;
     std::int64_t pause_ns = 0;
     std::uint64_t commit_ts = 0;  ///< commit timestamp of the client's own transaction; 0: it was rolled back

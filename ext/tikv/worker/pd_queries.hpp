@@ -68,11 +68,11 @@ class PdQueryQueue {
         std::unique_lock lock(_mutex);
         for (;;) {
             const std::int64_t now = loop::now_ns();
-            PdQueries wanted = take_due(now);
+            PdQueries wanted = take_due_queries(now);
             if (_is_closed || !wanted.empty() || now >= until) {
                 return wanted;
             }
-            const std::int64_t due = next_due();
+            const std::int64_t due = next_query_due_ns();
             _not_empty.wait_for(lock, std::chrono::nanoseconds((due < 0 ? until : std::min(due, until)) - now));
         }
     }
@@ -102,7 +102,7 @@ class PdQueryQueue {
     /// The earliest time at which a queued PD query may be sent; -1 if none is queued.
     [[nodiscard]] std::int64_t due_ns() {
         const std::lock_guard lock(_mutex);
-        return next_due();
+        return next_query_due_ns();
     }
 
     void close() {
@@ -158,7 +158,7 @@ class PdQueryQueue {
         return (query.is_queued || query.is_in_flight) && (query.end.empty() || key < query.end);
     }
 
-    [[nodiscard]] PdQueries take_due(std::int64_t now) {
+    [[nodiscard]] PdQueries take_due_queries(std::int64_t now) {
         PdQueries wanted;
         std::erase_if(_ranges, [&](const auto& query) { return query.second.is_expired(now); });
         std::erase_if(_stores, [&](const auto& query) { return query.second.is_expired(now); });
@@ -176,7 +176,7 @@ class PdQueryQueue {
         return wanted;
     }
 
-    [[nodiscard]] std::int64_t next_due() const noexcept {
+    [[nodiscard]] std::int64_t next_query_due_ns() const noexcept {
         std::int64_t first = _pd_leader.is_queued ? _pd_leader.due_ns : -1;
         const auto scan = [&](const auto& queries) {
             for (const auto& [name, query] : queries) {

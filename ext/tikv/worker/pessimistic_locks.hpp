@@ -34,7 +34,7 @@ template <class Worker>
 class PessimisticLocks {
   protected:
     void begin_locking_keys(Client& client, std::uint32_t index, std::int64_t now) {
-        Call& call = *client.call;
+        KeyValueCall& call = *client.call;
         Transaction& txn = *client.transaction;
         txn.for_update_ts = std::max(txn.start_ts, call.transaction.for_update_ts);
         if (call.transaction.primary.empty()) {
@@ -52,7 +52,7 @@ class PessimisticLocks {
     }
 
     void write_lock_request(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
-        const Call& call = *client.call;
+        const KeyValueCall& call = *client.call;
         Transaction& txn = *client.transaction;
         txn.locking =
             rows_that_fit(*client.batch, client.rows, {}, region, [](std::uint32_t) { return std::size_t{0}; });
@@ -68,9 +68,9 @@ class PessimisticLocks {
     }
 
     void locked(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
-        Call& call = *client.call;
+        KeyValueCall& call = *client.call;
         const std::size_t count = client.transaction->locking;
-        const auto row = [&](std::size_t i) -> CallRow& { return call.row_buffer[client.rows[i]]; };
+        const auto row = [&](std::size_t i) -> CallKeyValue& { return call.row_buffer[client.rows[i]]; };
         if (call.kind == CallKind::lock && !kvproto::read_locked_values(response.body, count, row)) {
             return self().finish(client, index, Outcome::failed, "store_error", "the response cannot be read", now);
         }
@@ -80,16 +80,16 @@ class PessimisticLocks {
     }
 
     [[nodiscard]] static bool locks_out_of_order(const Client& client) noexcept {
-        return client.stage == Stage::lock && client.key < client.call->transaction.last_locked;
+        return client.stage == RequestType::lock && client.key < client.call->transaction.last_locked;
     }
 
     /// Release the pessimistic locks on the keys in `call`, without waiting for the result.
-    void unlock(Call& call) {
+    void release_locks_in_background(KeyValueCall& call) {
         Transaction end;
         end.start_ts = call.transaction.start_ts;
         end.for_update_ts = call.transaction.for_update_ts;
         std::vector<std::string> keys;
-        for (const CallRow& row : call.rows()) {
+        for (const CallKeyValue& row : call.rows()) {
             keys.push_back(row.key);
         }
         self().start_background_client(end, std::move(keys));
@@ -97,7 +97,7 @@ class PessimisticLocks {
 
     /// Extend a transaction's locks with a background heartbeat. Only the primary lock needs it, because its TTL
     /// applies to all.
-    void renew_locks(const CallTransaction& given, std::int64_t now) {
+    void renew_locks(const PythonTransactionState& given, std::int64_t now) {
         Transaction beat;
         beat.start_ts = given.start_ts;
         beat.heartbeat_ttl_ms = lock_ttl_for_age_ms(now - given.began_ns);
@@ -121,12 +121,12 @@ class PessimisticLocks {
     void lock_remaining_keys(Client& client, std::uint32_t index, std::int64_t now) {
         if (!client.rows.empty()) {
             client.key = client.call->row_buffer[client.rows.front()].key;
-            self().next_stage(client, index, Stage::lock);
+            self().queue_next_request(client, index, RequestType::lock);
         } else if (client.call->kind == CallKind::lock) {
             self().finish(client, index, Outcome::ok, {}, {}, now);
         } else {
-            client.stage = Stage::write;
-            self().begin_sub_batch(client, index, Stage::write, client.transaction->rows);
+            client.stage = RequestType::write;
+            self().begin_sub_batch(client, index, RequestType::write, client.transaction->rows);
         }
     }
 };

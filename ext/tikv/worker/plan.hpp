@@ -9,7 +9,7 @@
 #include "network/loop/tls_files.hpp"
 
 namespace ycsbpy::integrity {
-class StrictData;
+class IntegrityChecker;
 }
 
 namespace ycsbpy::engine {
@@ -29,7 +29,7 @@ struct TransactionOptions {
 };
 
 /// The TiKV engine's settings for one phase (load, warm-up or run).
-struct Plan : PhasePlan {
+struct TikvPhasePlan : PhasePlan {
     std::uint32_t clients_per_store = 1;  ///< minimum per thread and store; limits the number of threads
     std::uint32_t connections = 1;        ///< connections per store, divided among the threads; at least one each
     std::uint32_t batch_limit = 128;
@@ -43,7 +43,7 @@ struct Plan : PhasePlan {
     std::uint64_t ttl = 0;  ///< time to live of written values, in seconds
     TransactionOptions transactions;
     ReplicaRead replica_read = ReplicaRead::leader;
-    integrity::StrictData* strict = nullptr;  ///< for `dataintegrity=strict`; null: off
+    integrity::IntegrityChecker* strict = nullptr;  ///< for `dataintegrity=strict`; null: off
     loop::TlsFiles tls;
     /// The queue of key-value calls from Python clients, or null. If set, the engine generates no operations, and
     /// serves these calls on one thread until stopped. `key_prefix` must then be empty, because the calls have full

@@ -29,10 +29,10 @@ namespace ycsbpy::engine {
 template <class Worker>
 class PythonCallHandler {
   protected:
-    void take_calls() {
+    void start_incoming_calls() {
         self()._plan.calls->sent.take(_taken);
         const std::int64_t now = loop::now_ns();
-        for (Call* const call : _taken) {
+        for (KeyValueCall* const call : _taken) {
             begin_call(*call, now);
         }
     }
@@ -40,7 +40,7 @@ class PythonCallHandler {
     void return_finished_calls() {
         if (!_ended.empty()) {
             const std::int64_t now = loop::now_ns();
-            for (Call* const call : _ended) {
+            for (KeyValueCall* const call : _ended) {
                 call->ended_ns = now;
             }
             self()._plan.calls->ended.put(_ended);
@@ -48,8 +48,8 @@ class PythonCallHandler {
     }
 
     /// Start a key-value call from Python by queueing its first TiKV requests. Calls that lock keys do not use this.
-    void begin_requests(Client& client, std::uint32_t index) {
-        const Call& call = *client.call;
+    void queue_first_call_requests(Client& client, std::uint32_t index) {
+        const KeyValueCall& call = *client.call;
         if (client.batch != nullptr) {
             return self().begin_batch_requests(client, index);
         }
@@ -64,7 +64,7 @@ class PythonCallHandler {
     /// reverse scan starts beyond its end. `client.key` is then advanced, so that the caller can look up the next
     /// Region.
     [[nodiscard]] static bool clamp_scan_to_region(Client& client, const tikv::CachedRegion& region) {
-        Call& call = *client.call;
+        KeyValueCall& call = *client.call;
         const bool ends_early = !region.end().empty() && region.end() < call.end;
         if (!call.is_reverse) {
             call.bound = ends_early ? region.end() : call.end;
@@ -79,8 +79,8 @@ class PythonCallHandler {
 
     /// Process the successful response to a read or a raw write.
     void on_call_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
-        Call& call = *client.call;
-        if (client.writes()) {
+        KeyValueCall& call = *client.call;
+        if (client.is_write_request()) {
             self()._connections.at(client.connection).record_write_success(now);
             if (call.kind == CallKind::swap) {
                 const kvproto::CasResult swapped = kvproto::read_cas_result(response.body);
@@ -96,14 +96,14 @@ class PythonCallHandler {
                 set_row_value(call.row_buffer[row], _values.find(call.row_buffer[row].key));
             }
         } else {
-            return fail_unreadable(client, index, response, now);
+            return fail_on_invalid_response(client, index, response, now);
         }
         self().finish(client, index, Outcome::ok, {}, {}, now);
     }
 
     void on_call_ended(Client& client, std::uint32_t index, Outcome outcome, std::string_view error,
                        std::string_view detail) {
-        Call& call = *std::exchange(client.call, nullptr);
+        KeyValueCall& call = *std::exchange(client.call, nullptr);
         if (outcome != Outcome::ok) {
             call.error = error;
             call.detail = detail;
@@ -117,28 +117,28 @@ class PythonCallHandler {
         client.wait = Wait::nothing;
         ++client.turn;
         _free[client.batch != nullptr].push_back(index);
-        queue_result(call, outcome);
+        queue_result_for_python(call, outcome);
     }
 
   private:
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
-    void begin_call(Call& call, std::int64_t now) {
-        std::ranges::sort(call.rows(), {}, &CallRow::key);
+    void begin_call(KeyValueCall& call, std::int64_t now) {
+        std::ranges::sort(call.rows(), {}, &CallKeyValue::key);
         if (call.kind == CallKind::roll_back) {
-            self().unlock(call);
-            return queue_result(call, Outcome::ok);
+            self().release_locks_in_background(call);
+            return queue_result_for_python(call, Outcome::ok);
         }
         if (call.kind == CallKind::renew) {
             self().renew_locks(call.transaction, now);
-            return queue_result(call, Outcome::ok);
+            return queue_result_for_python(call, Outcome::ok);
         }
         const bool is_transactional = self()._plan.transactions.enabled;
         const bool is_read = call.kind == CallKind::get || call.kind == CallKind::scan;
-        const std::uint32_t index = acquire_client(call.count > 1 || (is_transactional && !is_read));
+        const std::uint32_t index = acquire_idle_client(call.count > 1 || (is_transactional && !is_read));
         Client& client = self()._clients[index];
         client.call = &call;
-        client.op.kind = kind_of(call);
+        client.op.kind = equivalent_ycsb_operation(call);
         client.times = {call.operation};
         client.start_ns = client.sent_ns = now;
         client.deadline_ns = now + self()._plan.timeout_ns;
@@ -153,21 +153,21 @@ class PythonCallHandler {
             }
         }
         if (is_transactional) {
-            self().resume_transaction(client, index, now);
+            self().continue_python_transaction(client, index, now);
         } else {
-            begin_requests(client, index);
+            queue_first_call_requests(client, index);
         }
     }
 
     /// The kind of YCSB operation that sends the same requests as this call.
-    [[nodiscard]] static OpKind kind_of(const Call& call) noexcept {
+    [[nodiscard]] static OpKind equivalent_ycsb_operation(const KeyValueCall& call) noexcept {
         if (call.kind == CallKind::get || call.kind == CallKind::scan) {
             return call.kind == CallKind::get ? OpKind::read : OpKind::scan;
         }
-        return call.row_buffer.front().change == Change::remove ? OpKind::remove : OpKind::insert;
+        return call.row_buffer.front().change == RowMutation::remove ? OpKind::remove : OpKind::insert;
     }
 
-    [[nodiscard]] std::uint32_t acquire_client(bool has_batch) {
+    [[nodiscard]] std::uint32_t acquire_idle_client(bool has_batch) {
         if (std::vector<std::uint32_t>& free = _free[has_batch]; !free.empty()) {
             const std::uint32_t index = free.back();
             free.pop_back();
@@ -181,22 +181,23 @@ class PythonCallHandler {
         return index;
     }
 
-    void queue_result(Call& call, Outcome outcome) {
+    void queue_result_for_python(KeyValueCall& call, Outcome outcome) {
         call.outcome = static_cast<int>(outcome);
         _ended.push_back(&call);
     }
 
-    static void set_row_value(CallRow& row, const std::string_view* value) {
+    static void set_row_value(CallKeyValue& row, const std::string_view* value) {
         row.exists = value != nullptr;
         row.value = row.exists ? *value : std::string_view();
     }
 
-    void fail_unreadable(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
+    void fail_on_invalid_response(Client& client, std::uint32_t index, const kvproto::Response& response,
+                                  std::int64_t now) {
         kvproto::KeyError error;
         bool good = true;
         good = kvproto::for_each_pair(
                    response,
-                   [&](const kvproto::Pair& pair) { good = good && kvproto::read_key_error(pair.error, error); }) &&
+                   [&](const kvproto::KvPair& pair) { good = good && kvproto::read_key_error(pair.error, error); }) &&
                good;
         const bool has_text = good && error.kind == kvproto::KeyErrorKind::abort;
         self().finish(client, index, Outcome::failed, "store_error",
@@ -209,7 +210,7 @@ class PythonCallHandler {
     /// is looked up with an approximate predecessor of that key. If the lookup finds an earlier Region,
     /// `clamp_scan_to_region` moves on to the right one.
     void continue_scan(Client& client, std::uint32_t index) {
-        const Call& call = *client.call;
+        const KeyValueCall& call = *client.call;
         client.key = call.is_reverse ? call.end : call.start;
         if (call.is_reverse && client.key.back() == '\0') {
             client.key.pop_back();
@@ -217,22 +218,22 @@ class PythonCallHandler {
             client.key.back() = static_cast<char>(client.key.back() - 1);
             client.key.append(8, '\xFF');
         }
-        self().next_stage(client, index, Stage::scan);
+        self().queue_next_request(client, index, RequestType::scan);
     }
 
     void on_scan_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
-        Call& call = *client.call;
+        KeyValueCall& call = *client.call;
         const std::uint64_t full = call.count + scan_page_limit(call);
         bool good = true;
         good = kvproto::for_each_pair(response,
-                                      [&](const kvproto::Pair& pair) {
+                                      [&](const kvproto::KvPair& pair) {
                                           good =
                                               good && !pair.has_error && pair.key >= call.start && pair.key < call.end;
-                                          call.add({}, pair.key, pair.value, Change::none)->exists = true;
+                                          call.add({}, pair.key, pair.value, RowMutation::none)->exists = true;
                                       }) &&
                good;
         if (!good) {
-            return fail_unreadable(client, index, response, now);
+            return fail_on_invalid_response(client, index, response, now);
         }
         if (call.count >= full) {  // the Region may have more
             call.bound = call.rows().back().key;
@@ -245,8 +246,8 @@ class PythonCallHandler {
         continue_scan(client, index);
     }
 
-    std::vector<Call*> _taken;
-    std::vector<Call*> _ended;
+    std::vector<KeyValueCall*> _taken;
+    std::vector<KeyValueCall*> _ended;
     std::array<std::vector<std::uint32_t>, 2> _free;  ///< idle clients: [0] without a batch, [1] with one
     BatchGetValues _values;
 };

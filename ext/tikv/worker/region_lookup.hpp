@@ -24,7 +24,7 @@ class RegionLookup {
   protected:
     /// Query PD for the Regions in the uncached key range around a key.
     void query_regions_around(std::string_view key) {
-        tikv::KeyRange gap = self()._regions.snapshot()->gap_around(key);
+        tikv::KeyRange gap = self()._regions.snapshot()->uncached_range_around(key);
         const tikv::KeyRange table = table_range_of(key);
         gap.start = std::max(gap.start, table.start);
         gap.end = gap.end.empty() ? table.end : std::min(gap.end, table.end);
@@ -48,7 +48,7 @@ class RegionLookup {
             if (client.wait != Wait::region) {
                 continue;
             }
-            const std::string_view key = self().full_key(client);
+            const std::string_view key = self().prefixed_key(client);
             const auto response =
                 std::ranges::find_if(responses, [&](const auto& one) { return one->has_no_leader_for(key); });
             if (response == responses.end() || self()._regions.snapshot()->can_route(key)) {
@@ -80,7 +80,7 @@ class RegionLookup {
             verdict.next = tikv::RetryAction::relocate;
             if (error.kind == kvproto::RegionErrorKind::not_leader) {
                 // The Region exists, but its new leader is unknown. PD may learn of it before this store does.
-                refresh_region(self().full_key(client));
+                refresh_region(self().prefixed_key(client));
                 verdict.next = tikv::RetryAction::pause;
             }
         }
@@ -91,13 +91,13 @@ class RegionLookup {
     /// without backoff: the key's route must have changed, and the request must have had fewer than
     /// `kMaxImmediateAttempts` attempts.
     bool update_regions(const Client& client, kvproto::RegionError& error) {
-        const std::string_view key = self().full_key(client);
+        const std::string_view key = self().prefixed_key(client);
         if (error.kind == kvproto::RegionErrorKind::not_leader && error.leader.id != 0) {
             self()._shared.regions.set_leader(key, client.revision, error.leader);
         }
         std::vector<tikv::RegionWithLeader> reported;
         for (kvproto::Region& region : error.current) {
-            if (const kvproto::Peer* const here = region.peer_on(client.store_id); here != nullptr) {
+            if (const kvproto::Peer* const here = region.peer_on_store(client.store_id); here != nullptr) {
                 const kvproto::Peer leader = *here;
                 reported.push_back({std::move(region), leader});
             }
@@ -113,7 +113,7 @@ class RegionLookup {
     /// The key range of the table that holds a key. Python clients can use any table, so their table is parsed from the
     /// key, which has the form `<keyspace prefix><table>:<rest>`.
     [[nodiscard]] tikv::KeyRange table_range_of(std::string_view key) {
-        const Plan& plan = self()._plan;
+        const TikvPhasePlan& plan = self()._plan;
         if (plan.calls == nullptr) {
             return {plan.key_prefix, plan.key_end};
         }

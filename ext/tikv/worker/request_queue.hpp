@@ -32,22 +32,22 @@ class RequestQueue {
     }
 
     /// Send all queued requests to the leaders of their Regions.
-    void send_queued() {
+    void send_queued_requests() {
         for (std::size_t next = 0; next != _queue.size();) {  // sending may queue more requests
             std::array<QueuedRequest, kLookupBatchSize> group;
             std::array<std::string_view, kLookupBatchSize> keys;
             std::size_t count = 0;
             for (; next != _queue.size() && count != kLookupBatchSize; ++next) {
-                if (is_current(_queue[next])) {
+                if (is_still_wanted(_queue[next])) {
                     group[count] = _queue[next];
-                    keys[count] = self().full_key(self()._clients[_queue[next].client], _key_buffers[count]);
+                    keys[count] = self().prefixed_key(self()._clients[_queue[next].client], _key_buffers[count]);
                     ++count;
                 }
             }
             std::array<const tikv::CachedRegion*, kLookupBatchSize> regions;
             self()._regions.find(std::span(keys).first(count), std::span(regions).first(count));
             for (std::size_t i = 0; i != count; ++i) {
-                if (is_current(group[i])) {
+                if (is_still_wanted(group[i])) {
                     send(group[i].client, keys[i], regions[i]);
                 }
             }
@@ -64,13 +64,13 @@ class RequestQueue {
     };
 
     /// Whether a queued request should still be sent. False if, for example, its operation has timed out meanwhile.
-    [[nodiscard]] bool is_current(const QueuedRequest& queued) {
+    [[nodiscard]] bool is_still_wanted(const QueuedRequest& queued) {
         return self()._clients[queued.client].turn == queued.turn;
     }
 
     /// Choose the replica for a request. Only the first attempt of a read may go to a follower.
-    [[nodiscard]] const tikv::CachedRegion& replica_for(const Client& client, const tikv::CachedRegion& region) {
-        if (client.attempts != 0 || (client.stage != Stage::read && client.stage != Stage::scan)) {
+    [[nodiscard]] const tikv::CachedRegion& choose_replica(const Client& client, const tikv::CachedRegion& region) {
+        if (client.attempts != 0 || (client.stage != RequestType::read && client.stage != RequestType::scan)) {
             return region;
         }
         return self()._followers.choose(region, self()._rng.next(), [this](std::uint64_t store_id) {
@@ -86,7 +86,7 @@ class RequestQueue {
             return;
         }
         if (region != nullptr && region->replicas != 0) [[unlikely]] {
-            region = &replica_for(client, *region);
+            region = &choose_replica(client, *region);
         }
         const std::string* const address = region == nullptr ? nullptr : self()._regions.address(region->store_id);
         if (address == nullptr) {
@@ -99,7 +99,8 @@ class RequestQueue {
             }
             return;
         }
-        if (client.call != nullptr && client.stage == Stage::scan && !self().clamp_scan_to_region(client, *region)) {
+        if (client.call != nullptr && client.stage == RequestType::scan &&
+            !self().clamp_scan_to_region(client, *region)) {
             return queue_request(index);
         }
         client.revision = region->revision;
@@ -122,16 +123,16 @@ class RequestQueue {
         client.wait = Wait::response;
         ++client.turn;
         auto& connection = self()._connections.at(client.connection);
-        http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::swap
-                                      ? connection.swap(index, client.slot)
+        http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::reserve_cas_request
+                                      ? connection.reserve_cas_request(index, client.slot)
                                       : connection.reserve_command(index, client.slot, self()._plan.batch_limit);
         self()._connections.mark_dirty(client.connection);
         if (is_transactional) {
-            self().write_transactional(client, commands, *region);
+            self().encode_transactional_request(client, commands, *region);
         } else if (client.call != nullptr) {
             write_raw_call(client, commands, region->context(), self()._plan.column_family);
         } else if (client.is_sub_batch()) {
-            self()._writer.write_sub_batch(client, self().batch_of(client), commands, region->context());
+            self()._writer.write_sub_batch(client, self().parent_batch_of(client), commands, region->context());
         } else {
             self()._writer.write(client, commands, region->context());
         }

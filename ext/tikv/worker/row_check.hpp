@@ -43,7 +43,8 @@ namespace ycsbpy::engine {
         if (found == fields.end()) {
             return "field " + spec.fieldnames[column] + " is missing";
         }
-        if (!values::is_deterministic(found->second, key, spec.fieldnames[column], expected, spec.go_ycsb_values)) {
+        if (!values::matches_deterministic_value(found->second, key, spec.fieldnames[column], expected,
+                                                 spec.go_ycsb_values)) {
             return "field " + spec.fieldnames[column] + " is not what was written";
         }
     }

@@ -34,8 +34,8 @@ class RowLayout {
     /// Find the offsets of a row's fields, reusing the previous row's if they match. Throws std::invalid_argument if
     /// the row is invalid.
     void read(std::string_view row) {
-        if (!matches(row)) {
-            decode(row);
+        if (!matches_cached_layout(row)) {
+            decode_field_offsets(row);
         }
     }
 
@@ -56,7 +56,7 @@ class RowLayout {
     static constexpr std::size_t kWordBytes = sizeof(std::uint64_t);
     static constexpr std::size_t kNoSize = ~std::size_t{0};
 
-    [[nodiscard]] bool matches(std::string_view row) const noexcept {
+    [[nodiscard]] bool matches_cached_layout(std::string_view row) const noexcept {
         if (row.size() != _size) {
             return false;
         }
@@ -67,7 +67,7 @@ class RowLayout {
         return differences == 0;
     }
 
-    [[gnu::flatten]] void decode(std::string_view row) {
+    [[gnu::flatten]] void decode_field_offsets(std::string_view row) {
         _size = kNoSize;
         _locations.clear();
         _is_in_order = true;

@@ -15,7 +15,7 @@ namespace ycsbpy::engine {
 
 /// Processes the responses to reads and scans. A CRTP base of `Worker`.
 template <class Worker>
-class RowReads {
+class ReadResponseHandler {
   protected:
     void on_read_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         const auto problem =
@@ -23,28 +23,28 @@ class RowReads {
         if (!problem.error.empty()) {
             return self().finish(client, index, Outcome::failed, problem.error, problem.detail, now);
         }
-        if (response.not_found && !is_absent(client.op.record)) {
+        if (response.not_found && !has_absent_key_flag(client.op.record)) {
             return self().finish(client, index, Outcome::not_found, {}, {}, now);
         }
-        if (client.stage == Stage::read) {
+        if (client.stage == RequestType::read) {
             if (client.op.kind == OpKind::read) {
                 return self().finish(client, index, Outcome::ok, {}, {}, now);
             }
             client.read_ns = now;
             if (!self()._plan.transactions.enabled) {  // a transaction would read the same value again
-                self().next_stage(client, index, Stage::read_for_update);
+                self().queue_next_request(client, index, RequestType::read_for_update);
                 return;
             }
         }
         client.row = response.value;
-        self().next_stage(client, index, Stage::write);
+        self().queue_next_request(client, index, RequestType::write);
     }
 
     void on_scan_page(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         std::string problem;
         std::uint64_t rows = 0;
         std::string_view last;
-        const bool good = kvproto::for_each_pair(response, [&](const kvproto::Pair& pair) {
+        const bool good = kvproto::for_each_pair(response, [&](const kvproto::KvPair& pair) {
             ++rows;
             last = pair.key;
             if (pair.has_error) {
@@ -63,7 +63,7 @@ class RowReads {
         }
         if (rows >= kMaxScanPageRows) {  // the Region may have more
             client.key.assign(last).push_back('\0');
-            return self().next_stage(client, index, Stage::scan);
+            return self().queue_next_request(client, index, RequestType::scan);
         }
         const tikv::CachedRegion* const region = self()._regions.find(client.key);
         if (region == nullptr || region->revision != client.revision) {
@@ -79,7 +79,7 @@ class RowReads {
             return self().finish(client, index, client.scanned == 0 ? Outcome::not_found : Outcome::ok, {}, {}, now);
         }
         client.key = end;
-        self().next_stage(client, index, Stage::scan);
+        self().queue_next_request(client, index, RequestType::scan);
     }
 
   private:

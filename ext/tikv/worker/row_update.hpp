@@ -24,7 +24,7 @@ class RowUpdate {
     /// Prepare to apply field `changes` to an encoded row, and compute the new size. `layout` caches field offsets
     /// between rows. `external_bytes` is needed only for an operation generated in Python, and supplies the names of
     /// fields that have no column number.
-    RowUpdate(std::string_view row, RowLayout& layout, const std::vector<ValuePlan>& changes,
+    RowUpdate(std::string_view row, RowLayout& layout, const std::vector<FieldValueSpec>& changes,
               std::span<const char> external_bytes = {}) {
         if (changes.size() != 1 || changes.front().field >= row::kFirstNamedColumn ||
             !split_around_field(row, layout, changes.front())) {
@@ -64,13 +64,13 @@ class RowUpdate {
     struct OutputField {
         std::int64_t column;
         std::span<const unsigned char> value;
-        const ValuePlan* change;
+        const FieldValueSpec* change;
         [[nodiscard]] std::size_t length() const noexcept { return change != nullptr ? change->length : value.size(); }
     };
 
     /// Split the row around the one changed field, so that the rest is copied in two pieces. Returns false unless the
     /// columns are in order and the field exists.
-    [[nodiscard]] bool split_around_field(std::string_view row, RowLayout& layout, const ValuePlan& change) {
+    [[nodiscard]] bool split_around_field(std::string_view row, RowLayout& layout, const FieldValueSpec& change) {
         layout.read(row);
         const RowLayout::FieldLocation* const location = layout.find_in_order(change.field);
         if (location == nullptr) {
@@ -85,7 +85,7 @@ class RowUpdate {
 
     /// Replace or append a field that has no column number. Such a field is identified by its name, which is stored in
     /// front of its value.
-    void update_named_field(const ValuePlan& change, std::span<const char> external_bytes) {
+    void update_named_field(const FieldValueSpec& change, std::span<const char> external_bytes) {
         const std::string_view value(external_bytes.data() + change.state, change.length);
         const std::string_view name = value.substr(0, value.find(row::kEndOfName) + 1);
         std::int64_t column = row::kFirstNamedColumn + static_cast<std::int64_t>(_output_fields.size());
@@ -102,7 +102,7 @@ class RowUpdate {
         _output_fields.push_back({column, {}, &change});
     }
 
-    void decode_and_merge(std::string_view row, const std::vector<ValuePlan>& changes,
+    void decode_and_merge(std::string_view row, const std::vector<FieldValueSpec>& changes,
                           std::span<const char> external_bytes) {
         _output_fields.reserve(kTypicalFieldCount);
         row::Reader reader(as_byte_span(row));
@@ -110,7 +110,7 @@ class RowUpdate {
             const row::Field field = reader.next();
             _output_fields.push_back({field.column, field.value, nullptr});
         }
-        for (const ValuePlan& change : changes) {
+        for (const FieldValueSpec& change : changes) {
             if (change.field >= row::kFirstNamedColumn) {
                 update_named_field(change, external_bytes);
                 continue;
@@ -138,7 +138,7 @@ class RowUpdate {
     }
 
     std::string_view _before;
-    const ValuePlan* _single_change = nullptr;  ///< the only changed field; null if the row is in `_output_fields`
+    const FieldValueSpec* _single_change = nullptr;  ///< the only changed field; null if the row is in `_output_fields`
     std::string_view _after;
     std::vector<OutputField> _output_fields;
     std::size_t _size = 0;

@@ -81,7 +81,7 @@ class ServerStream {
         if (_is_ready) {
             check_keepalive(now);
         } else if (_state == State::connecting && now - _dialled_ns >= kConnectTimeoutNs) {
-            dial_next("it did not accept the connection in time");
+            dial_next_address("it did not accept the connection in time");
         } else if (_state > State::connecting && now - _dialled_ns >= kHandshakeTimeoutNs) {
             mark_lost("store_unreachable", "it accepted the connection, but does not respond");
         }
@@ -92,7 +92,7 @@ class ServerStream {
     /// Connect to the first of these endpoints that accepts the connection.
     void dial(std::vector<loop::Endpoint> endpoints) {
         _endpoints = std::move(endpoints);
-        dial_next("the host's name is not known");
+        dial_next_address("the host's name is not known");
     }
 
     /// Handle an event of the socket.
@@ -165,7 +165,7 @@ class ServerStream {
         }
     }
     void on_head(http2::StreamRef stream, http2::Fields fields, bool end) {
-        on_call_progress(stream, call_of(stream).on_head(fields, end));
+        on_call_progress(stream, grpc_call_for_stream(stream).on_head(fields, end));
     }
     void on_data(http2::StreamRef stream, http2::Bytes data, bool end) {
         const auto on_message = [&](http2::Bytes message) {
@@ -175,13 +175,13 @@ class ServerStream {
                 _is_broken = true;
             }
         };
-        on_call_progress(stream, call_of(stream).on_data(data, end, on_message));
+        on_call_progress(stream, grpc_call_for_stream(stream).on_data(data, end, on_message));
     }
     void on_trailers(http2::StreamRef stream, http2::Fields fields) {
-        on_call_progress(stream, call_of(stream).on_trailers(fields));
+        on_call_progress(stream, grpc_call_for_stream(stream).on_trailers(fields));
     }
     void on_closed(http2::StreamRef stream, const http2::Closed& closed) {
-        on_call_progress(stream, call_of(stream).on_closed(closed));
+        on_call_progress(stream, grpc_call_for_stream(stream).on_closed(closed));
     }
     void on_released(std::uint64_t tag, http2::Sent sent) { on_buffer_released(tag, sent); }
     void on_pong(std::uint64_t) noexcept {}
@@ -258,7 +258,7 @@ class ServerStream {
         return grpc::request_head({path, _address, "ycsbpy-native", _tls != nullptr});
     }
 
-    [[nodiscard]] grpc::Call& call_of(http2::StreamRef stream) {
+    [[nodiscard]] grpc::Call& grpc_call_for_stream(http2::StreamRef stream) {
         return stream.id == _stream ? _call : _unary[stream.id].call;
     }
 
@@ -282,7 +282,7 @@ class ServerStream {
     void on_connect_result() {
         const int error = loop::connect_error(_wire.fd());
         if (error != 0) {
-            dial_next(std::system_category().message(error));
+            dial_next_address(std::system_category().message(error));
         } else if (_wire.is_plain()) {
             mark_open();
         } else {
@@ -322,7 +322,8 @@ class ServerStream {
                 return;
             }
             if (_call.progress() == grpc::Progress::finished || _is_broken) {
-                mark_lost("connection_lost", _is_broken ? std::string("a response cannot be read") : format_status());
+                mark_lost("connection_lost",
+                          _is_broken ? std::string("a response cannot be read") : format_grpc_status());
                 return;
             }
             if (static_cast<std::size_t>(count) < buffer.size()) {
@@ -333,7 +334,7 @@ class ServerStream {
 
     /// Connect to the host's next address. If none is left, the connection fails with `problem`, the last attempt's
     /// error.
-    void dial_next(std::string problem) {
+    void dial_next_address(std::string problem) {
         while (_tried != _endpoints.size()) {
             loop::Fd fd = loop::connect_to(_endpoints[_tried++]);
             if (fd) {
@@ -367,7 +368,7 @@ class ServerStream {
         }
     }
 
-    [[nodiscard]] std::string format_status() const {
+    [[nodiscard]] std::string format_grpc_status() const {
         return std::string(grpc::name(_call.status().code)) + ": " + _call.status().message;
     }
 

@@ -51,7 +51,7 @@ struct PdQueryResult {
 };
 
 /// Delivers the results of PD queries and lock resolution from Python to one engine thread.
-class Inbox {
+class WorkerInbox {
   public:
     void put(std::shared_ptr<const PdQueryResult> completed) {
         {
@@ -87,9 +87,9 @@ class Inbox {
     std::vector<LockResolution> _lock_resolutions;
 };
 
-struct Shared final : SharedPhase {
+struct SharedEngineState final : SharedPhase {
     /// Create the state that the TiKV engine's threads share. Throws std::runtime_error if TLS cannot be set up.
-    explicit Shared(Plan given)
+    explicit SharedEngineState(TikvPhasePlan given)
         : SharedPhase(given),
           plan(std::move(given)),
           tls(plan.tls.ca.empty() ? nullptr : std::make_unique<const loop::TlsContext>(plan.tls)),
@@ -97,20 +97,20 @@ struct Shared final : SharedPhase {
                   plan.transactions.enabled, plan.replica_read != ReplicaRead::leader),
           inboxes(plan.threads) {}
 
-    Plan plan;                                          ///< constant while threads run
+    TikvPhasePlan plan;                                 ///< constant while threads run
     const std::unique_ptr<const loop::TlsContext> tls;  ///< null: no TLS
     tikv::RegionMap regions;
     PdQueryQueue pd_queries;
-    LockQueryQueue lock_queries;
+    LockResolveQueue lock_queries;
     loop::Resolver resolver;
-    std::vector<Inbox> inboxes;
+    std::vector<WorkerInbox> inboxes;
 
     /// Take the PD queries that are ready to be sent. For each store that may be down, also query the Regions that it
     /// leads, to find their new leaders.
     [[nodiscard]] PdQueries take_due_pd_queries(std::int64_t wait_ns) {
         PdQueries wanted = pd_queries.take(wait_ns);
-        regions.take_invalidated();  // PD's response will be newer
-        const auto snapshot = regions.latest().first;
+        regions.take_invalidated_ranges();  // PD's response will be newer
+        const auto snapshot = regions.latest_snapshot().first;
         for (const std::uint64_t store_id : wanted.stores) {
             std::ranges::move(snapshot->ranges_led_by(store_id), std::back_inserter(wanted.ranges));
         }
@@ -120,11 +120,12 @@ struct Shared final : SharedPhase {
     /// Notify all threads that these PD queries are complete. The caller must already have updated the Region cache.
     void reply(PdQueries wanted, std::string problem) {
         pd_queries.completed(wanted);
-        auto result = regions.latest().first;  // read first, so that any Region removed from it is listed below
+        auto result =
+            regions.latest_snapshot().first;  // read first, so that any Region removed from it is listed below
         const auto completed =
             std::make_shared<PdQueryResult>(tikv::merge_ranges(std::move(wanted.ranges)), std::move(problem),
-                                            std::move(result), tikv::merge_ranges(regions.take_invalidated()));
-        for (Inbox& inbox : std::span(inboxes).first(plan.threads)) {  // there may be fewer threads than inboxes
+                                            std::move(result), tikv::merge_ranges(regions.take_invalidated_ranges()));
+        for (WorkerInbox& inbox : std::span(inboxes).first(plan.threads)) {  // there may be fewer threads than inboxes
             inbox.put(completed);
         }
     }
@@ -141,7 +142,7 @@ struct Shared final : SharedPhase {
 
   private:
     void wake_threads() noexcept override {
-        for (const Inbox& inbox : inboxes) {
+        for (const WorkerInbox& inbox : inboxes) {
             inbox.wake();
         }
     }

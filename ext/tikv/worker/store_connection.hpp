@@ -5,8 +5,8 @@
 // abandoned before that is never sent.
 //
 // Commands are appended to an open batch, which is closed and sent at the end of a pass of the event loop. Responses
-// carry the ids of their commands. When the connection is lost, `drain` reports for each command in flight whether the
-// store can have received it.
+// carry the ids of their commands. When the connection is lost, `drain_in_flight_commands` reports for each command in
+// flight whether the store can have received it.
 #pragma once
 
 #include <algorithm>
@@ -76,7 +76,7 @@ class StoreConnection final : public ServerStream {
 
     /// Register a client's compare-and-swap request, and return the buffer to encode it into. BatchCommands has no such
     /// command, so it is sent as a unary RPC.
-    [[nodiscard]] http2::Buffer& swap(std::uint32_t client, std::uint32_t& slot) {
+    [[nodiscard]] http2::Buffer& reserve_cas_request(std::uint32_t client, std::uint32_t& slot) {
         http2::Buffer& bytes = reserve_command(client, slot, 1);
         _open_batch->is_swap = true;
         return bytes;
@@ -84,7 +84,7 @@ class StoreConnection final : public ServerStream {
 
     /// Stop waiting for a command's response, and return whether the store may have received the command. If the
     /// connection is still being established, the command is never sent.
-    [[nodiscard]] bool abandon(std::uint32_t slot) noexcept {
+    [[nodiscard]] bool abandon_command(std::uint32_t slot) noexcept {
         _slots[slot].client = kNoClient;
         _has_abandoned = _has_abandoned || !is_ready();
         return is_ready();
@@ -93,7 +93,7 @@ class StoreConnection final : public ServerStream {
     /// After the connection was lost: call `on_lost(client, unsent)` for each command in flight that was not abandoned.
     /// `unsent` is true if the store cannot have received the command.
     template <class OnLost>
-    void drain(OnLost&& on_lost) {
+    void drain_in_flight_commands(OnLost&& on_lost) {
         if (_open_batch != nullptr) {
             _unsent.push_back(_open_batch->number);
             _open_batch = nullptr;
@@ -180,8 +180,8 @@ class StoreConnection final : public ServerStream {
                   : status.code == grpc::StatusCode::unimplemented && status.origin == grpc::Origin::server) {
             return dispatch_response(id, response);
         }
-        std::erase(_unsent, _slots[slot_of(id)].batch);
-        if (const std::uint32_t client = free_slot(id); client != kNoClient) {
+        std::erase(_unsent, _slots[slot_for_request_id(id)].batch);
+        if (const std::uint32_t client = release_command_slot(id); client != kNoClient) {
             _owner.on_unary_failed(client, is_ok ? "a response cannot be read" : status.message, status.unprocessed);
         }
     }
@@ -236,14 +236,14 @@ class StoreConnection final : public ServerStream {
         }
     }
 
-    [[nodiscard]] static std::uint32_t slot_of(std::uint64_t id) noexcept {
+    [[nodiscard]] static std::uint32_t slot_for_request_id(std::uint64_t id) noexcept {
         return static_cast<std::uint32_t>(id & ((1U << kSlotBits) - 1));
     }
 
     /// Remove a completed command from the table of commands in flight. Returns the index of its waiting client, or
     /// `kNoClient`.
-    [[nodiscard, gnu::flatten]] std::uint32_t free_slot(std::uint64_t id) {
-        const std::uint32_t slot = slot_of(id);
+    [[nodiscard, gnu::flatten]] std::uint32_t release_command_slot(std::uint64_t id) {
+        const std::uint32_t slot = slot_for_request_id(id);
         if (slot >= _slots.size() || _slots[slot].generation != static_cast<std::uint32_t>(id >> kSlotBits)) {
             return kNoClient;  // not a command in flight
         }
@@ -253,7 +253,7 @@ class StoreConnection final : public ServerStream {
     }
 
     void dispatch_response(std::uint64_t id, const kvproto::Response& response) {
-        if (const std::uint32_t client = free_slot(id); client != kNoClient) {
+        if (const std::uint32_t client = release_command_slot(id); client != kNoClient) {
             _owner.on_response(client, response, received_ns());
         }
     }
@@ -270,7 +270,7 @@ class StoreConnection final : public ServerStream {
     std::vector<std::uint64_t> _unsent;
     std::vector<Slot> _slots;
     std::vector<std::uint32_t> _free_slots;
-    kvproto::BatchReader _reader;
+    kvproto::BatchResponseReader _reader;
 };
 
 }  // namespace ycsbpy::engine

@@ -84,7 +84,7 @@ class StoreHealthTracker {
     }
 
     /// Forget a store that was removed from the cluster.
-    void forget(std::uint64_t store_id) {
+    void remove_store(std::uint64_t store_id) {
         _unreachable_stores -= _health.at(store_id).is_unreachable ? 1 : 0;
         _health.erase(store_id);
     }
@@ -96,7 +96,7 @@ class StoreHealthTracker {
     }
 
     /// Count one more operation that waits for a store that is unreachable.
-    void count_waiting(std::uint64_t store_id) { ++_health.at(store_id).affected_operations; }
+    void count_waiting_operation(std::uint64_t store_id) { ++_health.at(store_id).affected_operations; }
 
     /// Reset each store's count of currently waiting operations, before the next stall check recounts them. The total
     /// of affected operations is kept, even for operations that have moved to another store.

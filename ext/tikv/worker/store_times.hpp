@@ -15,24 +15,24 @@ namespace ycsbpy::engine {
 
 /// The latency histogram and failure count of each TiKV store, for one thread or merged from several. The 4 KiB
 /// histograms are cleared and reused, because reallocating them every second fragments memory.
-class StoreCounts {
+class StoreRequestStats {
   public:
     void on_response(std::uint64_t store_id, std::int64_t service_ns) {
-        times_of(store_id).service.record(static_cast<std::uint64_t>(std::max<std::int64_t>(service_ns, 0)));
+        stats_for_store(store_id).service.record(static_cast<std::uint64_t>(std::max<std::int64_t>(service_ns, 0)));
     }
     /// Count a failed request. `waited_ns`, the wait without a response, is recorded as a lower bound of its latency.
     void failed(std::uint64_t store_id, std::int64_t waited_ns = 0) {
-        ++times_of(store_id).failed;
+        ++stats_for_store(store_id).failed;
         if (waited_ns > 0) {
             on_response(store_id, waited_ns);
         }
     }
 
     /// Add this thread's per-store statistics to `all`, and reset them here.
-    void move_to(StoreCounts& all) {
+    void drain_into(StoreRequestStats& all) {
         for (auto& [store_id, local] : _stores) {
             if (local.service.total() != 0 || local.failed != 0) {
-                StoreTimes& sum = all.times_of(store_id);
+                StoreTimes& sum = all.stats_for_store(store_id);
                 sum.service.add(local.service);
                 local.service.clear();
                 sum.failed += std::exchange(local.failed, 0);
@@ -54,7 +54,7 @@ class StoreCounts {
         std::uint64_t failed = 0;
     };
 
-    [[nodiscard]] StoreTimes& times_of(std::uint64_t store_id) {
+    [[nodiscard]] StoreTimes& stats_for_store(std::uint64_t store_id) {
         if (_last == nullptr || _last_id != store_id) {  // responses of one store arrive together
             _last = &_stores[store_id];
             _last_id = store_id;

@@ -46,7 +46,7 @@ class TimeBreakdown {
             return failed(timing, sent_ns, !response.has_region_error && kCommandTypes[type].name.starts_with("kv_"));
         }
         record_retry_delay(timing, sent_ns);
-        RequestSums& requests = sums_of(timing).requests[type];
+        RequestSums& requests = sums_for_operation_type(timing).requests[type];
         ++requests.count;
         requests.ns += elapsed_ns(sent_ns, now);
         // Sample one response in eight. Decoding all of them would cost a few per cent of a transaction.
@@ -58,7 +58,7 @@ class TimeBreakdown {
     void record_timestamp_wait(ClientTiming& timing, std::int64_t requested_ns, std::int64_t now) {
         record_retry_delay(timing, requested_ns);
         if (timing.kind != ClientTiming::kNone) {
-            sums_of(timing).timestamps_ns += elapsed_ns(requested_ns, now);
+            sums_for_operation_type(timing).timestamps_ns += elapsed_ns(requested_ns, now);
         }
     }
 
@@ -66,14 +66,14 @@ class TimeBreakdown {
     /// lock wait after a lock conflict, and otherwise as retry time.
     void record_retry_delay(ClientTiming& timing, std::int64_t now) {
         if (timing.delayed_ns != 0 && timing.kind != ClientTiming::kNone) [[unlikely]] {
-            Sums& sums = sums_of(timing);
+            Sums& sums = sums_for_operation_type(timing);
             (timing.is_locked ? sums.locks_ns : sums.retries_ns) +=
                 elapsed_ns(std::exchange(timing.delayed_ns, 0), now);
         }
     }
 
     /// Append the non-zero components of the latency breakdown to `rows`, and reset them.
-    void move_to(std::vector<TimeBreakdownRow>& rows) {
+    void drain_into(std::vector<TimeBreakdownRow>& rows) {
         for (std::uint32_t kind = 0; kind != _kinds.size(); ++kind) {
             const Sums sums = std::exchange(_kinds[kind], {});
             const auto add = [&](std::string_view type, std::string_view name, std::uint64_t sum) {
@@ -105,7 +105,7 @@ class TimeBreakdown {
         std::string_view name;  ///< as in TiKV's metrics
         std::uint32_t command;
         std::uint32_t details;  ///< number of the response's ExecDetailsV2 field; 0: there is none
-        bool writes;
+        bool is_write_request;
     };
     static constexpr std::array<CommandType, 15> kCommandTypes{{
         {"other", 0, 0, false},
@@ -173,7 +173,7 @@ class TimeBreakdown {
         return static_cast<std::uint64_t>(std::max<std::int64_t>(0, to - from));
     }
 
-    [[nodiscard]] Sums& sums_of(const ClientTiming& timing) {
+    [[nodiscard]] Sums& sums_for_operation_type(const ClientTiming& timing) {
         if (timing.kind >= _kinds.size()) [[unlikely]] {
             _kinds.resize(timing.kind + std::size_t{1});
         }
@@ -190,7 +190,7 @@ class TimeBreakdown {
         requests.detailed_ns += ns;
         requests.store_ns += details.total_rpc_ns();
         for (std::size_t i = 0; i != kStages.size(); ++i) {
-            if (!type.writes || !kStages[i].only_reads) {
+            if (!type.is_write_request || !kStages[i].only_reads) {
                 requests.stages[i] += details.stage_ns(kStages[i].submessage, kStages[i].field);
             }
         }

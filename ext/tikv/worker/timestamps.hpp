@@ -32,7 +32,7 @@ class Timestamps {
     /// The first event loop id for connections to PD. Lower ids belong to connections to stores.
     static constexpr std::uint64_t kFirstEventId = std::uint64_t{1} << 32;
 
-    Timestamps(Owner& owner, Shared& shared, loop::Reactor& reactor)
+    Timestamps(Owner& owner, SharedEngineState& shared, loop::Reactor& reactor)
         : _owner(owner),
           _shared(shared),
           _connections(*this, reactor, shared.resolver, 1, 1, shared.tls.get(), kFirstEventId),
@@ -51,8 +51,8 @@ class Timestamps {
     }
     [[nodiscard]] bool is_opening() const { return _connections.is_any_opening(); }
 
-    void socket_event(std::uint64_t id, std::uint32_t events) {
-        _connections.socket_event(static_cast<std::uint32_t>(id - kFirstEventId), events);
+    void dispatch_socket_event(std::uint64_t id, std::uint32_t events) {
+        _connections.dispatch_socket_event(static_cast<std::uint32_t>(id - kFirstEventId), events);
     }
 
     /// Send a timestamp request to PD, if clients are waiting and no request is in flight.
@@ -144,7 +144,7 @@ class Timestamps {
     }
 
     void handle_lost_connections(std::int64_t now) {
-        while (const auto connection = _connections.take_lost()) {
+        while (const auto connection = _connections.take_lost_connection()) {
             if (connection->in_flight() != 0) {
                 _waiting.insert(_waiting.begin(), _in_flight.begin(), _in_flight.end());
                 _in_flight.clear();
@@ -160,8 +160,8 @@ class Timestamps {
     }
 
     Owner& _owner;
-    Shared& _shared;
-    Connections<Timestamps, TimestampStream<Timestamps>> _connections;
+    SharedEngineState& _shared;
+    ConnectionPools<Timestamps, TimestampStream<Timestamps>> _connections;
     SplitMix64 _rng;
     std::vector<WaitingClient> _waiting;
     std::vector<WaitingClient> _in_flight;  ///< the clients that the request in flight serves

@@ -46,20 +46,20 @@ struct Transaction {
 
 class TransactionWriter {
   public:
-    TransactionWriter(const Plan& plan, const CommandWriter& rows) : _plan(plan), _rows(rows) {}
+    TransactionWriter(const TikvPhasePlan& plan, const CommandWriter& rows) : _plan(plan), _rows(rows) {}
 
     /// Encode the read, scan or prewrite of an operation that is not a batch.
     void write(const Client& client, Transaction& txn, http2::Buffer& out, const tikv::CachedRegion& region) {
         namespace commands = kvproto::commands;
         const std::string_view context = context_with_resolved_locks(region.context(), txn);
-        const kvproto::SplitKey key{_plan.key_prefix, client.key};
+        const kvproto::PrefixedKey key{_plan.key_prefix, client.key};
         switch (client.stage) {
-            case Stage::read:
-            case Stage::read_for_update:
+            case RequestType::read:
+            case RequestType::read_for_update:
                 commands::kv_get(out, context, key, txn.start_ts);
                 break;
-            case Stage::scan:
-                if (const Call* const call = client.call) {
+            case RequestType::scan:
+                if (const KeyValueCall* const call = client.call) {
                     commands::kv_scan(out, context, scan_start_key(*call), scan_page_limit(*call), call->bound,
                                       txn.start_ts, {call->is_reverse, call->is_keys_only});
                     break;
@@ -67,16 +67,16 @@ class TransactionWriter {
                 commands::kv_scan(out, context, {client.key, {}}, client.scan_request_limit(), end_of_scan(region),
                                   txn.start_ts);
                 break;
-            case Stage::write:
+            case RequestType::write:
                 _rows.write_value(client, [&](std::size_t size) {
                     return prewrite_one(client, txn, out, context, kvproto::MutationOp::put, size);
                 });
                 break;
-            case Stage::remove:
+            case RequestType::remove:
                 prewrite_one(client, txn, out, context, kvproto::MutationOp::remove, 0);
                 break;
-            case Stage::commit:  // see `write_commit_stage`
-            case Stage::lock:    // see `PessimisticLocks`
+            case RequestType::commit:  // see `write_commit_stage`
+            case RequestType::lock:    // see `PessimisticLocks`
                 break;
         }
     }
@@ -86,16 +86,19 @@ class TransactionWriter {
     void write_sub_batch(const Client& part, const Batch& batch, Transaction& txn, std::int64_t start_ns,
                          http2::Buffer& out, std::string_view region_context) {
         const std::string_view context = context_with_resolved_locks(region_context, txn);
-        const auto key_of = [&](std::uint32_t row) { return kvproto::SplitKey{_plan.key_prefix, batch.rows[row].key}; };
+        const auto key_of = [&](std::uint32_t row) {
+            return kvproto::PrefixedKey{_plan.key_prefix, batch.rows[row].key};
+        };
         const auto key = [&](std::size_t i) { return key_of(part.rows[i]); };
         const std::size_t count = part.rows.size();
-        if (!part.writes()) {
+        if (!part.is_write_request()) {
             kvproto::commands::kv_batch_get(out, context, count, key, txn.start_ts);
             return;
         }
         const bool has_all_keys = count == txn.rows.size();
-        const kvproto::Prewrite prewrite = make_prewrite(txn, key_of(txn.rows[txn.primary]), part.sent_ns - start_ns,
-                                                         count, has_all_keys, txn.rows.size() <= kMaxAsyncCommitKeys);
+        const kvproto::PrewriteOptions prewrite =
+            make_prewrite(txn, key_of(txn.rows[txn.primary]), part.sent_ns - start_ns, count, has_all_keys,
+                          txn.rows.size() <= kMaxAsyncCommitKeys);
         const bool has_primary = std::ranges::binary_search(part.rows, txn.rows[txn.primary]);
         const std::size_t secondaries = prewrite.may_commit_async && has_primary ? txn.rows.size() - 1 : 0;
         const auto secondary = [&](std::size_t i) { return key_of(txn.rows[i < txn.primary ? i : i + 1]); };
@@ -103,11 +106,11 @@ class TransactionWriter {
             kvproto::commands::kv_prewrite(out, context, prewrite, op, count, key, size, value, secondaries, secondary);
         };
         if (part.call != nullptr) {
-            const auto row = [&](std::size_t i) -> const CallRow& { return part.call->row_buffer[part.rows[i]]; };
+            const auto row = [&](std::size_t i) -> const CallKeyValue& { return part.call->row_buffer[part.rows[i]]; };
             write([&](std::size_t i) { return static_cast<kvproto::MutationOp>(row(i).change); },
                   [&](std::size_t i) { return row(i).value.size(); },
                   [&](std::size_t i, char* destination) { return std::ranges::copy(row(i).value, destination).out; });
-        } else if (part.stage == Stage::remove) {
+        } else if (part.stage == RequestType::remove) {
             write(ConstantOp{kvproto::MutationOp::remove}, kNoSize, kNoValue);
         } else {
             _rows.write_values(part, batch, [&](auto&& size, auto&& value) {
@@ -125,7 +128,7 @@ class TransactionWriter {
             return kvproto::commands::kv_unlock(out, context, txn.start_ts, txn.for_update_ts, txn.keys);
         }
         kvproto::commands::kv_commit_or_rollback(out, context, txn.start_ts, txn.commit_ts, txn.keys.size(),
-                                                 [&](std::size_t i) { return kvproto::SplitKey{txn.keys[i], {}}; });
+                                                 [&](std::size_t i) { return kvproto::PrefixedKey{txn.keys[i], {}}; });
     }
 
   private:
@@ -147,8 +150,9 @@ class TransactionWriter {
     /// the value.
     [[gnu::flatten]] char* prewrite_one(const Client& client, Transaction& txn, http2::Buffer& out,
                                         std::string_view context, kvproto::MutationOp op, std::size_t size) const {
-        const kvproto::SplitKey key{_plan.key_prefix, client.key};
-        const kvproto::Prewrite prewrite = make_prewrite(txn, key, client.sent_ns - client.start_ns, 1, true, true);
+        const kvproto::PrefixedKey key{_plan.key_prefix, client.key};
+        const kvproto::PrewriteOptions prewrite =
+            make_prewrite(txn, key, client.sent_ns - client.start_ns, 1, true, true);
         char* value = nullptr;
         kvproto::commands::kv_prewrite(
             out, context, prewrite, ConstantOp{op}, 1, [&](std::size_t) { return key; },
@@ -168,11 +172,11 @@ class TransactionWriter {
     /// does not need to, because it requests `start_ts` after the operation begins. A transaction that ended before the
     /// operation began has commit_ts <= `start_ts`, and so is ordered first. Any other transaction is concurrent with
     /// the operation, and may be ordered either way.
-    [[nodiscard]] kvproto::Prewrite make_prewrite(Transaction& txn, const kvproto::SplitKey& primary,
-                                                  std::int64_t age_ns, std::size_t count, bool has_all_keys,
-                                                  bool is_small) const noexcept {
+    [[nodiscard]] kvproto::PrewriteOptions make_prewrite(Transaction& txn, const kvproto::PrefixedKey& primary,
+                                                         std::int64_t age_ns, std::size_t count, bool has_all_keys,
+                                                         bool is_small) const noexcept {
         const std::uint64_t age_ms = static_cast<std::uint64_t>(age_ns) / 1'000'000;
-        kvproto::Prewrite prewrite{
+        kvproto::PrewriteOptions prewrite{
             primary, txn.start_ts, age_ms + (is_small ? kLockTtlMs : kLargeTxnLockTtlMs), count, 0, false, false};
         prewrite.for_update_ts = txn.for_update_ts;
         prewrite.latest_ts = txn.latest_ts;
@@ -196,7 +200,7 @@ class TransactionWriter {
         return txn.resolved_lock_fields.empty() ? context : _context.assign(context).append(txn.resolved_lock_fields);
     }
 
-    const Plan& _plan;
+    const TikvPhasePlan& _plan;
     const CommandWriter& _rows;
     std::string _context;
 };

@@ -11,7 +11,8 @@
 // (`pessimistic_locks.hpp`).
 //
 // All requests are idempotent. A transaction may have been committed although its last response is an error or was
-// lost. The control plane then resolves its status (`resolve_status`), and the outcome is unknown only if that fails.
+// lost. The control plane then resolves its status (`resolve_commit_status`), and the outcome is unknown only if that
+// fails.
 #pragma once
 
 #include <algorithm>
@@ -36,7 +37,7 @@ namespace ycsbpy::engine {
 /// Runs operations as TiKV transactions. A CRTP base of `Worker`. Unless noted, its methods must not be called in RawKV
 /// mode.
 template <class Worker>
-class Transactions {
+class TransactionRunner {
   protected:
     static constexpr std::string_view kWriteConflict = "write_conflict";
 
@@ -48,13 +49,13 @@ class Transactions {
 
     /// Execute the next read, lock or commit of a transaction that Python drives. If the transaction has no start
     /// timestamp yet, fetch one first.
-    void resume_transaction(Client& client, std::uint32_t index, std::int64_t now) {
-        CallTransaction& given = client.call->transaction;
+    void continue_python_transaction(Client& client, std::uint32_t index, std::int64_t now) {
+        PythonTransactionState& given = client.call->transaction;
         client.start_ns = given.began_ns = given.began_ns != 0 ? given.began_ns : now;
         if (given.start_ts == 0) {
             return begin_transaction(client, index);
         }
-        reset(*client.transaction);
+        reset_transaction(*client.transaction);
         client.transaction->for_update_ts = given.for_update_ts;
         continue_with_timestamp(client, index, given.start_ts, now);
     }
@@ -63,8 +64,8 @@ class Transactions {
     void continue_with_timestamp(Client& client, std::uint32_t index, std::uint64_t timestamp, std::int64_t now) {
         Transaction& txn = transaction_of(client);
         client.sent_ns = now;
-        if (client.stage == Stage::commit || client.stage == Stage::lock) {
-            (client.stage == Stage::commit ? txn.commit_ts : txn.for_update_ts) = timestamp;
+        if (client.stage == RequestType::commit || client.stage == RequestType::lock) {
+            (client.stage == RequestType::commit ? txn.commit_ts : txn.for_update_ts) = timestamp;
             self().queue_request(index);
             return;
         }
@@ -73,14 +74,14 @@ class Transactions {
             return self().queue_request(index);
         }
         txn.start_ts = timestamp;
-        if (client.batch != nullptr && client.writes()) {
+        if (client.batch != nullptr && client.is_write_request()) {
             select_rows_to_write(*client.batch, txn);
             if (client.call != nullptr && client.call->transaction.is_pessimistic) {
                 return self().begin_locking_keys(client, index, now);
             }
             self().begin_sub_batch(client, index, client.stage, txn.rows);
         } else if (client.call != nullptr) {
-            self().begin_requests(client, index);
+            self().queue_first_call_requests(client, index);
         } else {
             self().send_first_requests(client, index);
         }
@@ -91,7 +92,7 @@ class Transactions {
     /// Request a minimum commit timestamp from PD if the client's prewrite still needs one, and return whether it did.
     /// With `txn.timestamps=2`, a one-phase or async commit waits for this timestamp before its first prewrite.
     [[nodiscard]] bool wait_for_min_commit_ts(Client& client, std::uint32_t index) {
-        const bool is_prewrite = client.stage == Stage::write || client.stage == Stage::remove;
+        const bool is_prewrite = client.stage == RequestType::write || client.stage == RequestType::remove;
         if (!is_prewrite || transaction_of(client).latest_ts != 0 || !(options().one_pc || options().async_commit)) {
             return false;
         }
@@ -99,14 +100,14 @@ class Transactions {
         return true;
     }
 
-    void write_transactional(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
+    void encode_transactional_request(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
         Transaction& txn = transaction_of(client);
-        if (client.stage == Stage::commit) {
+        if (client.stage == RequestType::commit) {
             TransactionWriter::write_commit_stage(txn, out, region.context());
-        } else if (client.stage == Stage::lock) {
+        } else if (client.stage == RequestType::lock) {
             self().write_lock_request(client, out, region);
         } else if (client.is_sub_batch()) {
-            self()._transaction_writer.write_sub_batch(client, self().batch_of(client), txn,
+            self()._transaction_writer.write_sub_batch(client, self().parent_batch_of(client), txn,
                                                        self()._clients[client.owner].start_ns, out, region.context());
         } else {
             self()._transaction_writer.write(client, txn, out, region);
@@ -116,7 +117,7 @@ class Transactions {
     /// Limit a commit request to the keys that fit in one request to this Region. The remaining keys are committed in
     /// the background, after the primary.
     void split_commit_keys(const Client& client, const tikv::CachedRegion& region) {
-        if (client.stage != Stage::commit) {
+        if (client.stage != RequestType::commit) {
             return;
         }
         Transaction& txn = *client.transaction;
@@ -126,7 +127,7 @@ class Transactions {
         txn.secondary_keys.insert(position, std::make_move_iterator(first), std::make_move_iterator(txn.keys.end()));
         txn.keys.erase(first, txn.keys.end());
         if (txn.is_background) {
-            finish_secondaries(txn);
+            resolve_secondaries_in_background(txn);
         }
     }
 
@@ -134,9 +135,9 @@ class Transactions {
     void on_transaction_response(Client& client, std::uint32_t index, const kvproto::Response& response,
                                  std::int64_t now) {
         std::string_view error = response.error;
-        if (!client.writes() && (client.stage == Stage::scan || client.is_sub_batch())) {
+        if (!client.is_write_request() && (client.stage == RequestType::scan || client.is_sub_batch())) {
             const bool good = kvproto::for_each_pair(
-                response, [&](const kvproto::Pair& pair) { error = error.empty() ? pair.error : error; });
+                response, [&](const kvproto::KvPair& pair) { error = error.empty() ? pair.error : error; });
             if (!good) {
                 return self().finish(client, index, Outcome::failed, "bad_row", "the response cannot be read", now);
             }
@@ -145,14 +146,14 @@ class Transactions {
             on_key_error(client, index, error, now);
             return;
         }
-        if (client.stage == Stage::lock) {
+        if (client.stage == RequestType::lock) {
             self().locked(client, index, response, now);
-        } else if (!client.writes()) {
+        } else if (!client.is_write_request()) {
             self().on_request_succeeded(client, index, response, now);
-        } else if (client.stage != Stage::commit) {
+        } else if (client.stage != RequestType::commit) {
             on_prewritten(client, index, kvproto::read_prewrite_result(response.body), now);
         } else {
-            finish_secondaries(*client.transaction);
+            resolve_secondaries_in_background(*client.transaction);
             committed(client, index, now);
         }
     }
@@ -161,7 +162,7 @@ class Transactions {
 
     /// Advance a batch's transaction to its prewrite or commit, once all Regions have responded. Returns false if there
     /// is no further step.
-    [[nodiscard]] bool continue_batch(Client& client, std::uint32_t index) {
+    [[nodiscard]] bool advance_batch_transaction(Client& client, std::uint32_t index) {
         Batch& batch = *client.batch;
         Transaction& txn = *client.transaction;
         if (client.op.kind == OpKind::read) {
@@ -172,15 +173,15 @@ class Transactions {
             batch.set_all_outcomes(batch.error_outcome);
             return false;
         }
-        if (client.writes()) {
+        if (client.is_write_request()) {
             return commit(client, index);
         }
         select_rows_to_write(batch, txn);
         if (txn.rows.empty()) {
             return false;
         }
-        client.stage = Stage::write;
-        self().begin_sub_batch(client, index, Stage::write, txn.rows);
+        client.stage = RequestType::write;
+        self().begin_sub_batch(client, index, RequestType::write, txn.rows);
         return true;
     }
 
@@ -194,22 +195,22 @@ class Transactions {
             release_background_client(client, index);
             return false;
         }
-        if (outcome == Outcome::failed && client.stage == Stage::commit && txn.may_be_committed &&
+        if (outcome == Outcome::failed && client.stage == RequestType::commit && txn.may_be_committed &&
             !txn.is_resolving_status) {
             outcome = Outcome::unknown;
         }
-        if (outcome == Outcome::unknown && client.stage != Stage::commit && !txn.prewrite_may_commit) {
+        if (outcome == Outcome::unknown && client.stage != RequestType::commit && !txn.prewrite_may_commit) {
             outcome = Outcome::failed;  // no commit was sent, and none will be
         }
         if (outcome == Outcome::unknown && !txn.is_resolving_status && !self()._is_force_stopping) {
-            resolve_status(client, index, error, detail, now);
+            resolve_commit_status(client, index, error, detail, now);
             return false;
         }
         const bool may_retry =
             client.call != nullptr ? client.call->transaction.is_single_call : txn.retry_count < options().retries;
         if (outcome == Outcome::failed && error == kWriteConflict && may_retry && client.deadline_ns > now &&
             !self()._is_force_stopping) {
-            remove_locks(client);
+            roll_back_locks(client);
             ++txn.retry_count;
             self().reset_client(client);
             if (client.batch != nullptr) {
@@ -219,7 +220,7 @@ class Transactions {
             return false;
         }
         if (outcome == Outcome::failed) {
-            remove_locks(client);
+            roll_back_locks(client);
         }
         if (client.batch != nullptr && client.op.kind != OpKind::read && outcome >= Outcome::failed) {
             client.batch->set_all_outcomes(outcome);
@@ -242,7 +243,7 @@ class Transactions {
         }
         Client& client = self()._clients[index];
         self().reset_client(client);
-        client.stage = Stage::commit;
+        client.stage = RequestType::commit;
         client.key = keys.front().substr(self()._plan.key_prefix.size());
         client.sent_ns = loop::now_ns();
         client.deadline_ns = client.sent_ns + self()._plan.timeout_ns;
@@ -258,7 +259,7 @@ class Transactions {
         self().queue_request(index);
     }
 
-    [[nodiscard]] std::uint64_t background_count() const noexcept { return _background_count; }
+    [[nodiscard]] std::uint64_t background_task_count() const noexcept { return _background_count; }
 
     // ---- the control plane
 
@@ -300,7 +301,7 @@ class Transactions {
         return *(client.is_sub_batch() ? self()._clients[client.owner] : client).transaction;
     }
 
-    static void reset(Transaction& txn) noexcept {
+    static void reset_transaction(Transaction& txn) noexcept {
         txn.start_ts = txn.commit_ts = txn.for_update_ts = txn.latest_ts = 0;
         txn.primary = 0;
         txn.has_locks = false;
@@ -310,7 +311,7 @@ class Transactions {
     }
 
     void restart_transaction(Client& client, std::uint32_t index) {
-        reset(*client.transaction);
+        reset_transaction(*client.transaction);
         request_timestamp(client, index);
     }
 
@@ -361,7 +362,7 @@ class Transactions {
             start_background_client(txn, written_keys(client));
             return false;
         }
-        client.stage = Stage::commit;
+        client.stage = RequestType::commit;
         client.attempts = 0;
         txn.keys = written_keys(client);
         const auto primary = txn.keys.begin() + static_cast<std::ptrdiff_t>(txn.primary);
@@ -384,7 +385,7 @@ class Transactions {
         return first;
     }
 
-    void finish_secondaries(Transaction& txn) {
+    void resolve_secondaries_in_background(Transaction& txn) {
         for (KeyIterator first = txn.secondary_keys.begin(); first != txn.secondary_keys.end();) {
             const KeyIterator last = end_of_request(first, txn.secondary_keys.end());
             start_background_client(txn, {std::make_move_iterator(first), std::make_move_iterator(last)});
@@ -419,11 +420,12 @@ class Transactions {
     }
 
     /// Roll back any locks of a transaction that was certainly not committed.
-    void remove_locks(const Client& client) {
+    void roll_back_locks(const Client& client) {
         const Transaction& txn = *client.transaction;
         const bool may_have_locks = txn.has_locks || txn.for_update_ts != 0 || client.uncertain ||
                                     (client.batch != nullptr && client.batch->uncertain);
-        if (may_have_locks && (client.writes() || client.stage == Stage::lock) && !txn.is_resolving_status) {
+        if (may_have_locks && (client.is_write_request() || client.stage == RequestType::lock) &&
+            !txn.is_resolving_status) {
             Transaction end;
             end.start_ts = txn.start_ts;
             start_background_client(end, written_keys(client));
@@ -451,7 +453,7 @@ class Transactions {
         if (txn.is_background) {  // others have already removed the lock
             return self().finish(client, index, Outcome::failed, "txn_aborted", {}, now);
         }
-        const bool is_prewrite = client.stage == Stage::write || client.stage == Stage::remove;
+        const bool is_prewrite = client.stage == RequestType::write || client.stage == RequestType::remove;
         const bool is_newer = is_prewrite && error.lock_ts > txn.start_ts;  // its commit will conflict with this one
         if (error.kind == kvproto::KeyErrorKind::locked && !is_newer) {
             return on_key_locked(client, index, error, now);
@@ -460,7 +462,8 @@ class Transactions {
             client.uncertain = false;
             return request_timestamp(client, index);
         }
-        if (client.stage == Stage::lock && error.kind == kvproto::KeyErrorKind::conflict) {  // lock the newer version
+        if (client.stage == RequestType::lock &&
+            error.kind == kvproto::KeyErrorKind::conflict) {  // lock the newer version
             record_lock_conflict(client);
             return request_timestamp(client, index);
         }
@@ -476,7 +479,7 @@ class Transactions {
             detail = is_text ? std::string(error.body) : "the transaction cannot be committed";
         }
         if (error.kind == kvproto::KeyErrorKind::abort) {
-            const tikv::ClassifiedError classified = tikv::store_error(error.body);
+            const tikv::ClassifiedError classified = tikv::classify_store_error(error.body);
             name = classified.verdict.guarantee == tikv::ApplyGuarantee::always_rejected ? classified.name : name;
             if (error.body.find("PessimisticLockNotFound") != std::string_view::npos) {
                 name = "lock_lost";
@@ -484,7 +487,7 @@ class Transactions {
             }
         }
         self()._attempts.add(name);
-        if (client.stage == Stage::commit) {
+        if (client.stage == RequestType::commit) {
             client.uncertain = true;  // others have probably rolled it back; the control plane finds out
         }
         self().finish(client, index, client.uncertain ? Outcome::unknown : Outcome::failed, name, detail, now);
@@ -504,13 +507,14 @@ class Transactions {
             kLatestTimestamp) {  // with a real timestamp, later locks cannot block the read
             return restart_transaction(client, index);
         }
-        if (client.attempts <= kLockRetriesBeforeResolve && client.stage != Stage::lock) {  // else the store has waited
+        if (client.attempts <= kLockRetriesBeforeResolve &&
+            client.stage != RequestType::lock) {  // else the store has waited
             return pause(client, index, lock_backoff_ns(client), now);
         }
-        LockQuery query;
+        LockResolveRequest query;
         query.start_ts = transaction_of(client).start_ts;
         query.lock = error.body;
-        query.is_write = client.writes() || client.stage == Stage::lock;
+        query.is_write = client.is_write_request() || client.stage == RequestType::lock;
         submit_lock_query(client, index, std::move(query), error.lock_ts);
     }
 
@@ -521,7 +525,7 @@ class Transactions {
         self().set_timer(client, index, std::min(now + pause_ns, client.deadline_ns), Wait::pause);
     }
 
-    void submit_lock_query(Client& client, std::uint32_t index, LockQuery query, std::uint64_t lock_ts) {
+    void submit_lock_query(Client& client, std::uint32_t index, LockResolveRequest query, std::uint64_t lock_ts) {
         client.wait = Wait::lock;
         query.lock_ticket = {self()._number, index, ++client.turn, lock_ts};
         query.deadline_ns = client.deadline_ns;
@@ -554,8 +558,8 @@ class Transactions {
 
     /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed. The operation's
     /// timeout restarts. It restarts in full, so that the list of running operations stays sorted by deadline.
-    void resolve_status(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
-                        std::int64_t now) {
+    void resolve_commit_status(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
+                               std::int64_t now) {
         Transaction& txn = *client.transaction;
         txn.is_resolving_status = true;
         client.uncertain = true;
@@ -564,7 +568,7 @@ class Transactions {
         self()._operations.remove(index);
         client.deadline_ns = now + self()._plan.timeout_ns;
         self()._operations.add(index);
-        LockQuery query;
+        LockResolveRequest query;
         query.start_ts = txn.start_ts;
         query.keys = written_keys(client);
         query.primary = query.keys[txn.primary];

@@ -61,16 +61,17 @@ class UnresponsiveStores {
             if (const std::string* const address = self()._regions.snapshot()->address(store_id); address != nullptr) {
                 self()._connections.try_reconnect(store_id, *address);
             } else {
-                _stores.forget(store_id);  // it was removed from the cluster
+                _stores.remove_store(store_id);  // it was removed from the cluster
             }
         }
     }
 
     /// Remove lost connections, and retry or fail the requests that were in flight on them.
     void handle_lost_connections(std::int64_t now) {
-        while (const auto connection = self()._connections.take_lost()) {
+        while (const auto connection = self()._connections.take_lost_connection()) {
             std::vector<std::pair<std::uint32_t, bool>> waiting;
-            connection->drain([&](std::uint32_t client, bool unsent) { waiting.emplace_back(client, unsent); });
+            connection->drain_in_flight_commands(
+                [&](std::uint32_t client, bool unsent) { waiting.emplace_back(client, unsent); });
             _stores.on_data_received(connection->store_id(), connection->received_ns());
             const std::string_view name = connection->is_ready() ? "connection_lost" : connection->reason();
             if (!waiting.empty() || connection->is_unresponsive()) {
@@ -98,7 +99,7 @@ class UnresponsiveStores {
     void wait_for_store(Client& client, std::uint32_t index, const std::string& address) {
         const std::int64_t now = loop::now_ns();
         if (client.last_error.empty()) {
-            _stores.count_waiting(client.store_id);
+            _stores.count_waiting_operation(client.store_id);
         }
         if (_stores.may_reconnect(client.store_id, now)) {
             self()._connections.try_reconnect(client.store_id, address);
@@ -132,7 +133,7 @@ class UnresponsiveStores {
             if (connection.is_lost() || (!is_stalled && now - client.sent_ns < kOverdueNs)) {
                 continue;  // `handle_lost_connections` handles the requests of lost connections
             }
-            const std::string_view key = self().full_key(client);
+            const std::string_view key = self().prefixed_key(client);
             const tikv::CachedRegion* const region = self()._regions.find(key);
             const bool has_moved = region != nullptr && region->store_id != client.store_id;
             if (has_moved && !is_stalled && !self().may_send_twice(client) &&
@@ -147,7 +148,7 @@ class UnresponsiveStores {
             if (!has_moved) {
                 continue;
             }
-            const bool may_be_sent = connection.abandon(client.slot);
+            const bool may_be_sent = connection.abandon_command(client.slot);
             self().on_attempt_failed(client, index, "store_silent",
                                      "the store did not respond, and another one is now the leader",
                                      {may_be_sent ? tikv::ApplyGuarantee::nothing : tikv::ApplyGuarantee::not_applied,

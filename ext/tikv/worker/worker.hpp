@@ -44,20 +44,20 @@ namespace ycsbpy::engine {
 
 /// One thread of the TiKV engine, which runs many simulated clients on an event loop. Background commits and the
 /// per-Region requests of a batch run as extra, internal clients at the end of `_clients`.
-class Worker final : public ClientLoop<Worker, Client, Shared>,
-                     private BatchParts<Worker>,
-                     private DataChecks<Worker>,
+class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
+                     private BatchSplitter<Worker>,
+                     private DataVerifier<Worker>,
                      private UnresponsiveStores<Worker>,
                      private RegionLookup<Worker>,
                      private RequestQueue<Worker>,
                      private PessimisticLocks<Worker>,
-                     private RowReads<Worker>,
+                     private ReadResponseHandler<Worker>,
                      private PythonCallHandler<Worker>,
-                     private Transactions<Worker> {
+                     private TransactionRunner<Worker> {
   public:
     using Connection = StoreConnection<Worker>;
 
-    Worker(Shared& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients,
+    Worker(SharedEngineState& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients,
            std::uint32_t connections)
         : ClientLoop(shared, number, source, shared.plan.calls == nullptr ? clients : 0),
           _writer(_plan, _source, _row_layout),
@@ -99,9 +99,9 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     // ---- results; other threads may call these only inside `with_counts_locked`
 
-    [[nodiscard]] StoreCounts& store_counts() noexcept { return _store_counts; }
+    [[nodiscard]] StoreRequestStats& store_request_stats() noexcept { return _store_counts; }
     [[nodiscard]] TimeBreakdown& times() noexcept { return _times; }
-    [[nodiscard]] KeySample& key_sample() noexcept { return _key_sample; }
+    [[nodiscard]] KeySampler& key_sample() noexcept { return _key_sample; }
     using UnresponsiveStores<Worker>::stores;
 
     // ---- called by connections
@@ -135,7 +135,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             _store_counts.on_response(client.store_id, now - sent_ns);
             on_transaction_response(client, index, response, now);
         } else if (!response.error.empty()) {
-            const tikv::ClassifiedError error = tikv::store_error(response.error);
+            const tikv::ClassifiedError error = tikv::classify_store_error(response.error);
             on_attempt_failed(client, index, error.name, response.error, error.verdict, now);
         } else {
             _store_counts.on_response(client.store_id, now - sent_ns);
@@ -151,16 +151,16 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     }
 
   private:
-    friend class ClientLoop<Worker, Client, Shared>;
-    friend class BatchParts<Worker>;
-    friend class DataChecks<Worker>;
+    friend class ClientLoop<Worker, Client, SharedEngineState>;
+    friend class BatchSplitter<Worker>;
+    friend class DataVerifier<Worker>;
     friend class PessimisticLocks<Worker>;
     friend class RegionLookup<Worker>;
     friend class RequestQueue<Worker>;
-    friend class RowReads<Worker>;
+    friend class ReadResponseHandler<Worker>;
     friend class PythonCallHandler<Worker>;
     friend class UnresponsiveStores<Worker>;
-    friend class Transactions<Worker>;
+    friend class TransactionRunner<Worker>;
 
     static constexpr std::uint64_t kInboxEventId = ~std::uint64_t{0};
     static constexpr std::uint64_t kCallsEventId = kInboxEventId - 1;
@@ -196,10 +196,10 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     /// At shutdown, wait for the remaining background commits. Give up if none finishes for `kBackgroundCommitWaitNs`.
     void wait_for_background_commits() {
         for (std::int64_t until = loop::now_ns() + kBackgroundCommitWaitNs;
-             background_count() != 0 && loop::now_ns() < until;) {
-            const std::uint64_t before = background_count();
+             background_task_count() != 0 && loop::now_ns() < until;) {
+            const std::uint64_t before = background_task_count();
             pass();
-            if (background_count() < before) {
+            if (background_task_count() < before) {
                 until = loop::now_ns() + kBackgroundCommitWaitNs;
             }
         }
@@ -207,10 +207,10 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     /// Send all queued requests.
     void flush_all(std::int64_t now) {
-        send_queued();
+        send_queued_requests();
         while (_connections.flush()) {
             handle_lost_connections(now);  // this may queue requests again
-            send_queued();
+            send_queued_requests();
         }
         if (_plan.transactions.enabled) {
             _timestamps.flush(now);
@@ -223,13 +223,13 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
                 process_pd_results();
                 take_lock_resolutions();
             } else if (event.data.u64 == kCallsEventId) {
-                take_calls();
+                start_incoming_calls();
             } else if (event.data.u64 == kQueueEventId) {
                 drain_queue_waker();
             } else if (event.data.u64 >= Timestamps<Worker>::kFirstEventId) {
-                _timestamps.socket_event(event.data.u64, event.events);
+                _timestamps.dispatch_socket_event(event.data.u64, event.events);
             } else {
-                _connections.socket_event(static_cast<std::uint32_t>(event.data.u64), event.events);
+                _connections.dispatch_socket_event(static_cast<std::uint32_t>(event.data.u64), event.events);
             }
         }
     }
@@ -243,7 +243,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     void on_phase_stop() {
         if (_plan.calls != nullptr) {
-            take_calls();  // the last rollbacks
+            start_incoming_calls();  // the last rollbacks
         }
     }
 
@@ -273,7 +273,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         const bool in_flight = client.wait == Wait::response;
         if (in_flight) {
             _store_counts.failed(client.store_id, now - client.sent_ns);
-            refresh_region(full_key(client));  // the Region may have a new leader
+            refresh_region(prefixed_key(client));  // the Region may have a new leader
         }
         if (client.wait == Wait::timestamp) {
             _times.record_timestamp_wait(client.times, client.sent_ns, now);
@@ -289,13 +289,13 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     /// Stop waiting for the response to the client's request. A write that may have reached the store gets an unknown
     /// outcome.
     void abandon_attempt(Client& client) {
-        if (client.wait == Wait::response && _connections.at(client.connection).abandon(client.slot)) {
-            client.uncertain = client.uncertain || client.writes();
+        if (client.wait == Wait::response && _connections.at(client.connection).abandon_command(client.slot)) {
+            client.uncertain = client.uncertain || client.is_write_request();
         }
     }
 
     [[nodiscard]] static Outcome outcome_without_response(const Client& client) noexcept {
-        return client.writes() && client.uncertain ? Outcome::unknown : Outcome::failed;
+        return client.is_write_request() && client.uncertain ? Outcome::unknown : Outcome::failed;
     }
 
     // ---- beginning operations
@@ -320,14 +320,14 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             return;
         }
         client.key = _source.key_of(client.op, _key_buffer.data());
-        if (client.stage == Stage::scan) {
+        if (client.stage == RequestType::scan) {
             client.key.insert(0, _plan.key_prefix);
         }
         queue_request(index);
     }
 
     void reset_client(Client& client) const {
-        client.stage = first_stage(client.op.kind);
+        client.stage = first_request_type(client.op.kind);
         client.uncertain = false;
         client.read_ns = 0;
         client.attempts = 0;
@@ -336,32 +336,34 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         client.last_detail.clear();
     }
 
-    [[nodiscard]] Stage first_stage(OpKind kind) const noexcept {
-        static constexpr Stage kFirst[kOpKinds] = {Stage::read, Stage::read_for_update, Stage::write, Stage::scan,
-                                                   Stage::read, Stage::remove};
-        return _source.spec().writes_blindly(kind) ? Stage::write : kFirst[static_cast<std::size_t>(kind)];
+    [[nodiscard]] RequestType first_request_type(OpKind kind) const noexcept {
+        static constexpr RequestType kFirst[kOpKinds] = {RequestType::read,  RequestType::read_for_update,
+                                                         RequestType::write, RequestType::scan,
+                                                         RequestType::read,  RequestType::remove};
+        return _source.spec().writes_without_reading(kind) ? RequestType::write
+                                                           : kFirst[static_cast<std::size_t>(kind)];
     }
 
     // ---- requests
 
     /// The client's key with the table's prefix. It is built in `buffer` if necessary.
-    [[nodiscard, gnu::flatten]] std::string_view full_key(const Client& client, http2::Buffer& buffer) const {
-        if (client.stage == Stage::scan || _plan.key_prefix.empty()) {
+    [[nodiscard, gnu::flatten]] std::string_view prefixed_key(const Client& client, http2::Buffer& buffer) const {
+        if (client.stage == RequestType::scan || _plan.key_prefix.empty()) {
             return client.key;
         }
-        const kvproto::SplitKey key{_plan.key_prefix, client.key};
+        const kvproto::PrefixedKey key{_plan.key_prefix, client.key};
         buffer.clear();
         key.write(reinterpret_cast<char*>(buffer.extend(key.size())));
         return http2::as_text(buffer.view());
     }
     /// The client's key with the table's prefix, valid until the next call.
-    [[nodiscard]] std::string_view full_key(const Client& client) { return full_key(client, _full_key); }
+    [[nodiscard]] std::string_view prefixed_key(const Client& client) { return prefixed_key(client, _full_key); }
 
     // ---- responses
 
     /// Whether the client's request may be sent again although an earlier attempt may have been applied.
     [[nodiscard]] bool may_send_twice(const Client& client) const noexcept {
-        return !client.writes() || _plan.transactions.enabled ||
+        return !client.is_write_request() || _plan.transactions.enabled ||
                (_plan.retries_inserts && client.op.kind == OpKind::insert);
     }
 
@@ -374,12 +376,12 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         _times.failed(client.times, client.sent_ns);
         client.last_error = name;
         client.last_detail = detail;
-        if (client.writes() && verdict.guarantee == tikv::ApplyGuarantee::nothing) {
+        if (client.is_write_request() && verdict.guarantee == tikv::ApplyGuarantee::nothing) {
             client.uncertain = true;
         }
         if (verdict.next == tikv::RetryAction::give_up || (client.uncertain && !may_send_twice(client))) {
-            const bool certain =
-                !client.writes() || !client.uncertain || verdict.guarantee == tikv::ApplyGuarantee::always_rejected;
+            const bool certain = !client.is_write_request() || !client.uncertain ||
+                                 verdict.guarantee == tikv::ApplyGuarantee::always_rejected;
             finish(client, index, certain ? Outcome::failed : Outcome::unknown, name, detail, now);
             return;
         }
@@ -389,7 +391,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             return;
         }
         if (verdict.next == tikv::RetryAction::relocate) {
-            _shared.regions.forget(full_key(client), client.revision);
+            _shared.regions.evict_region(prefixed_key(client), client.revision);
         }
         const std::uint32_t number = std::max<std::uint32_t>(client.attempts, 1);
         const std::int64_t pause = verdict.next == tikv::RetryAction::long_pause
@@ -403,14 +405,14 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         if (client.call != nullptr) {
             return on_call_response(client, index, response, now);
         }
-        if (client.is_sub_batch() && !client.writes()) {
+        if (client.is_sub_batch() && !client.is_write_request()) {
             return on_sub_batch_read(client, index, response, now);
         }
         switch (client.stage) {
-            case Stage::read:
-            case Stage::read_for_update:
+            case RequestType::read:
+            case RequestType::read_for_update:
                 return on_read_response(client, index, response, now);
-            case Stage::scan:
+            case RequestType::scan:
                 return on_scan_page(client, index, response, now);
             default:  // a raw write
                 _connections.at(client.connection).record_write_success(now);
@@ -418,7 +420,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         }
     }
 
-    void next_stage(Client& client, std::uint32_t index, Stage stage) {
+    void queue_next_request(Client& client, std::uint32_t index, RequestType stage) {
         client.stage = stage;
         client.attempts = 0;
         queue_request(index);
@@ -444,15 +446,15 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     RowLayout _row_layout;
     CommandWriter _writer;
     TransactionWriter _transaction_writer;
-    tikv::RegionReader _regions;
+    tikv::RegionCacheReader _regions;
     SplitMix64 _rng;
-    Connections<Worker> _connections;
+    ConnectionPools<Worker> _connections;
     Timestamps<Worker> _timestamps;  ///< only used by transactions, like `_transaction_writer`
     http2::Buffer _full_key;
-    StoreCounts _store_counts;
+    StoreRequestStats _store_counts;
     TimeBreakdown _times;
-    KeySample _key_sample{_number};
-    tikv::FollowerReads _followers{_shared.regions, _plan.replica_read == ReplicaRead::mixed};
+    KeySampler _key_sample{_number};
+    tikv::ReadReplicaChooser _followers{_shared.regions, _plan.replica_read == ReplicaRead::mixed};
 };
 
 }  // namespace ycsbpy::engine

@@ -24,7 +24,7 @@ void within(std::string_view all, std::string_view part) {
 }
 
 void check_known(const tikv::RegionMap& map, const kvproto::Region& region, const kvproto::Peer& leader) {
-    tikv::RegionReader reader(map);
+    tikv::RegionCacheReader reader(map);
     const tikv::CachedRegion* const known = reader.find(region.start);
     CHECK(known != nullptr && known->id == region.id && known->store_id == leader.store_id);
     CHECK(known->start() == region.start && known->end() == region.end);
@@ -44,7 +44,7 @@ void region_error(std::string_view bytes, tikv::RegionMap& map) {
     static_cast<void>(tikv::region_error(error));
     for (const kvproto::Region& region : error.current) {
         std::string key;
-        CHECK(!tikv::from_memcomparable(region.start, key) || tikv::memcomparable(key) == region.start);
+        CHECK(!tikv::decode_memcomparable(region.start, key) || tikv::encode_memcomparable(key) == region.start);
         tikv::RegionMap of_keyspace(1, 2, 3);
         for (const kvproto::Peer& peer : region.peers) {
             static_cast<void>(of_keyspace.update_regions({{region, peer}}));
@@ -63,8 +63,8 @@ void led_regions(std::string_view message, tikv::RegionMap& map) {
     map.update_regions(std::move(regions));
     kvproto::Timestamps timestamps;
     static_cast<void>(kvproto::read_tso_response(message, timestamps));
-    static_cast<void>(map.latest().first->ranges_led_by(1));
-    static_cast<void>(map.latest().first->gap_around("k"));
+    static_cast<void>(map.latest_snapshot().first->ranges_led_by(1));
+    static_cast<void>(map.latest_snapshot().first->uncached_range_around("k"));
 }
 
 void key_error(std::string_view all, std::string_view bytes) {
@@ -75,7 +75,7 @@ void key_error(std::string_view all, std::string_view bytes) {
 }
 
 std::size_t responses(std::string_view message, tikv::RegionMap& map) {
-    kvproto::BatchReader reader;
+    kvproto::BatchResponseReader reader;
     std::size_t seen = 0;
     static_cast<void>(reader.read(message, [&](std::uint64_t, const kvproto::Response& reply) {
         ++seen;
@@ -83,10 +83,10 @@ std::size_t responses(std::string_view message, tikv::RegionMap& map) {
         within(message, reply.error);
         within(message, reply.value);
         within(message, reply.body);
-        static_cast<void>(tikv::store_error(reply.error));
+        static_cast<void>(tikv::classify_store_error(reply.error));
         key_error(message, reply.error);
         static_cast<void>(kvproto::read_prewrite_result(reply.body));
-        static_cast<void>(kvproto::for_each_pair(reply, [&](const kvproto::Pair& pair) {
+        static_cast<void>(kvproto::for_each_pair(reply, [&](const kvproto::KvPair& pair) {
             within(message, pair.key);
             within(message, pair.value);
             key_error(message, pair.error);
@@ -105,7 +105,7 @@ void requests(std::string_view message) {
     if (!answerer.reply(made, message, out, seen)) {
         return;
     }
-    kvproto::BatchReader reader;
+    kvproto::BatchResponseReader reader;
     std::uint64_t read = 0;
     if (reader.read(http2::as_text(out.view()), [&](std::uint64_t, const kvproto::Response&) { ++read; })) {
         CHECK(read == seen);

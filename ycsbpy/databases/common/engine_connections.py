@@ -171,7 +171,7 @@ class EngineConnections(NativeEngine):
         served = {(slot.pool_id, slot.thread_index) for slot in slots if slot.is_open}
         if failure and any((slot.pool_id, slot.thread_index) not in served for slot in slots):
             raise failure
-        self._loop.add_reader(self.engine.lost_fd(), self._handle_lost_connections)
+        self._loop.add_reader(self.engine.lost_connection_event_fd(), self._handle_lost_connections)
         for slot in self._slots:
             self._schedule_reconnect(slot)
 
@@ -189,7 +189,7 @@ class EngineConnections(NativeEngine):
         slot.is_open = True
 
     def _handle_lost_connections(self) -> None:
-        slot_ids = self.engine.take_lost()
+        slot_ids = self.engine.take_lost_connections()
         self._cancel_abandoned_calls()
         for slot_id in slot_ids:
             slot = self._slots[slot_id]
@@ -200,7 +200,7 @@ class EngineConnections(NativeEngine):
             self._schedule_reconnect(slot)
 
     def _cancel_abandoned_calls(self) -> None:
-        for slot_id, fd in self.engine.take_unanswered():
+        for slot_id, fd in self.engine.take_interrupted_connections():
             cancel_call = self._slots[slot_id].cancel_call
             assert cancel_call is not None
             cancel_call(socket.socket(fileno=fd) if fd >= 0 else None)
@@ -235,7 +235,7 @@ class EngineConnections(NativeEngine):
 
     def _stop_connecting(self) -> None:
         self._is_cancelled = True
-        self._loop.remove_reader(self.engine.lost_fd())
+        self._loop.remove_reader(self.engine.lost_connection_event_fd())
         for task in self._list_connect_tasks():
             task.cancel()
 

@@ -12,7 +12,7 @@ from ycsbpy.config.tls import find_tls_file_error
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ycsbpy._native.engine import Tls
+    from ycsbpy._native.engine import NativeTlsContext
     from ycsbpy.config import Config
 
 __all__ = ["TlsContext", "describe_tls_failure", "tls_context", "verification_level"]
@@ -23,11 +23,11 @@ class TlsContext(ssl.SSLContext):
 
     files: Mapping[str, Path]
     """The paths of the TLS files, keyed by ``ca``, ``cert`` and ``key``."""
-    _cached_engine_tls: Tls | None = None
+    _cached_engine_tls: NativeTlsContext | None = None
 
-    def to_engine_tls(self, *, http2: bool) -> Tls:
+    def to_engine_tls(self, *, http2: bool) -> NativeTlsContext:
         """Return the equivalent TLS configuration for the native engine. Raises ``OSError`` or ``RuntimeError``."""
-        from ycsbpy._native.engine import Tls
+        from ycsbpy._native.engine import NativeTlsContext
 
         if self._cached_engine_tls is None:
             files, folder = dict(self.files), None
@@ -38,7 +38,7 @@ class TlsContext(ssl.SSLContext):
                 if system.cafile:
                     files["ca"] = Path(system.cafile)
             ca, cert, key = (files[role].read_bytes() if role in files else b"" for role in ("ca", "cert", "key"))
-            self._cached_engine_tls = Tls(
+            self._cached_engine_tls = NativeTlsContext(
                 ca=ca, ca_folder=os.fsencode(folder or ""), cert=cert, key=key, check=check, http2=http2
             )
         return self._cached_engine_tls

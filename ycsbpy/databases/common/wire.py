@@ -26,7 +26,7 @@ class Wire:
     """A socket on which Python performs the database login, before the native engine takes the socket over. Its methods
     raise ``OSError``, and have no timeout."""
 
-    native: engine.Wire
+    native: engine.NativeSocket
 
     def __init__(self) -> None:
         self.address = ""
@@ -100,7 +100,7 @@ class Wire:
                 sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             await asyncio.get_running_loop().sock_connect(sock, socket_address)
             self._fd = sock.detach()
-        self.native = engine.Wire(self._fd)
+        self.native = engine.NativeSocket(self._fd)
 
     async def _wait_until_ready(self, *, to_write: bool) -> None:
         loop, is_ready = asyncio.get_running_loop(), asyncio.Event()

@@ -52,7 +52,9 @@ class RecoverableTransaction(SqlTransaction):
             if self.has_ended:
                 raise unsupported_call_error("ended")
             if self._needs_savepoints and can_be_undone:
-                self._send_control("SAVEPOINT ycsbpy")  # nobody waits for it; if it fails, so does the statement
+                self._send_transaction_control(
+                    "SAVEPOINT ycsbpy"
+                )  # nobody waits for it; if it fails, so does the statement
             try:
                 return await super().sql(text, values)
             except StatementError as error:
@@ -70,7 +72,9 @@ class RecoverableTransaction(SqlTransaction):
         if self._must_recover and not self.has_ended:
             assert self.guard is not None
             self._must_recover, self.guard.failure = False, None
-            await self._send_control("ROLLBACK TO SAVEPOINT ycsbpy" if self._needs_savepoints else "SELECT 1")
+            await self._send_transaction_control(
+                "ROLLBACK TO SAVEPOINT ycsbpy" if self._needs_savepoints else "SELECT 1"
+            )
 
     async def commit(self) -> None:
         await self._recover_from_expected_error()

@@ -126,7 +126,7 @@ class LoadBatchTransaction(SqlTransaction):
     async def _look_up_table(self, insert: MergeableInsert, values: Sequence[object]) -> None:
         """Fetch the target table's triggers, foreign keys and columns, which determine how its inserts can be merged.
         The result is cached, but concurrent clients may each run the query."""
-        table, targets, shapes = insert.parts.table, self.sessions.insert_targets, insert.single_row_statement.shapes
+        table, targets, shapes = insert.parts.table, self.sessions.insert_targets, insert.single_row_statement.rewriter
         if table not in targets:
             find = inspect_mysql_table if self.sessions.dialect.syntax.is_mysql else inspect_postgres_table
             targets[table] = await find(self._run_internal_query, table)

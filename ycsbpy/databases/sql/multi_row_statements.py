@@ -124,7 +124,7 @@ class MergeableInsert(BufferedInsert):
         self.has_table_info = True
         if target is None:
             return
-        self.table, self.follows = target.table, target.referenced_tables | {target.table}
+        self.table, self.prerequisite_tables = target.table, target.referenced_tables | {target.table}
         columns = _resolve_column_list(self.parts.columns, target.columns)
         fields = _fields_to_copy(self.parts.row, columns)
         if fields and (self.parts.columns is None or len(fields) == len(columns)):

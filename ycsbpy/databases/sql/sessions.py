@@ -169,7 +169,9 @@ class SqlSessionFactory(SessionFactory):
 
     async def prepare(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:
         with self._idle_sessions() as sessions:
-            channels = [each._channel for each in sessions if each._channel and not each._channel.has_prepared]
+            channels = [
+                each._channel for each in sessions if each._channel and not each._channel.has_prepared_statements
+            ]
             if not channels:
                 return
             preparation = StatementBuilder(self.dialect.syntax, StatementCounter(), self.parameter_types)
@@ -182,7 +184,7 @@ class SqlSessionFactory(SessionFactory):
                 with suppress(StatementError):
                     for statement, values in examples:
                         await channel.prepare(statement, values, self.seconds)
-                    channel.has_prepared = True
+                    channel.has_prepared_statements = True
 
             await asyncio.gather(*map(prepare_on, channels))
 
@@ -273,14 +275,14 @@ class SqlSession(SqlSender, Session):
         """Send a statement as soon as there is a connection."""
         if self._is_released:
             raise UsageError("this db belongs to an operation that has ended; await all of its calls before it returns")
-        if self._connecting is None:
+        if self._connect_task is None:
             self._waiting = []
-            self._connecting = asyncio.create_task(self._connect())
+            self._connect_task = asyncio.create_task(self._connect())
         self._waiting.append(request)
 
     def _stop_connecting(self) -> None:
-        assert self._connecting is not None
-        self._connecting.cancel()
+        assert self._connect_task is not None
+        self._connect_task.cancel()
         self._fail_waiting_requests("the operation has ended")
 
     async def _connect(self) -> None:
@@ -292,7 +294,7 @@ class SqlSession(SqlSender, Session):
             while self._waiting:
                 self._channel.submit(self._waiting.pop(0))
         finally:
-            self._connecting = None
+            self._connect_task = None
 
     def _fail_waiting_requests(self, reason: str) -> None:
         while self._waiting:
@@ -308,7 +310,7 @@ class SqlTransaction(TransactionSender, SqlSession):
     If its first call uses the key-value API, it delegates all calls to a transaction from ``key_value_api.py``.
     """
 
-    _outer: SqlSession
+    _outer_session: SqlSession
     _is_rollback_checked = False
     _incomplete_rollback_reason = ""
 
@@ -320,8 +322,8 @@ class SqlTransaction(TransactionSender, SqlSession):
     def _key_value_api(self) -> Access:
         if self.has_ended:
             raise unsupported_call_error("ended")
-        if self._on_keys is None:
-            single_calls = self._outer._key_value_api()
+        if self._key_value_transaction is None:
+            single_calls = self._outer_session._key_value_api()
             if self._has_begun:
                 raise NotSupportedError(_MIXED_APIS_MESSAGE)
             if self.isolation in ISOLATION_LEVELS:
@@ -329,13 +331,13 @@ class SqlTransaction(TransactionSender, SqlSession):
                     f'transaction="{self.isolation}" is for db.sql; with the key-value API, write "optimistic" or '
                     '"pessimistic"'
                 )
-            self._on_keys = single_calls.begin(pessimistic=self.is_pessimistic)
-        return cast("Access", self._on_keys)  # a swap goes to the operation's own session
+            self._key_value_transaction = single_calls.begin(pessimistic=self.is_pessimistic)
+        return cast("Access", self._key_value_transaction)  # a swap goes to the operation's own session
 
     def _begin_statements(self) -> Sequence[str]:
         if self.has_ended:
             raise unsupported_call_error("ended")
-        if self._on_keys is not None:
+        if self._key_value_transaction is not None:
             raise NotSupportedError(_MIXED_APIS_MESSAGE)
         if self.isolation not in ISOLATION_LEVELS:
             raise NotSupportedError(
@@ -348,8 +350,8 @@ class SqlTransaction(TransactionSender, SqlSession):
         if self.has_ended:
             raise unsupported_call_error("ended")
         self.has_ended = True
-        if self._on_keys is not None:
-            await self._on_keys.commit()
+        if self._key_value_transaction is not None:
+            await self._key_value_transaction.commit()
         self.release()
 
     async def rollback(self) -> None:
@@ -357,11 +359,11 @@ class SqlTransaction(TransactionSender, SqlSession):
         self.has_ended, self.guard = True, None
         channel = self._channel
         try:
-            if self._on_keys is not None:
-                await self._on_keys.rollback()
+            if self._key_value_transaction is not None:
+                await self._key_value_transaction.rollback()
             elif channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
                 with suppress(AccessError):
-                    await self._send_control("ROLLBACK")
+                    await self._send_transaction_control("ROLLBACK")
                     if self._is_rollback_checked and self.sessions.dialect.syntax.is_mysql:
                         await self._read_warnings_of_rollback()
         finally:
@@ -371,7 +373,11 @@ class SqlTransaction(TransactionSender, SqlSession):
         """Roll back, and return why some changes could not be undone, or an empty string if all were."""
         self._is_rollback_checked = True
         await self.rollback()
-        return _EARLY_COMMIT_MESSAGE if self.has_committed or self._has_restarted else self._incomplete_rollback_reason
+        return (
+            _EARLY_COMMIT_MESSAGE
+            if self.has_committed or self._has_implicitly_committed
+            else self._incomplete_rollback_reason
+        )
 
     async def _read_warnings_of_rollback(self) -> None:
         sessions, syntax = self.sessions, self.sessions.dialect.syntax
@@ -382,7 +388,8 @@ class SqlTransaction(TransactionSender, SqlSession):
                 **parsed._asdict(), plain_value=syntax.plain_value, counts=counts
             )
         if any(
-            int(number) == _INCOMPLETE_ROLLBACK_CODE for _, number, _ in await self._send_control(_SHOW_WARNINGS_SQL)
+            int(number) == _INCOMPLETE_ROLLBACK_CODE
+            for _, number, _ in await self._send_transaction_control(_SHOW_WARNINGS_SQL)
         ):
             self._incomplete_rollback_reason = _NONTRANSACTIONAL_MESSAGE
 

@@ -14,7 +14,7 @@ from ycsbpy.drivers.engine_adapter import NativeEngine
 from ycsbpy.drivers.rowcodec import table_range
 
 if TYPE_CHECKING:
-    from ycsbpy._native.calls import Caller
+    from ycsbpy._native.calls import EngineCallSender
     from ycsbpy._native.engine import Engine
     from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 
@@ -52,7 +52,7 @@ class TikvEngine(NativeEngine):
 class CallEngine:
     """Runs a native engine that serves key-value calls from Python, until ``close``."""
 
-    def __init__(self, native: NativeEngine, caller: Caller) -> None:
+    def __init__(self, native: NativeEngine, caller: EngineCallSender) -> None:
         self._native = native
         self._engine = native.engine
         self._caller = caller
@@ -72,5 +72,5 @@ class CallEngine:
     def _wait_for_end(self) -> None:
         self._engine.join()
         self._native.close()
-        if self._engine.broken:
-            self._loop.call_soon_threadsafe(self._caller.close, f"the engine has failed: {self._engine.broken}")
+        if self._engine.thread_error:
+            self._loop.call_soon_threadsafe(self._caller.close, f"the engine has failed: {self._engine.thread_error}")

@@ -53,7 +53,7 @@ class PdLookupThread:
         while self._engine.running:
             ranges, stores, needs_pd_leader = self._engine.pd_queries(_POLL_TIMEOUT_NS)
             if ranges or stores or needs_pd_leader:
-                self._engine.on_response(self._update_routes(ranges, stores, needs_pd_leader=needs_pd_leader))
+                self._engine.complete_pd_queries(self._update_routes(ranges, stores, needs_pd_leader=needs_pd_leader))
 
     def _update_routes(
         self, ranges: Sequence[tuple[bytes, bytes]], stores: Iterable[int], *, needs_pd_leader: bool
@@ -65,7 +65,7 @@ class PdLookupThread:
                 self._engine.set_pd_leader(*self._directory.find_leader_again())
             self._directory.scan(ranges, self._engine.update_regions)
             for store in {*stores, *self._engine.stores_without_address()}:
-                self._engine.set_address(store, self._directory.address(store))
+                self._engine.set_store_address(store, self._directory.address(store))
         except (ClusterError, ValueError) as error:
             return str(error)
         return ""

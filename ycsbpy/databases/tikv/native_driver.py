@@ -25,7 +25,7 @@ from ycsbpy.version import __version__
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ycsbpy._native.calls import Caller
+    from ycsbpy._native.calls import EngineCallSender
     from ycsbpy._native.engine import Engine, OperationQueue
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.config import TikvSettings
@@ -71,7 +71,7 @@ class _TikvEngineAdapter(EngineAdapter):
         await self._driver.serve_with(engine)
 
     def response_wait_ns(self) -> int:
-        return self._driver.caller.waited_ns
+        return self._driver.caller.result_pickup_delay_ns
 
 
 class TikvNativeDriver(TikvPythonDriver):
@@ -79,7 +79,7 @@ class TikvNativeDriver(TikvPythonDriver):
     _ycsbpy_capabilities = replace(TikvPythonDriver._ycsbpy_capabilities, create_engine_adapter=_TikvEngineAdapter)
     reads_from_followers: ClassVar[bool] = True
 
-    _caller: Caller | None = None
+    _caller: EngineCallSender | None = None
     _call_engine: CallEngine | None = None
 
     @classmethod
@@ -116,7 +116,7 @@ class TikvNativeDriver(TikvPythonDriver):
 
     # -- engines
 
-    def new_engine(self, source: OperationSource | OperationQueue | Caller, **plan: Any) -> Engine:
+    def new_engine(self, source: OperationSource | OperationQueue | EngineCallSender, **plan: Any) -> Engine:
         """Create a native engine for this cluster. Extra keyword arguments are passed to ``Engine``."""
         from ycsbpy._native.engine import Engine
 
@@ -143,16 +143,16 @@ class TikvNativeDriver(TikvPythonDriver):
     # -- calls from Python
 
     @property
-    def caller(self) -> Caller:
+    def caller(self) -> EngineCallSender:
         """The queue through which Python sends calls to the engine. Raises ``DriverError`` if the driver is not
         open."""
         if self._caller is None:
-            from ycsbpy._native.calls import Caller
+            from ycsbpy._native.calls import EngineCallSender
 
             if self._pd is None:
                 raise self._not_open_error()
             timeout_ns = round(self.settings.timeout_seconds * NS_PER_SECOND)
-            self._caller = Caller(asyncio.get_running_loop(), contract, timeout_ns)
+            self._caller = EngineCallSender(asyncio.get_running_loop(), contract, timeout_ns)
         return self._caller
 
     async def serve_with(self, engine: NativeEngine) -> None:
@@ -163,12 +163,12 @@ class TikvNativeDriver(TikvPythonDriver):
             await before.close()
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> contract.Access:
-        from ycsbpy._native.calls import Access
+        from ycsbpy._native.calls import NativeTableAccess
 
         start, end = map(self.codec.add_prefix, table_range(table, b""))
         if self._call_engine is None:
             self._call_engine = CallEngine(TikvEngine(self.new_engine(self.caller), self, table), self.caller)
-        return Access(
+        return NativeTableAccess(
             self.caller,
             start,
             end,

@@ -221,7 +221,7 @@ async def workload_after_deletes(driver: Driver | SyncDriver, workload: Workload
     left."""
     if not (isinstance(workload, CoreWorkload) and isinstance(previous, CoreWorkload) and has_deletes(workload)):
         return workload
-    oldest = previous.source.oldest
+    oldest = previous.source.oldest_live_record
     records = range(oldest, await first_unused_record(driver, workload, max(oldest, initial_records(previous).stop)))
     gaps = await narrow_insert_gaps(driver, workload, records, _MAX_INSERT_GAP_READS)
     if gaps.count_outside(records):

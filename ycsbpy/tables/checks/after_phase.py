@@ -65,7 +65,7 @@ async def _was_emptied(job: JobView, table: Table, workload: Workload, summary: 
 
 def _excess_deletes_problem(workload: CoreWorkload, summary: Summary) -> Problem | None:
     """Return a problem if the run kept deleting after no record was left. Many databases report that as a success."""
-    inserted = max(workload.source.inserted, _records_in_operations(summary, OpKind.INSERT))
+    inserted = max(workload.source.issued_insert_count, _records_in_operations(summary, OpKind.INSERT))
     excess = (
         _records_in_operations(summary, OpKind.DELETE) - summary.short_batch - len(initial_records(workload)) - inserted
     )

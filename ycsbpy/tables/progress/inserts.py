@@ -233,7 +233,7 @@ class _InsertTracker:
         results = self._results
         results.fetch_insert_results()
         self._inherited_gaps = results.exclude_reinserted(self._inherited_gaps)
-        may_be_sent = not has_ended or results.finished_inserts < results.source.inserted
+        may_be_sent = not has_ended or results.finished_inserts < results.source.issued_insert_count
         pending = None
         if may_be_sent or results.numbering.shards > 1:
             pending = _PendingInserts(

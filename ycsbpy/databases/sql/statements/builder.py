@@ -78,7 +78,7 @@ class StatementBuilder:
             counts=self._counts,
             types=types,
             origins=origins or parsed.order,
-            shapes=shapes,
+            rewriter=shapes,
         )
 
     def _parameter_types(self, text: str) -> ParameterTypes | None:
