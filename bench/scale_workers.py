@@ -27,7 +27,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.fleet.combined_progress import CombinedProgress
-from ycsbpy.fleet.messages import Tick, WindowHistograms
+from ycsbpy.fleet.messages import ProgressUpdate, WindowHistograms
 from ycsbpy.fleet.packed_histograms import pack_series, with_total_series
 from ycsbpy.fleet.worker_pool import WorkerPool, _plan_for_shard
 from ycsbpy.fleet.worker_state import WorkerLink
@@ -100,8 +100,11 @@ def _merged_window(crew: WorkerPool, order: PhaseRequest, stores: int, *, is_out
         series = _timeouts() if is_outage else _successes()
         served = {store + 1: StoreWindow(_series(2e6, 2 * RATE // stores).service.coarse()) for store in range(stores)}
         progress = Progress(Phase.RUN, window=make_window(0, NS_PER_SECOND, series, {} if is_outage else served))
-        live.add(member, Tick(progress, WindowHistograms(pack_series(series), {}, NS_PER_SECOND, 0, is_last=True)))
-    live.end()
+        live.add_worker_measurements(
+            member,
+            ProgressUpdate(progress, WindowHistograms(pack_series(series), {}, NS_PER_SECOND, 0, is_final_window=True)),
+        )
+    live.publish_final_window()
     return live.windows[0]
 
 
@@ -143,7 +146,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
             job.journal._pending_save.result()
     for member in crew._workers:
         summary = _plan_for_shard(plan, member.shard).summary(_counts_of_worker(seconds))
-        member.document = job.build_report([summary], cluster={"pd": "simulated"})
+        member.result_document = job.build_report([summary], cluster={"pd": "simulated"})
 
     began_s, began_cpu_s = time.monotonic(), time.process_time()
     running.phases += crew._merge_results(plan).phases

@@ -15,8 +15,8 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.combined_progress import CombinedProgress
 from ycsbpy.fleet.dask_workers import _fetch_hostnames, _measure_clock_offset_ns
-from ycsbpy.fleet.messages import Tick, WindowHistograms
-from ycsbpy.fleet.packed_histograms import SeriesSum, pack_series
+from ycsbpy.fleet.messages import ProgressUpdate, WindowHistograms
+from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, pack_series
 from ycsbpy.fleet.worker_pool import WorkerPool
 from ycsbpy.fleet.worker_state import WorkerLink, WorkerState
 from ycsbpy.jobs.job import Job
@@ -62,7 +62,7 @@ def tick(end_ns, ended=1, begun=1, *, last=False, phase=Phase.RUN, records=(), *
     counts = PhaseCounts(begun=begun, accounting=accounting, records_by_kind=dict(records))
     progress = Progress(phase, ended, 100, end_ns, None, 0, make_window(end_ns - SECOND, end_ns, parts), counts, 9.0)
     exact = WindowHistograms(pack_series({**parts, **series(TOTAL=[1])}), {}, end_ns, 0, last)
-    return Tick(progress, exact if phase is Phase.RUN else None)
+    return ProgressUpdate(progress, exact if phase is Phase.RUN else None)
 
 
 def two_workers(**plan):
@@ -74,7 +74,7 @@ def two_workers(**plan):
 
 def look(live):
     async def for_a_moment():
-        looking = asyncio.create_task(live.run())
+        looking = asyncio.create_task(live.publish_each_second())
         for _ in range(5):
             await asyncio.sleep(0)
         looking.cancel()
@@ -85,7 +85,7 @@ def look(live):
 
 
 def test_packed_histograms_add_up_exactly():
-    parts, total = [[0, 5, 5, 123_456_789], [], [7, 2 * MAX_TRACKABLE_NS, 123_456_790]], SeriesSum()
+    parts, total = [[0, 5, 5, 123_456_789], [], [7, 2 * MAX_TRACKABLE_NS, 123_456_790]], LatencySeriesAccumulator()
     for values in parts:
         counts = series(READ=values)["READ"].service
         total.add(pack_series({"READ": Series(counts, counts)}))
@@ -114,19 +114,21 @@ def lost(member, plan, *, after_s=1.0):
 )
 def test_what_a_dead_worker_may_have_sent_after_its_last_report_is_unknown(plan, unknown, dropped, not_started):
     (_, member), live, _ = two_workers()
-    live.add(member, tick(SECOND, 4, 7, READ=[SECOND // 10, SECOND, SECOND], READ_FAILED=[SECOND]))
+    live.add_worker_measurements(member, tick(SECOND, 4, 7, READ=[SECOND // 10, SECOND, SECOND], READ_FAILED=[SECOND]))
     summary = lost(member, PhasePlan(Phase.RUN, clients=3, shard=member.shard, **plan), after_s=1.5)
     done = summary.accounting
     assert (done.ok, done.failed, done.adds_up) == (3, 1, True)
     assert (done.unknown, done.dropped, done.not_started) == (unknown, dropped, not_started)
-    live.end()
+    live.publish_final_window()
     assert (summary.series[TOTAL].count, summary.throughput, len(live.windows)) == (3, 3.0, 1)
     assert [problem.kind for problem in summary.problems] == [ProblemKind.WORKER_LOST]
 
 
 def test_a_worker_that_died_in_a_load_counts_the_records_that_it_has_written():
     (_, member), live, _ = two_workers()
-    live.add(member, tick(SECOND, 4, 4, small=[5, 6, 7], large=[8], records={"small": 24, "large": 100}))
+    live.add_worker_measurements(
+        member, tick(SECOND, 4, 4, small=[5, 6, 7], large=[8], records={"small": 24, "large": 100})
+    )
     plan = PhasePlan(Phase.LOAD, 1054, batch=100, shard=member.shard)
     summary = lost(member, plan)
     assert (summary.records_by_kind, summary.records) == ({"small": 24, "large": 100}, 124)
@@ -137,8 +139,8 @@ def test_each_second_of_a_load_shows_the_records_that_the_workers_have_written_i
     members, live, order = two_workers(batch=100, interval=1)
     for second, records in enumerate((0, 100, 130), 1):  # a block that was there, a full one, and a short one
         for member in members:
-            live.add(member, tick(second * SECOND, item=[5], records={"item": records}))
-        live.end()
+            live.add_worker_measurements(member, tick(second * SECOND, item=[5], records={"item": records}))
+        live.publish_final_window()
     windows, intervals = order.observer[::2], order.observer[1::2]
     assert [each.window.glance(block_sizes=each.block_sizes).count for each in windows] == [0, 200, 60]
     assert [each.glance().count for each in intervals] == [0, 200, 60]
@@ -149,16 +151,16 @@ def test_a_load_before_the_run_shows_the_records_of_all_workers():
     members, live, order = two_workers()
     for member, size in zip(members, (100, 30), strict=True):
         progress = tick(SECOND, phase=Phase.LOAD, item=[5]).progress
-        live.add(member, Tick(replace(progress, records_in_window={"item": size}), None))
+        live.add_worker_measurements(member, ProgressUpdate(replace(progress, records_in_window={"item": size}), None))
     [shown] = order.observer
     assert shown.window.glance(block_sizes=shown.block_sizes).count == 130
 
 
 def test_the_progress_of_all_workers_is_shown_as_one():
     members, live, order = two_workers(batch=10, interval=1)
-    live.add(members[0], tick(SECOND, 3, READ=[5, 6, 7]))
+    live.add_worker_measurements(members[0], tick(SECOND, 3, READ=[5, 6, 7]))
     look(live)  # the other second is still missing
-    live.add(members[1], tick(SECOND, 2, READ=[8, 9]))
+    live.add_worker_measurements(members[1], tick(SECOND, 2, READ=[8, 9]))
     look(live)
     progress, interval = order.observer
     assert (progress.ended, progress.planned, progress.window.glance().rate, progress.target) == (5, 200, 5.0, 18.0)
@@ -169,8 +171,8 @@ def test_the_progress_of_all_workers_is_shown_as_one():
 def test_a_warm_up_is_shown_and_not_counted():
     members, live, order = two_workers()
     for member in members:
-        live.add(member, tick(SECOND, 2, phase=Phase.WARMUP, READ=[8, 9]))
-    live.end()
+        live.add_worker_measurements(member, tick(SECOND, 2, phase=Phase.WARMUP, READ=[8, 9]))
+    live.publish_final_window()
     [progress] = order.observer
     assert (progress.phase, progress.ended, progress.window.glance().rate) == (Phase.WARMUP, 4, 4.0)
     assert not members[0].metrics.series.series()
@@ -178,15 +180,15 @@ def test_a_warm_up_is_shown_and_not_counted():
 
 def test_the_worker_with_the_latest_window_may_end_first():
     members, live, order = two_workers(interval=2)
-    live.add(members[0], tick(SECOND + 2, READ=[5, 6, 7]))
-    live.add(members[1], tick(SECOND, READ=[8, 9]))
+    live.add_worker_measurements(members[0], tick(SECOND + 2, READ=[5, 6, 7]))
+    live.add_worker_measurements(members[1], tick(SECOND, READ=[8, 9]))
     look(live)
-    live.add(members[0], tick(SECOND + SECOND // 3, last=True))
+    live.add_worker_measurements(members[0], tick(SECOND + SECOND // 3, last=True))
     look(live)
-    live.add(members[1], tick(2 * SECOND))
+    live.add_worker_measurements(members[1], tick(2 * SECOND))
     look(live)
-    live.add(members[1], tick(2 * SECOND + 5, last=True))
-    live.end()
+    live.add_worker_measurements(members[1], tick(2 * SECOND + 5, last=True))
+    live.publish_final_window()
     first, second, interval, last = order.observer
     shown = [(each.elapsed_ns, each.window.series["READ"].count) for each in (first, second, last)]
     assert shown == [(SECOND + 2, 5), (2 * SECOND, 2), (2 * SECOND + 5, 1)]
@@ -196,7 +198,7 @@ def test_the_worker_with_the_latest_window_may_end_first():
 def test_a_late_tick_gets_no_short_window_of_its_own():
     members, live, _ = two_workers()
     for member, end_s in ((0, 1), (1, 1), (1, 1.2), (0, 2), (1, 2)):
-        live.add(members[member], tick(round(end_s * SECOND)))
+        live.add_worker_measurements(members[member], tick(round(end_s * SECOND)))
         look(live)
     assert [(window.seconds, window.get().count) for window in live.windows] == [(1, 2), (1, 3)]
 
@@ -207,7 +209,7 @@ def test_objectives_are_judged_for_all_workers_together():
     for second, reads in enumerate(([5, 6], [5], [5]), 1):
         assert not order.stop.reason
         for member in members:
-            live.add(member, tick(second * SECOND, READ=reads))
+            live.add_worker_measurements(member, tick(second * SECOND, READ=reads))
         look(live)
     assert order.stop.reason == MISSED_OBJECTIVE
     assert live.slos.problem is not None
@@ -230,15 +232,15 @@ def merged(crew, plan):
 def test_a_worker_that_began_late_does_not_increase_the_rate():
     crew, members, plan = crew_of(2)
     for member in members:
-        member.document = reportkit.document(10)
-    members[1].metrics.late_ns = 4 * SECOND
+        member.result_document = reportkit.document(10)
+    members[1].metrics.start_lag_ns = 4 * SECOND
     phase = merged(crew, plan).phases[0]
     assert (phase.seconds, phase.windows[-1].end_ns) == (14, 14 * SECOND)
 
 
 def test_the_report_is_complete_without_the_first_worker():
     crew, members, plan = crew_of(2, stages="10s:1000")
-    members[0].lost_reason, members[1].document = "the worker ended", reportkit.document(10)
+    members[0].lost_reason, members[1].result_document = "the worker ended", reportkit.document(10)
     document = merged(crew, plan)
     assert (document.cluster["pd"], document.driver["name"]) == ("10.0.1.5:2379", "native")
     assert document.phases[0].target == 13_000 + 250
@@ -281,7 +283,7 @@ def test_the_clock_of_a_worker_is_measured():
     now_ns, messages = 0, itertools.count()
 
     class Client:
-        async def run(self, _clock, workers):
+        async def publish_each_second(self, _clock, workers):
             nonlocal now_ns
             there_ns, back_ns = (100, 120) if next(messages) == 7 else (100, 20_000_000)
             now_ns += there_ns
@@ -299,7 +301,7 @@ class OneHangs:
     async def nthreads(self):
         return {"tcp://host0:1": 1, "tcp://host1:1": 1}
 
-    async def run(self, question, workers):
+    async def publish_each_second(self, question, workers):
         if workers == ["tcp://host1:1"]:
             await asyncio.Event().wait()
         return {workers[0]: question()}

@@ -19,7 +19,7 @@ from ycsbpy.experiment.before_hook import run_before_hook
 from ycsbpy.experiment.clusters import SweepClusters
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
 from ycsbpy.experiment.tables import SweepTables
-from ycsbpy.fleet.launcher import check_scheduler, make_worker_executor
+from ycsbpy.fleet.launcher import check_dask_workers_usable, make_worker_executor
 from ycsbpy.jobs.database import make_database
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
 from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
@@ -114,7 +114,7 @@ class _SweepRunner:
                 await self._drop_table(case)
 
     async def _check_servers_and_data(self) -> None:
-        await check_scheduler(self._options.workers)
+        await check_dask_workers_usable(self._options.workers)
         await self._clusters.locate_and_check(self._plan.cases, may_be_down=bool(self._options.before))
         await asyncio.to_thread(self._tables.data_plan.find_and_check_existing_data, self._clusters.config_with_address)
         for line in self._tables.data_plan.describe_loads(self._folder.remaining_runs):

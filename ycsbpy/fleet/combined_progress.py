@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.merge import problem_group_key
-from ycsbpy.fleet.packed_histograms import SeriesSum, with_total_series
+from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_total_series
 from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.load_steps import RecordDeltaCounter, mean_batch_sizes
 from ycsbpy.measure.merge_rules import merge_fields
@@ -22,7 +22,7 @@ from ycsbpy.runner.slo_monitor import SloMonitor
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.fleet.messages import Tick
+    from ycsbpy.fleet.messages import ProgressUpdate
     from ycsbpy.fleet.worker_state import WorkerState
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import Progress
@@ -48,7 +48,7 @@ class CombinedProgress:
         self._target_rate: float | None = None
         self._reported_problems: set[str] = set()
         self._unmeasured_progress: dict[WorkerState, Progress] = {}
-        self._window, self._window_inner = SeriesSum(), SeriesSum()
+        self._window, self._window_inner = LatencySeriesAccumulator(), LatencySeriesAccumulator()
         self._store_windows: list[dict[int, StoreWindow]] = []
         self._published_until_ns = 0
         self._interval = Interval(0, 0, {}, {})
@@ -60,7 +60,7 @@ class CombinedProgress:
             self._reported_problems.add(pattern)
             self._request.observer.problem(problem)
 
-    def add(self, worker: WorkerState, tick: Tick) -> None:
+    def add_worker_measurements(self, worker: WorkerState, tick: ProgressUpdate) -> None:
         """Add one second of measurements from a worker."""
         if tick.histograms is None:
             self._add_unmeasured_progress(worker, tick.progress)
@@ -76,7 +76,7 @@ class CombinedProgress:
         reported."""
         is_ahead = worker in self._unmeasured_progress  # another worker lags, or has no such phase
         self._unmeasured_progress[worker] = progress
-        if is_ahead or len(self._unmeasured_progress) >= sum(one.is_busy for one in self._workers):
+        if is_ahead or len(self._unmeasured_progress) >= sum(one.is_result_pending for one in self._workers):
             parts, self._unmeasured_progress = (
                 [one for one in self._unmeasured_progress.values() if one.phase == progress.phase],
                 {},
@@ -86,17 +86,21 @@ class CombinedProgress:
             window = Window(windows[-1].start_ns, windows[-1].end_ns, series, stores) if windows else None
             self._request.observer.progress(replace(reduce(merge_fields, parts), window=window))
 
-    def begin(self, started_wall_ns: int) -> None:
+    def notify_phase_start(self, started_wall_ns: int) -> None:
         """Notify the sinks that the measured phase is starting."""
         for sink in self._request.sinks.windows:
             sink.begin(started_wall_ns)
 
-    async def run(self) -> None:
+    async def publish_each_second(self) -> None:
         """Publish each second's measurements until cancelled. Waits up to one second for late workers."""
         waited = 0.0
         while True:
             await asyncio.sleep(_POLL_INTERVAL_S)
-            ends = [one.metrics.end_ns for one in self._workers if one.is_busy and not one.metrics.has_final_window]
+            ends = [
+                one.metrics.last_window_end_ns
+                for one in self._workers
+                if one.is_result_pending and not one.metrics.has_final_window
+            ]
             # The worker with the latest window may have ended since, so the others may be behind what was shown.
             is_new = bool(ends) and max(ends) > self._published_until_ns + NS_PER_SECOND // 2
             waited = waited + _POLL_INTERVAL_S if is_new else 0.0
@@ -104,17 +108,21 @@ class CombinedProgress:
                 self._publish_window(max(ends))
                 waited = 0.0
 
-    def end(self) -> None:
+    def publish_final_window(self) -> None:
         """Publish the measurements of the final, partial second."""
         if self._store_windows:
             self._publish_window(
-                max(self._published_until_ns + 1, *(worker.metrics.end_ns for worker in self._workers))
+                max(self._published_until_ns + 1, *(worker.metrics.last_window_end_ns for worker in self._workers))
             )
 
     def _publish_window(self, end_ns: int) -> None:
         start_ns, self._published_until_ns = self._published_until_ns, end_ns
         series, inner, stores = self._window.series(), self._window_inner.series(), added(self._store_windows)
-        self._window, self._window_inner, self._store_windows = SeriesSum(), SeriesSum(), []
+        self._window, self._window_inner, self._store_windows = (
+            LatencySeriesAccumulator(),
+            LatencySeriesAccumulator(),
+            [],
+        )
         progress = reduce(merge_fields, filter(None, (worker.metrics.progress for worker in self._workers)))
         records_by_kind = progress.counts.records_by_kind
         progress = replace(progress, records_in_window=self._window_records.take_delta(records_by_kind))

@@ -1,6 +1,6 @@
 """Runs a job's shards on a Dask cluster, with one ``Worker`` task on each Dask worker.
 
-Messages to a task go through ``_deliver``, which Dask runs in the same process. Messages from a task are Dask events.
+Messages to a task go through ``_deliver_message_to_task``, which Dask runs in the same process. Messages from a task are Dask events.
 """
 
 from __future__ import annotations
@@ -78,11 +78,11 @@ async def _fetch_hostnames(client: Any, scheduler: str) -> dict[str, str]:
     addresses = list(await client.nthreads())
     if not addresses:
         raise ClusterError(f"--workers {scheduler}: the scheduler has no workers")
-    hosts = await asyncio.gather(*(_check_worker(client, address) for address in addresses))
+    hosts = await asyncio.gather(*(_check_version_and_get_hostname(client, address) for address in addresses))
     return dict(zip(addresses, hosts, strict=True))
 
 
-async def _check_worker(client: Any, address: str) -> str:
+async def _check_version_and_get_hostname(client: Any, address: str) -> str:
     """Check a worker's ycsbpy version and return its host name.
 
     Only standard library functions are called remotely, because the worker may have another version of ycsbpy.
@@ -150,7 +150,13 @@ class _DaskLink(WorkerLink):
     async def open(self) -> None:
         self.clock_offset_ns = await _measure_clock_offset_ns(self._client, self.address)
         self._future = self._client.submit(
-            _serve, self.key, key=self.key, workers=[self.address], allow_other_workers=False, pure=False, retries=0
+            _run_worker_task,
+            self.key,
+            key=self.key,
+            workers=[self.address],
+            allow_other_workers=False,
+            pure=False,
+            retries=0,
         )
         work: list[Coroutine[Any, Any, None]] = [self._send_in_order(), self._watch_task()]
         self._tasks = [*map(asyncio.create_task, work)]
@@ -171,7 +177,7 @@ class _DaskLink(WorkerLink):
             data = await self._outbox.get()
             try:
                 async with asyncio.timeout(HEARTBEAT_TIMEOUT_S):
-                    await self._client.run(_deliver, self.key, data, workers=[self.address])
+                    await self._client.run(_deliver_message_to_task, self.key, data, workers=[self.address])
             except (OSError, TimeoutError, ValueError):  # otherwise the other workers would wait forever
                 self.on_lost("a message has not reached it")
 
@@ -191,12 +197,12 @@ _MESSAGE_HANDLERS: dict[str, Callable[[bytes], object]] = {}
 """The message handler of each task in this process, by Dask task key."""
 
 
-def _deliver(key: str, data: bytes) -> None:
+def _deliver_message_to_task(key: str, data: bytes) -> None:
     with suppress(KeyError, RuntimeError):  # the task has ended
         _MESSAGE_HANDLERS[key](data)
 
 
-def _serve(key: str) -> None:
+def _run_worker_task(key: str) -> None:
     from distributed import get_worker
 
     dask_worker, loop = get_worker(), JobLoop()
@@ -218,7 +224,7 @@ async def _stop_when_orphaned(worker: Worker, dask_worker: Any, key: str) -> Non
     except AttributeError as error:
         logging.getLogger(__name__).warning("with this Dask, a job goes on if its command is killed: %s", error)
     else:
-        worker.abandon()
+        worker.stop_orphaned_job()
 
 
 def _is_task_needed(dask_worker: Any, key: str) -> bool:

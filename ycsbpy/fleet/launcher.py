@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
 
-__all__ = ["check_scheduler", "make_launcher", "make_worker_executor"]
+__all__ = ["check_dask_workers_usable", "make_launcher", "make_worker_executor"]
 
 _MAIN_MODULE_PREFIX = "__main__:"
 
@@ -48,7 +48,7 @@ def make_worker_executor(workers_spec: str | None) -> JobExecutor:
         workers = make_launcher(job, workers_spec)
 
         def notify_and_record(line: str) -> None:
-            workers.shown_lines.add(line)
+            workers.shown_status_lines.add(line)
             notify(line)
 
         try:
@@ -81,7 +81,7 @@ def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
     return workers
 
 
-async def check_scheduler(workers_spec: str | None) -> None:
+async def check_dask_workers_usable(workers_spec: str | None) -> None:
     """If ``workers_spec`` is a Dask scheduler's address, raise an error unless its workers are usable."""
     if workers_spec is not None and _WorkerLauncher(workers_spec).are_remote:
         from ycsbpy.fleet.dask_workers import dask_workers
@@ -95,7 +95,7 @@ class _WorkerLauncher:
     """Starts the local processes or Dask tasks that ``--workers`` specifies. Implements ``WorkerLauncher``."""
 
     workers_spec: str
-    shown_lines: set[str] = field(default_factory=set)
+    shown_status_lines: set[str] = field(default_factory=set)
     """The status lines already shown, so that the workers' duplicates can be suppressed."""
     pool: WorkerPool | None = None
 
@@ -135,7 +135,7 @@ class _WorkerLauncher:
         return pool
 
     def _notify_once(self, running: RunningJob, line: str) -> None:
-        if line not in self.shown_lines:
+        if line not in self.shown_status_lines:
             running.notify(line)
 
     def _limit_worker_count(self, running: RunningJob, count: int) -> int:

@@ -64,7 +64,7 @@ def merge_documents(documents: Mapping[str, Document]) -> Document:
         if shard in by_shard:
             raise UsageError(f"{name}: is shard {shard}, like {by_shard[shard]}")
         by_shard[shard] = name
-        if difference := _describe_mismatch(document, documents[first_name]):
+        if difference := _describe_setting_mismatch(document, documents[first_name]):
             raise UsageError(f"{name}: does not belong to {first_name}: {difference}")
     count = next(iter(by_shard)).count
     if missing := [str(shard) for index in range(count) if (shard := Shard(index, count)) not in by_shard]:
@@ -97,7 +97,7 @@ def merge_shards(documents: Mapping[Shard, Document], timeline: WindowLog | None
     )
 
 
-def _describe_mismatch(document: Document, first: Document) -> str:
+def _describe_setting_mismatch(document: Document, first: Document) -> str:
     """Describe the first setting that must match across shards but differs in two reports. Empty if all match."""
     pairs = {"command": (document.command, first.command), "database": (document.database, first.database)}
     pairs |= {"profile": (document.profile, first.profile), "seed": (str(document.seed), str(first.seed))}
@@ -119,7 +119,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     first, *others = (
         replace(
             counts_of(_with_load_generator_info(shard, documents[shard], part)),
-            windows=_shift_windows(part, min(begun)),
+            windows=_align_time_series(part, min(begun)),
         )
         for shard, part in parts.items()
     )
@@ -171,7 +171,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     return replace(merged, problems=tuple(gave_up.get(one.kind, one) for one in find_problems(plan, merged, seen)))
 
 
-def _shift_windows(summary: Summary, origin_ns: int) -> Sequence[Window]:
+def _align_time_series(summary: Summary, origin_ns: int) -> Sequence[Window]:
     """Align one shard's time series with shards that started earlier, at ``origin_ns``, by prepending empty windows."""
     late_ns = summary.started_wall_ns - origin_ns
     if late_ns < MAX_START_SKEW_NS:

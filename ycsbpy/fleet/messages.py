@@ -13,8 +13,8 @@
     Stop (Ctrl-C) ---------------------------->  ends its operations in flight
                                      <---------  WorkerResult, or Failed
 
-Each phase repeats this from the second ``AtBarrier`` on. A capacity search sends a ``RunStep`` for each step, and then
-``Finish``.
+Each phase repeats this from the second ``AtBarrier`` on. A capacity search sends a ``RunSearchStep`` for each step, and then
+``FinishSearch``.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from ycsbpy.workload.gaps import RecordGaps
 
 
-def pack(message: ToWorker | ToParent) -> bytes:
+def pack(message: MessageToWorker | MessageToParent) -> bytes:
     return pickle.dumps(message)
 
 
@@ -69,7 +69,7 @@ class JobSpec:
     """The classes from the user's main script that the configuration refers to as ``__main__:NAME``."""
     needs_existing_data: bool
     skipped_records: RecordGaps
-    is_search: bool
+    is_capacity_search: bool
 
 
 # ---- to a worker
@@ -77,22 +77,22 @@ class JobSpec:
 
 @dataclass(frozen=True, slots=True)
 class AssignShard:
-    """Assigns a shard to a worker. ``job`` is the pickled ``JobSpec``; unpickling it may run user code."""
+    """Assigns a shard to a worker. ``pickled_job`` is the pickled ``JobSpec``; unpickling it may run user code."""
 
-    job: bytes
+    pickled_job: bytes
     shard: Shard
     workers_on_host: int = 1
 
 
 @dataclass(frozen=True, slots=True)
-class Proceed:
+class ReleaseBarrier:
     """Lets a worker continue once all workers have reached a barrier.
 
-    ``values`` has the value that each worker sent in its ``AtBarrier`` message, or ``None`` for a worker that has
+    ``values_by_worker`` has the value that each worker sent in its ``AtBarrier`` message, or ``None`` for a worker that has
     ended.
     """
 
-    values: tuple[object, ...]
+    values_by_worker: tuple[object, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,7 +103,7 @@ class StartAt:
 
 
 @dataclass(frozen=True, slots=True)
-class RunStep:
+class RunSearchStep:
     """Requests one step of a capacity search. ``plan`` covers only the worker's shard."""
 
     plan: PhasePlan
@@ -120,7 +120,7 @@ class Stop:
 
 
 @dataclass(frozen=True, slots=True)
-class Finish:
+class FinishSearch:
     """Signals that the capacity search has no more steps."""
 
 
@@ -148,14 +148,14 @@ class ProblemDetected:
 
 @dataclass(frozen=True, slots=True)
 class AtBarrier:
-    """Signals that a worker is waiting at a barrier for the other workers. The parent passes ``value`` on to all
+    """Signals that a worker is waiting at a barrier for the other workers. The parent passes ``value_to_share`` on to all
     workers when it releases them."""
 
-    value: object
+    value_to_share: object
 
 
 @dataclass(frozen=True, slots=True)
-class Ready:
+class ClientsReady:
     """Signals that a worker's clients are connected and waiting for the phase to start."""
 
     phase: Phase
@@ -168,13 +168,13 @@ class WindowHistograms:
     series: PackedSeries
     read_modify_write_series: PackedSeries
     end_ns: int
-    late_ns: int
+    start_lag_ns: int
     """How long after the common start the worker began to measure."""
-    is_last: bool
+    is_final_window: bool
 
 
 @dataclass(frozen=True, slots=True)
-class Tick:
+class ProgressUpdate:
     """A worker's measurements for one second. Only measured phases have ``histograms``.
 
     If the worker dies, its result is rebuilt from these messages.
@@ -188,7 +188,7 @@ class Tick:
 class WorkerResult:
     """A worker's report for its job, or for one step of a capacity search.
 
-    The per-second windows of the measured phase are omitted, because ``Tick`` messages already carried them.
+    The per-second windows of the measured phase are omitted, because ``ProgressUpdate`` messages already carried them.
     """
 
     document: Document
@@ -198,12 +198,21 @@ class WorkerResult:
 
 
 @dataclass(frozen=True, slots=True)
-class Failed:
+class WorkerFailed:
     """Signals that a worker's job failed, or that a step of a capacity search could not start."""
 
     error: YcsbpyError
     is_for_search_step: bool = False
 
 
-ToWorker: TypeAlias = AssignShard | Proceed | StartAt | RunStep | Stop | Finish
-ToParent: TypeAlias = WorkerHeartbeat | StatusLine | ProblemDetected | AtBarrier | Ready | Tick | WorkerResult | Failed
+MessageToWorker: TypeAlias = AssignShard | ReleaseBarrier | StartAt | RunSearchStep | Stop | FinishSearch
+MessageToParent: TypeAlias = (
+    WorkerHeartbeat
+    | StatusLine
+    | ProblemDetected
+    | AtBarrier
+    | ClientsReady
+    | ProgressUpdate
+    | WorkerResult
+    | WorkerFailed
+)

@@ -17,11 +17,11 @@ from ycsbpy.measure.windows import added
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["PackedSeries", "SeriesSum", "pack_series", "with_total_series"]
+__all__ = ["LatencySeriesAccumulator", "PackedSeries", "pack_series", "with_total_series"]
 
 
 class _PackedHistogram(NamedTuple):
-    sparse: bytes
+    nonzero_buckets: bytes
     sum_ns: int
     min_ns: int
     max_ns: int
@@ -49,7 +49,7 @@ def with_total_series(series: Mapping[str, Series]) -> dict[str, Series]:
     return {**series, **added({TOTAL: one} for name, one in series.items() if is_successful(name))}
 
 
-class SeriesSum:
+class LatencySeriesAccumulator:
     """Accumulates the packed latency histograms that workers send."""
 
     def __init__(self) -> None:
@@ -71,8 +71,8 @@ class _HistogramSum:
         self._min_ns: int | None = None
 
     def add(self, packed: _PackedHistogram) -> None:
-        if packed.sparse:
-            add_sparse_histogram(self._counters, packed.sparse)
+        if packed.nonzero_buckets:
+            add_sparse_histogram(self._counters, packed.nonzero_buckets)
             self._sum_ns += packed.sum_ns
             self._max_ns = max(self._max_ns, packed.max_ns)
             if self._min_ns is None or packed.min_ns < self._min_ns:

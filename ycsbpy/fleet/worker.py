@@ -59,7 +59,7 @@ class Worker:
         self.stop = StopSignal()
         self._send = send
         self._assignment: asyncio.Queue[messages.AssignShard | None] = asyncio.Queue()
-        self._steps: asyncio.Queue[tuple[messages.RunStep, StopSignal] | None] = asyncio.Queue()
+        self._steps: asyncio.Queue[tuple[messages.RunSearchStep, StopSignal] | None] = asyncio.Queue()
         self._step_stop = StopSignal()
         self._barrier = _ParentBarrier(self._send_message)
         self._reporter = _ProgressSender(self._send_message, self._barrier)
@@ -69,10 +69,10 @@ class Worker:
         match message := messages.unpack(data):
             case messages.AssignShard():
                 self._assignment.put_nowait(message)
-            case messages.RunStep():
+            case messages.RunSearchStep():
                 self._step_stop = StopSignal()
                 self._steps.put_nowait((message, self._step_stop))
-            case messages.Finish():
+            case messages.FinishSearch():
                 self._steps.put_nowait(None)
                 self._assignment.put_nowait(None)
             case messages.Stop(reason, is_forced, is_for_step):
@@ -80,10 +80,10 @@ class Worker:
             case _:
                 self._barrier.handle_response(message)
 
-    def abandon(self) -> None:
+    def stop_orphaned_job(self) -> None:
         """Stop the job as soon as possible, because the parent process is gone."""
         _request_stop(self.stop, INTERRUPT, is_forced=True)
-        self.receive(messages.pack(messages.Finish()))
+        self.receive(messages.pack(messages.FinishSearch()))
 
     async def serve(self) -> None:
         """Wait for a shard assignment, run it, and send the result to the parent."""
@@ -91,16 +91,18 @@ class Worker:
         heartbeats = asyncio.create_task(self._send_heartbeats())
         try:
             if (assignment := await self._assignment.get()) is not None:
-                self._send_message(messages.WorkerResult(_without_sent_windows(await self._run_job(assignment))))
+                self._send_message(
+                    messages.WorkerResult(_without_measured_time_series(await self._run_job(assignment)))
+                )
         except Exception as error:  # noqa: BLE001  the parent reports it
-            self._send_message(messages.Failed(_to_picklable_error(error)))
+            self._send_message(messages.WorkerFailed(_to_picklable_error(error)))
         finally:
             heartbeats.cancel()
 
-    def _send_message(self, message: messages.ToParent) -> None:
+    def _send_message(self, message: messages.MessageToParent) -> None:
         self._send(messages.pack(message))
 
-    def _notify(self, line: str) -> None:
+    def _send_status_line(self, line: str) -> None:
         self._send_message(messages.StatusLine(line))
 
     async def _send_heartbeats(self) -> None:
@@ -113,16 +115,18 @@ class Worker:
         WORKERS_ON_HOST.set(assignment.workers_on_host)
         spec = _unpack_job(assignment)
         config = spec.config.with_value("shard", str(assignment.shard), Origin.WORKERS_FLAG)
-        job = Job.from_config(spec.command, spec.database, config, workload=spec.workload, paced=spec.is_search)
+        job = Job.from_config(
+            spec.command, spec.database, config, workload=spec.workload, paced=spec.is_capacity_search
+        )
         job = replace(job, settings=replace(job.settings, interval_seconds=0.0), phase_runner=self._reporter.run_phase)
         job = replace(job, needs_existing_data=spec.needs_existing_data, skipped_records=spec.skipped_records)
-        if spec.is_search:
+        if spec.is_capacity_search:
             self._reporter.sends_statement_counts = True
             job = replace(job, search=partial(self._run_search_steps, job))
         check_job(job, lambda _: None, is_worker=True)  # before the parent drops the table
         await self.stop.unless_requested(self._barrier.all_gather(0))
         return await run_job_async(
-            job, observer=self._reporter, notify=self._notify, stop=self.stop, start=self._barrier
+            job, observer=self._reporter, notify=self._send_status_line, stop=self.stop, start=self._barrier
         )
 
     async def _run_search_steps(self, job: Job, run: PhaseRunner, request: PhaseRequest) -> Summary:
@@ -134,15 +138,15 @@ class Worker:
                 with self.stop.listening(partial(_forward_stop, self.stop, stop)):
                     if summary is not None:
                         workload = (
-                            await stop.unless_requested(self._workload_for_next_step(request, workload, step))
+                            await stop.unless_requested(self._workload_for_search_step(request, workload, step))
                             or workload
                         )
                     self._barrier.first_start_ns = None
                     summary = await run(replace(request, plan=step.plan, workload=workload, stop=stop))
             except YcsbpyError as error:
-                self._send_message(messages.Failed(_to_picklable_error(error), is_for_search_step=True))
+                self._send_message(messages.WorkerFailed(_to_picklable_error(error), is_for_search_step=True))
             else:
-                document = _without_sent_windows(job.build_report((summary,)))
+                document = _without_measured_time_series(job.build_report((summary,)))
                 self._send_message(
                     messages.WorkerResult(document, is_for_search_step=True, stop_reason=self.stop.reason)
                 )
@@ -150,7 +154,9 @@ class Worker:
             raise errors.Interrupted("the search has ended before its first step")
         return summary
 
-    async def _workload_for_next_step(self, request: PhaseRequest, last: Workload, step: messages.RunStep) -> Workload:
+    async def _workload_for_search_step(
+        self, request: PhaseRequest, last: Workload, step: messages.RunSearchStep
+    ) -> Workload:
         """Return the workload for the next step of a capacity search.
 
         The workload gets the step's seed, and its inserts start after the highest record that any worker has inserted.
@@ -168,7 +174,7 @@ class Worker:
 
 def _unpack_job(assignment: messages.AssignShard) -> messages.JobSpec:
     try:
-        spec: messages.JobSpec = messages.unpack(assignment.job)
+        spec: messages.JobSpec = messages.unpack(assignment.pickled_job)
     except Exception as error:
         raise UsageError(f"workers: they cannot import the workload: {_to_picklable_error(error)}") from error
     vars(sys.modules["__main__"]).update(spec.main_module_classes)
@@ -179,7 +185,7 @@ def _unpack_job(assignment: messages.AssignShard) -> messages.JobSpec:
     return spec
 
 
-def _without_sent_windows(document: Document) -> Document:
+def _without_measured_time_series(document: Document) -> Document:
     """Remove the measured phase's per-second windows from a report, because the parent already has them."""
     phases = (replace(one, windows=()) if one.phase == document.command else one for one in document.phases)
     return replace(document, phases=tuple(phases))
@@ -208,7 +214,7 @@ def _forward_stop(source: StopSignal, target: StopSignal) -> None:
 class _ParentBarrier(CommonStart):
     """Synchronizes the start of each phase with the other workers, through the parent process."""
 
-    def __init__(self, send: Callable[[messages.ToParent], None]) -> None:
+    def __init__(self, send: Callable[[messages.MessageToParent], None]) -> None:
         self.late_ns = 0
         self.start_ns = 0
         """The common start time of the latest phase."""
@@ -217,20 +223,20 @@ class _ParentBarrier(CommonStart):
         self._send = send
         self._response: asyncio.Future[Any] | None = None
 
-    def handle_response(self, message: messages.Proceed | messages.StartAt) -> None:
+    def handle_response(self, message: messages.ReleaseBarrier | messages.StartAt) -> None:
         """Deliver the parent's response to the pending request, unless a stop has cancelled that request."""
         if self._response is not None and not self._response.done():
             self._response.set_result(message)
 
-    async def _request(self, request: messages.AtBarrier | messages.Ready) -> Any:
+    async def _send_and_await_parent(self, request: messages.AtBarrier | messages.ClientsReady) -> Any:
         self._response = asyncio.get_running_loop().create_future()
         self._send(request)
         return await self._response
 
     async def all_gather(self, value: object) -> tuple[Any, ...]:
         """Wait until all workers reach this barrier, and return every worker's ``value``."""
-        response: messages.Proceed = await self._request(messages.AtBarrier(value))
-        return response.values
+        response: messages.ReleaseBarrier = await self._send_and_await_parent(messages.AtBarrier(value))
+        return response.values_by_worker
 
     async def all_workers_ok(self, is_ok: bool) -> bool:
         return all(await self.all_gather(is_ok))
@@ -244,7 +250,7 @@ class _ParentBarrier(CommonStart):
         return None if first is None else messages.unpack(first)
 
     async def wait(self, plan: PhasePlan, clock: Clock) -> int:
-        response: messages.StartAt = await self._request(messages.Ready(plan.phase))
+        response: messages.StartAt = await self._send_and_await_parent(messages.ClientsReady(plan.phase))
         self.start_ns = response.start_ns
         await clock.sleep_until_ns(self.start_ns)
         return self.start_ns
@@ -253,7 +259,7 @@ class _ParentBarrier(CommonStart):
 class _ProgressSender(NullObserver):
     """Sends the worker's progress and latency histograms to the parent process each second."""
 
-    def __init__(self, send: Callable[[messages.ToParent], None], start: _ParentBarrier) -> None:
+    def __init__(self, send: Callable[[messages.MessageToParent], None], start: _ParentBarrier) -> None:
         self._send = send
         self._start = start
         self.sends_statement_counts = False
@@ -268,7 +274,7 @@ class _ProgressSender(NullObserver):
         sinks = replace(request.sinks, windows=(*request.sinks.windows, self), keeps_time_line=True)
         summary = await run_in_process(replace(request, sinks=sinks))
         assert self._histograms is not None
-        self._histograms = replace(self._histograms, is_last=True)
+        self._histograms = replace(self._histograms, is_final_window=True)
         done, failed = summary.accounting.done, sum(error.count for error in summary.errors)
         window = summary.windows[-1] if summary.windows else None
         ended = sum(summary.by_kind.values(), Accounting())
@@ -286,7 +292,7 @@ class _ProgressSender(NullObserver):
     def window(self, _start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
         end_ns += self._offset_ns
         self._histograms = messages.WindowHistograms(
-            pack_series(series), pack_series(inner), end_ns, self._late_ns, is_last=False
+            pack_series(series), pack_series(inner), end_ns, self._late_ns, is_final_window=False
         )
 
     def progress(self, progress: Progress) -> None:
@@ -294,7 +300,11 @@ class _ProgressSender(NullObserver):
         if not self.sends_statement_counts:
             calls = {name: replace(each, statements={}, key_calls={}) for name, each in calls.items()}
         histograms, self._histograms = self._histograms, None
-        self._send(messages.Tick(replace(progress, keys=(), counts=replace(progress.counts, calls=calls)), histograms))
+        self._send(
+            messages.ProgressUpdate(
+                replace(progress, keys=(), counts=replace(progress.counts, calls=calls)), histograms
+            )
+        )
 
     def problem(self, problem: Problem) -> None:
         self._send(messages.ProblemDetected(problem))

@@ -116,44 +116,48 @@ class WorkerPool:
             return self._result
         for worker in self._workers:
             worker.metrics.has_final_window = True
-            _send(worker, messages.Finish())
+            _send(worker, messages.FinishSearch())
         with self._forward_stop_requests(self._running.stop):
             await self._wait_until(lambda: all(worker.has_ended for worker in self._workers))
         for worker in self._workers:
             if worker.error is not None and not isinstance(worker.error, Interrupted):
                 self._running.problems.append(worker.lost_worker_problem())
         empty = self._running.job.build_report(())
-        return merge_shards({one.shard: revise_document(one.document or empty, phases=()) for one in self._workers})
+        return merge_shards(
+            {one.shard: revise_document(one.result_document or empty, phases=()) for one in self._workers}
+        )
 
     async def close(self) -> None:
         """Force any workers that are still running to stop, for example after an error."""
         self._forced_stop_at_s = self._forced_stop_at_s or self._now_s()
         for worker in self._workers:
             _send(worker, messages.Stop(INTERRUPT, is_forced=True))
-            _send(worker, messages.Finish())
+            _send(worker, messages.FinishSearch())
         await self._wait_until(lambda: all(worker.has_ended for worker in self._workers))
 
     # ---- running a phase
 
     def _request_search_step(self, request: PhaseRequest) -> None:
         for worker in self._workers:
-            worker.metrics, worker.queued_response = WorkerMetrics(), None
+            worker.metrics, worker.queued_barrier_release = WorkerMetrics(), None
             if worker.lost_reason:
-                worker.document = None
+                worker.result_document = None
             elif not worker.has_ended:
-                worker.document = worker.error = None
-                _send(worker, messages.RunStep(_plan_for_shard(request.plan, worker.shard), request.workload.seed))
+                worker.result_document = worker.error = None
+                _send(
+                    worker, messages.RunSearchStep(_plan_for_shard(request.plan, worker.shard), request.workload.seed)
+                )
 
     async def _wait_for_results(self, request: PhaseRequest, progress: CombinedProgress) -> None:
         """Wait until each worker has a result."""
 
         def have_results() -> bool:
-            return not any(worker.is_busy for worker in self._workers)
+            return not any(worker.is_result_pending for worker in self._workers)
 
         def is_over() -> bool:
             return have_results() or showing.done()
 
-        showing = asyncio.create_task(progress.run())
+        showing = asyncio.create_task(progress.publish_each_second())
         with ExitStack() as stack:
             stack.callback(showing.cancel)
             stack.enter_context(self._forward_stop_requests(self._running.stop))
@@ -169,7 +173,7 @@ class WorkerPool:
                         _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_search_step=True))
                     await self._wait_until(have_results)
                 raise failure
-        progress.end()
+        progress.publish_final_window()
 
     def _forward_stop_requests(self, stop: StopSignal) -> AbstractContextManager[None]:
         """Return a context manager that forwards stop requests to the workers."""
@@ -198,36 +202,40 @@ class WorkerPool:
 
     def _release_barrier(self) -> None:
         """Release the barrier if every busy worker has reached it."""
-        busy = [worker for worker in self._workers if worker.is_busy]
+        busy = [worker for worker in self._workers if worker.is_result_pending]
         if (
             self._progress is None
             or not busy
-            or not all(worker.pending_request for worker in busy)
+            or not all(worker.pending_barrier_request for worker in busy)
             or self._startup_error()
         ):
             return
         values = tuple(
-            worker.pending_request.value if isinstance(worker.pending_request, messages.AtBarrier) else None
+            worker.pending_barrier_request.value_to_share
+            if isinstance(worker.pending_barrier_request, messages.AtBarrier)
+            else None
             for worker in self._workers
         )
-        waiting = [worker for worker in busy if isinstance(worker.pending_request, messages.AtBarrier)]
+        waiting = [worker for worker in busy if isinstance(worker.pending_barrier_request, messages.AtBarrier)]
         for worker in waiting:
-            worker.pending_request, worker.queued_response = None, messages.Proceed(values)
+            worker.pending_barrier_request, worker.queued_barrier_release = None, messages.ReleaseBarrier(values)
         if not waiting:
             self._send_start_time(busy, self._progress)
 
     def _send_queued_responses(self) -> None:
-        """Send the queued ``Proceed`` messages, which release workers from a barrier.
+        """Send the queued ``ReleaseBarrier`` messages, which release workers from a barrier.
 
         Before the measured phase, released workers log in to the database, so at most ``MAX_LOGINS`` are released at a
         time.
         """
-        unblocked = [worker for worker in self._workers if worker.is_busy and worker.pending_request is None]
-        working = sum(worker.queued_response is None for worker in unblocked)
+        unblocked = [
+            worker for worker in self._workers if worker.is_result_pending and worker.pending_barrier_request is None
+        ]
+        working = sum(worker.queued_barrier_release is None for worker in unblocked)
         for worker in unblocked:
-            if worker.queued_response is not None and (self._is_measuring or working < MAX_LOGINS):
-                _send(worker, worker.queued_response)
-                worker.queued_response, working = None, working + 1
+            if worker.queued_barrier_release is not None and (self._is_measuring or working < MAX_LOGINS):
+                _send(worker, worker.queued_barrier_release)
+                worker.queued_barrier_release, working = None, working + 1
 
     def _send_start_time(self, workers: Sequence[WorkerState], progress: CombinedProgress) -> None:
         """Send a common start time to the workers that are ready."""
@@ -238,11 +246,11 @@ class WorkerPool:
         if not self._is_measuring:
             self._started_wall_ns = time.time_ns() + lead_ns
             self._started_s = self._now_s() + lead_ns / NS_PER_SECOND
-            self._is_measuring = workers[0].pending_request != messages.Ready(Phase.WARMUP)
+            self._is_measuring = workers[0].pending_barrier_request != messages.ClientsReady(Phase.WARMUP)
             if self._is_measuring:
-                progress.begin(self._started_wall_ns)
+                progress.notify_phase_start(self._started_wall_ns)
         for worker in workers:
-            worker.pending_request = None
+            worker.pending_barrier_request = None
             _send(worker, messages.StartAt(start_ns + worker.link.clock_offset_ns))
 
     async def _wait_until(self, condition: Callable[[], bool]) -> None:
@@ -279,18 +287,22 @@ class WorkerPool:
                 self._notify(text)
             case messages.ProblemDetected(problem):
                 (self._progress or running.observer).problem(problem)
-            case messages.Tick() if self._progress is not None:
-                self._progress.add(worker, message)
-            case messages.AtBarrier() | messages.Ready():
-                worker.pending_request, worker.has_validated_job = message, True
+            case messages.ProgressUpdate() if self._progress is not None:
+                self._progress.add_worker_measurements(worker, message)
+            case messages.AtBarrier() | messages.ClientsReady():
+                worker.pending_barrier_request, worker.has_validated_job = message, True
                 self._on_state_change()
             case messages.WorkerResult(document, is_for_step, stop_reason):
-                worker.document, worker.has_ended, worker.pending_request = document, not is_for_step, None
+                worker.result_document, worker.has_ended, worker.pending_barrier_request = (
+                    document,
+                    not is_for_step,
+                    None,
+                )
                 if stop_reason and not running.stop.reason:
                     running.stop.request(stop_reason)
                 self._on_state_change()
-            case messages.Failed(error, is_for_step):
-                worker.error, worker.has_ended, worker.pending_request = error, not is_for_step, None
+            case messages.WorkerFailed(error, is_for_step):
+                worker.error, worker.has_ended, worker.pending_barrier_request = error, not is_for_step, None
                 worker.lost_at_s = worker.last_message_s
                 self._on_state_change()
 
@@ -298,7 +310,7 @@ class WorkerPool:
         """Mark a worker as lost, abort it, and continue with the others."""
         if worker.has_ended:
             return
-        worker.lost_reason, worker.has_ended, worker.pending_request = reason, True, None
+        worker.lost_reason, worker.has_ended, worker.pending_barrier_request = reason, True, None
         worker.link.abort()
         worker.lost_at_s = self._now_s()
         if self._progress is not None and self.has_started:
@@ -326,8 +338,8 @@ class WorkerPool:
         The clocks of different machines can disagree. The start time is therefore the one that the parent scheduled,
         plus the delay that the worker reported.
         """
-        started_wall_ns = self._started_wall_ns + worker.metrics.late_ns
-        document = worker.document
+        started_wall_ns = self._started_wall_ns + worker.metrics.start_lag_ns
+        document = worker.result_document
         if document is None:
             return replace(
                 self._running.job.build_report(self._lost_worker_phases(worker, plan)), everything=all_settings
@@ -340,8 +352,8 @@ class WorkerPool:
     def _lost_worker_phases(self, worker: WorkerState, plan: PhasePlan) -> list[Summary]:
         if not self._is_measuring:  # the job was stopped before the measured phase
             return []
-        phases = (phase for one in self._workers if one.document for phase in one.document.phases)
-        others_elapsed_ns = max((phase.elapsed_ns for phase in phases), default=worker.metrics.end_ns)
+        phases = (phase for one in self._workers if one.result_document for phase in one.result_document.phases)
+        others_elapsed_ns = max((phase.elapsed_ns for phase in phases), default=worker.metrics.last_window_end_ns)
         share, wall_ns = _plan_for_shard(plan, worker.shard), self._started_wall_ns
         return [
             worker.lost_worker_summary(
@@ -350,7 +362,7 @@ class WorkerPool:
         ]
 
 
-def _send(worker: WorkerState, message: messages.ToWorker) -> None:
+def _send(worker: WorkerState, message: messages.MessageToWorker) -> None:
     if not worker.has_ended:
         worker.link.send(messages.pack(message))
 

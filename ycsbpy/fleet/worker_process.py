@@ -40,16 +40,16 @@ def main(sockets: Sequence[int], modules: Sequence[str]) -> None:
             import_module(module)
     gc.freeze()  # a collection would copy the shared pages
     gc.enable()
-    socket_fd, children = _fork(sockets)
+    socket_fd, children = _fork_other_workers(sockets)
     os.set_inheritable(socket_fd, False)
     with socket.socket(fileno=socket_fd) as parent:
-        _serve(parent)
+        _run_worker(parent)
     for child in children:
         with suppress(ChildProcessError):
             os.waitpid(child, 0)
 
 
-def _fork(sockets: Sequence[int]) -> tuple[int, list[int]]:
+def _fork_other_workers(sockets: Sequence[int]) -> tuple[int, list[int]]:
     """Fork one worker process for each socket after the first.
 
     Returns ``(socket, child_pids)`` in every process: the socket that this process must use, and an empty list in a
@@ -67,7 +67,7 @@ def _fork(sockets: Sequence[int]) -> tuple[int, list[int]]:
     return sockets[0], children
 
 
-def _serve(parent: socket.socket) -> None:
+def _run_worker(parent: socket.socket) -> None:
     """Run one job, then wait until the parent has read all messages and closed the socket."""
 
     def send(data: bytes) -> None:
@@ -77,7 +77,9 @@ def _serve(parent: socket.socket) -> None:
     send(FRAME_HEADER.pack(os.getpid()))
     loop, is_done = JobLoop(), threading.Event()
     worker = Worker(lambda data: send(FRAME_HEADER.pack(len(data)) + data))
-    listener = threading.Thread(target=_listen, args=(parent, loop, worker, is_done), name="parent", daemon=True)
+    listener = threading.Thread(
+        target=_forward_parent_messages, args=(parent, loop, worker, is_done), name="parent", daemon=True
+    )
     listener.start()
     signal.signal(signal.SIGTERM, lambda *_: _handle_sigterm(worker))
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGINT])
@@ -93,7 +95,9 @@ def _serve(parent: socket.socket) -> None:
     listener.join()
 
 
-def _listen(parent: socket.socket, loop: asyncio.AbstractEventLoop, worker: Worker, is_done: threading.Event) -> None:
+def _forward_parent_messages(
+    parent: socket.socket, loop: asyncio.AbstractEventLoop, worker: Worker, is_done: threading.Event
+) -> None:
     """Forward the parent's messages to the worker, and exit immediately if the parent is killed.
 
     Runs in a separate thread, because user code may block the event loop.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.fleet.packed_histograms import SeriesSum, with_total_series
+from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_total_series
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import LoadGenerator
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.shard import Shard
     from ycsbpy.errors import YcsbpyError
-    from ycsbpy.fleet.messages import AtBarrier, Proceed, Ready, WindowHistograms
+    from ycsbpy.fleet.messages import AtBarrier, ClientsReady, ReleaseBarrier, WindowHistograms
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
@@ -69,11 +69,11 @@ class WorkerMetrics:
     """The measurements received so far from one worker in the measured phase."""
 
     progress: Progress | None = None
-    series: SeriesSum = field(default_factory=SeriesSum)
-    read_modify_write_series: SeriesSum = field(default_factory=SeriesSum)
-    late_ns: int = 0
+    series: LatencySeriesAccumulator = field(default_factory=LatencySeriesAccumulator)
+    read_modify_write_series: LatencySeriesAccumulator = field(default_factory=LatencySeriesAccumulator)
+    start_lag_ns: int = 0
     """The delay between the common start time and the worker's actual start."""
-    end_ns: int = 0
+    last_window_end_ns: int = 0
     """The end of the worker's latest measurement window, relative to the common start time."""
     has_final_window: bool = False
     """Whether the final measurement window of the phase has arrived."""
@@ -81,8 +81,8 @@ class WorkerMetrics:
     def add(self, progress: Progress, histograms: WindowHistograms) -> None:
         self.series.add(histograms.series)
         self.read_modify_write_series.add(histograms.read_modify_write_series)
-        self.progress, self.end_ns = progress, histograms.end_ns
-        self.late_ns, self.has_final_window = histograms.late_ns, histograms.is_last
+        self.progress, self.last_window_end_ns = progress, histograms.end_ns
+        self.start_lag_ns, self.has_final_window = histograms.start_lag_ns, histograms.is_final_window
 
 
 @dataclass(eq=False, slots=True)
@@ -97,12 +97,12 @@ class WorkerState:
     last_message_s: float
     has_validated_job: bool = False
     """Whether the worker has built and validated its job."""
-    pending_request: AtBarrier | Ready | None = None
+    pending_barrier_request: AtBarrier | ClientsReady | None = None
     """The worker's barrier request that still awaits a response."""
-    queued_response: Proceed | None = None
+    queued_barrier_release: ReleaseBarrier | None = None
     """The message that will release the worker from the barrier. It is held back to limit concurrent logins."""
     metrics: WorkerMetrics = field(default_factory=WorkerMetrics)
-    document: Document | None = None
+    result_document: Document | None = None
     """The worker's report for its job, or for the current step of a capacity search."""
     error: YcsbpyError | None = None
     lost_reason: str = ""
@@ -111,9 +111,9 @@ class WorkerState:
     """The time when the worker was declared lost or reported its error."""
 
     @property
-    def is_busy(self) -> bool:
+    def is_result_pending(self) -> bool:
         """Whether the worker has yet to send a result or an error."""
-        return not self.has_ended and self.document is None and self.error is None
+        return not self.has_ended and self.result_document is None and self.error is None
 
     def heartbeat_timeout_s(self, *, has_started: bool, is_forced: bool) -> float:
         """Return how long the worker may send nothing before it is considered lost. ``is_forced`` means that the user
@@ -141,7 +141,7 @@ class WorkerState:
         counts = replace(
             metrics.progress.counts if metrics.progress else PhaseCounts(),
             started_wall_ns=started_wall_ns,
-            elapsed_ns=metrics.end_ns,
+            elapsed_ns=metrics.last_window_end_ns,
             series=with_total_series(metrics.series.series()),
             inner=metrics.read_modify_write_series.series(),
         )
