@@ -27,11 +27,11 @@ if TYPE_CHECKING:
 
 
 def write(value: str, began: float, ended: float, *, done: bool = True) -> HistoryCall:
-    return HistoryCall("k", writes=True, value=value, began_ns=began, ended_ns=ended, done=done)
+    return HistoryCall("k", is_write=True, value=value, began_ns=began, ended_ns=ended, may_have_applied=done)
 
 
 def read(value: str | None, began: float, ended: float) -> HistoryCall:
-    return HistoryCall("k", writes=False, value=value, began_ns=began, ended_ns=ended)
+    return HistoryCall("k", is_write=False, value=value, began_ns=began, ended_ns=ended)
 
 
 def reasons(*calls: HistoryCall) -> list[str]:
@@ -80,7 +80,7 @@ def has_an_order(calls: Sequence[HistoryCall]) -> bool:
             continue
         value: str | None = "old"
         for call in order:
-            if not call.writes and call.value != value:
+            if not call.is_write and call.value != value:
                 break
             value = call.value
         else:
@@ -98,8 +98,8 @@ def small_histories(draw: st.DrawFn) -> list[HistoryCall]:
             calls.append(write(f"w{number}", began, ended))
         else:
             calls.append(read(draw(st.sampled_from(["old", "w0", "w1", "w2", "w3"])), began, ended))
-    written = {call.value for call in calls if call.writes}
-    return [call for call in calls if call.writes or call.value in written or call.value == "old"]
+    written = {call.value for call in calls if call.is_write}
+    return [call for call in calls if call.is_write or call.value in written or call.value == "old"]
 
 
 @given(small_histories())
@@ -128,8 +128,10 @@ def test_correct_histories_are_accepted_and_one_changed_answer_is_not() -> None:
     for _ in range(1000):
         assert not find_violations(correct_history(random_, 100, 3))[0]
     history = correct_history(random_, 5000, 3)
-    last_read = max((call for call in history if not call.writes), key=lambda call: call.began_ns)
-    first_write = min((call for call in history if call.writes and call.key == last_read.key), key=lambda c: c.ended_ns)
+    last_read = max((call for call in history if not call.is_write), key=lambda call: call.began_ns)
+    first_write = min(
+        (call for call in history if call.is_write and call.key == last_read.key), key=lambda c: c.ended_ns
+    )
     history[history.index(last_read)] = last_read._replace(value=first_write.value)
     assert len(find_violations(history)[0]) == 1
 

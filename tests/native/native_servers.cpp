@@ -28,7 +28,7 @@ class ByteSession final : public servers::Session {
     }
     void begin(Call& call) override {
         _calls.push_back(&call);
-        if (call.writes()) {
+        if (call.is_write()) {
             Call::mark_write_sent(call.rows);
         }
         out.byte('?');

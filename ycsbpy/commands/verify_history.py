@@ -48,6 +48,6 @@ def _format_call_timeline(calls: Sequence[HistoryCall]) -> list[str]:
     lines = []
     for call in calls:
         began, ended = (f"{(ns - origin) / 1e6:.3f} ms" if ns < math.inf else "no response" for ns in call[3:5])
-        what = "write" if call.writes else "read"
+        what = "write" if call.is_write else "read"
         lines.append(f"{began:>13} to {ended:>13}  {what:5}  {call.value or 'no record'}")
     return lines

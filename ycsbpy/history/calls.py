@@ -29,10 +29,10 @@ if TYPE_CHECKING:
 __all__ = ["HistoryCall", "hash_row", "read_history", "write_call", "write_end_marker"]
 
 
-_END_LINE = '{"kind": "end"}\n'
-_FORMAT = Format("history")
+_END_MARKER_LINE = '{"kind": "end"}\n'
+_HISTORY_FILE_FORMAT = Format("history")
 _IS_WRITE_BY_KIND = {"read": False, "write": True}
-_OUTCOMES = {outcome.name.lower(): outcome for outcome in Outcome}
+_OUTCOME_BY_NAME = {outcome.name.lower(): outcome for outcome in Outcome}
 _BYTES_PER_CALL = 1000  # a generous estimate of the memory used during the check
 
 
@@ -40,15 +40,15 @@ class HistoryCall(NamedTuple):
     """A read or write of one record.
 
     ``ended_ns`` is infinite for a write whose outcome is unknown, because it can take effect at any later time.
-    ``done`` is False for a write that certainly did not take effect.
+    ``may_have_applied`` is False for a write that certainly did not take effect.
     """
 
     key: str
-    writes: bool
+    is_write: bool
     value: str | None
     began_ns: float
     ended_ns: float
-    done: bool = True
+    may_have_applied: bool = True
 
 
 def hash_row(row: Row | None) -> str | None:
@@ -67,13 +67,18 @@ def write_call(
 ) -> None:
     """Append a call to a history. ``kind`` is ``read`` or ``write``."""
     line: dict[str, object] = {"kind": kind, "key": key.decode("utf-8", "backslashreplace"), "value": value}
-    line |= {"began_ns": began_ns, "ended_ns": ended_ns, "outcome": outcome.name.lower(), **_FORMAT.version_field}
+    line |= {
+        "began_ns": began_ns,
+        "ended_ns": ended_ns,
+        "outcome": outcome.name.lower(),
+        **_HISTORY_FILE_FORMAT.version_field,
+    }
     file.write(json.dumps(line) + "\n")
 
 
 def write_end_marker(file: TextIO) -> None:
     """Write the final line, which marks a history file as complete."""
-    file.write(_END_LINE)
+    file.write(_END_MARKER_LINE)
 
 
 def read_history(path: Path) -> tuple[list[HistoryCall], bool]:
@@ -93,7 +98,7 @@ def _parse_calls(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Hist
         members = None
         try:
             members = parse_json_object(line)
-            _FORMAT.check_version(members, f"{name}:{number}")
+            _HISTORY_FILE_FORMAT.check_version(members, f"{name}:{number}")
             if str(members.get("kind")).lower() == "end":
                 for later, _ in lines:
                     raise UsageError(f"{name}:{later}: the history ends before this line; check each history by itself")
@@ -107,7 +112,7 @@ def _parse_calls(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Hist
             calls.append(call)
         if len(calls) > max_calls:
             raise UsageError(f"{name}: too many calls; the limit with the memory here is {max_calls:,}")
-    written = {(call.key, call.value) for call in calls if call.writes}
+    written = {(call.key, call.value) for call in calls if call.is_write}
     return [call for call in calls if (call.key, call.value) in written], False
 
 
@@ -120,7 +125,7 @@ def _parse_nanoseconds(line: dict[str, Any], name: str) -> int:
 def _parse_call(line: dict[str, Any]) -> HistoryCall | None:
     writes, outcome = (
         get_field_from_choices(line, "kind", _IS_WRITE_BY_KIND),
-        get_field_from_choices(line, "outcome", _OUTCOMES),
+        get_field_from_choices(line, "outcome", _OUTCOME_BY_NAME),
     )
     if not writes and outcome not in (Outcome.OK, Outcome.NOT_FOUND):
         return None

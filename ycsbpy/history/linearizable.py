@@ -4,9 +4,9 @@ Each call must take effect at one moment between its beginning and its end. Sinc
 Wing, 1990), each record is checked alone. All written values are different, so it is known which write a read has seen.
 Then a check in O(n log n) is possible (Gibbons and Korach, "Testing Shared Memories", 1997):
 
-A write and the reads that have seen it form a *group*. Let ``first_end`` be the earliest end and ``last_begin`` the
+A write and the reads that have seen it form a *group*. Let ``earliest_end_ns`` be the earliest end and ``latest_begin_ns`` the
 latest beginning of its calls. If ``first_end < last_begin``, the record must have had this value during all of that
-time. Otherwise one moment between ``last_begin`` and ``first_end`` is sufficient. An order exists if and only if
+time. Otherwise one moment between ``latest_begin_ns`` and ``earliest_end_ns`` is sufficient. An order exists if and only if
 
 1. no read ends before the write that it has seen begins;
 2. no two values are required at the same time;
@@ -51,28 +51,28 @@ def find_violations(history: Iterable[HistoryCall]) -> tuple[list[Violation], in
     return [violation for violation in checked if violation is not None], calls, len(records)
 
 
-class _ValueGroup(NamedTuple):
+class _WriteWithReads(NamedTuple):
     """A write and the reads that observed it, represented by the call that ends first and the call that begins last."""
 
     write: HistoryCall
-    ends_first: HistoryCall
-    begins_last: HistoryCall
+    first_call_to_end: HistoryCall
+    last_call_to_begin: HistoryCall
 
     @property
-    def first_end(self) -> float:
-        return self.ends_first.ended_ns
+    def earliest_end_ns(self) -> float:
+        return self.first_call_to_end.ended_ns
 
     @property
-    def last_begin(self) -> float:
-        return self.begins_last.began_ns
+    def latest_begin_ns(self) -> float:
+        return self.last_call_to_begin.began_ns
 
     @property
     def must_hold_over_interval(self) -> bool:
         """Whether the record must have kept the written value over a time span, because one call with this value ended
         before another began."""
-        return self.first_end < self.last_begin
+        return self.earliest_end_ns < self.latest_begin_ns
 
-    def sorted_calls_with(self, *others: _ValueGroup) -> tuple[HistoryCall, ...]:
+    def sorted_calls_with(self, *others: _WriteWithReads) -> tuple[HistoryCall, ...]:
         calls = {call for group in (self, *others) for call in group if call.began_ns > -math.inf}
         return tuple(sorted(calls, key=lambda call: (call.began_ns, call.ended_ns)))
 
@@ -80,13 +80,13 @@ class _ValueGroup(NamedTuple):
 def _find_record_violation(key: str, calls: list[HistoryCall]) -> Violation | None:
     writes: dict[str | None, HistoryCall] = {}
     for call in calls:
-        if call.writes:
+        if call.is_write:
             if call.value in writes:
                 raise UsageError(f"{key}: the value {call.value} was written twice, so this history cannot be checked")
             writes[call.value] = call
     reads: dict[str | None, list[HistoryCall]] = {}
     for call in calls:
-        if not call.writes:
+        if not call.is_write:
             reads.setdefault(call.value, []).append(call)
 
     groups = []
@@ -98,40 +98,42 @@ def _find_record_violation(key: str, calls: list[HistoryCall]) -> Violation | No
             if initial is not None:
                 return Violation(key, "a value was read that no call has written", (initial, seen[0]))
             initial = seen[0]
-            write = HistoryCall(key, writes=True, value=value, began_ns=-math.inf, ended_ns=-math.inf)
-        elif not write.done:
+            write = HistoryCall(key, is_write=True, value=value, began_ns=-math.inf, ended_ns=-math.inf)
+        elif not write.may_have_applied:
             if seen:
                 return Violation(key, "a value was read whose write had failed", (write, seen[0]))
             continue
-        group = _ValueGroup(
+        group = _WriteWithReads(
             write,
             min(write, *seen, key=lambda call: call.ended_ns) if seen else write,
             max(write, *seen, key=lambda call: call.began_ns) if seen else write,
         )
-        if group.first_end < write.began_ns:
-            return Violation(key, "a value was read before it was written", (group.ends_first, write))
+        if group.earliest_end_ns < write.began_ns:
+            return Violation(key, "a value was read before it was written", (group.first_call_to_end, write))
         groups.append(group)
     return _find_overlap_violation(key, groups)
 
 
-def _find_overlap_violation(key: str, groups: list[_ValueGroup]) -> Violation | None:
+def _find_overlap_violation(key: str, groups: list[_WriteWithReads]) -> Violation | None:
     """Return a linearizability violation if the calls could only be explained by the record having two values at the
     same time."""
-    required = sorted((group for group in groups if group.must_hold_over_interval), key=lambda group: group.first_end)
+    required = sorted(
+        (group for group in groups if group.must_hold_over_interval), key=lambda group: group.earliest_end_ns
+    )
     for earlier, later in pairwise(required):
-        if later.first_end < earlier.last_begin:  # in sorted order, any overlap shows between neighbours
+        if later.earliest_end_ns < earlier.latest_begin_ns:  # in sorted order, any overlap shows between neighbours
             reason = "an old value was read after a newer one"
             return Violation(key, reason, earlier.sorted_calls_with(later))
     moments = sorted(
-        (group for group in groups if not group.must_hold_over_interval), key=lambda group: group.last_begin
+        (group for group in groups if not group.must_hold_over_interval), key=lambda group: group.latest_begin_ns
     )
     index = 0
     for group in moments:
-        while index < len(required) and required[index].last_begin <= group.last_begin:
+        while index < len(required) and required[index].latest_begin_ns <= group.latest_begin_ns:
             index += 1
         if index < len(required):
             other = required[index]
-            if other.first_end < group.last_begin and group.first_end < other.last_begin:
+            if other.earliest_end_ns < group.latest_begin_ns and group.earliest_end_ns < other.latest_begin_ns:
                 reason = "a write had no effect: only an older value was read after it"
                 return Violation(key, reason, other.sorted_calls_with(group))
     return None

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Row
 
-__all__ = ["HistoryFile", "check_history_settings", "check_recordable"]
+__all__ = ["HistoryFile", "check_history_settings", "require_async_driver"]
 
 _REQUIRED_SETTINGS = {"writeallfields": "true", "readallfields": "true", "dataintegrity": "false"}
 _UNSUPPORTED_PROPORTIONS = ("scanproportion", "deleteproportion")
@@ -53,7 +53,7 @@ def check_history_settings(config: Config) -> Config:
     return config
 
 
-def check_recordable(driver: DriverBase) -> Driver:
+def require_async_driver(driver: DriverBase) -> Driver:
     """Return the driver if it is asynchronous. Raises ``NotSupportedError`` for a blocking driver, whose calls
     ``--history`` cannot record."""
     if not isinstance(driver, Driver):
@@ -71,7 +71,7 @@ class HistoryFile:
 
     def wrap_driver(self, driver: Driver | SyncDriver) -> Driver:
         """Return a driver that passes calls on to ``driver`` and records them."""
-        return _RecordingDriver(check_recordable(driver), self)
+        return _RecordingDriver(require_async_driver(driver), self)
 
     def record_call(self, kind: str, key: bytes, value: str | None, began_ns: int, outcome: Outcome) -> None:
         """Record a call that began at ``began_ns`` and has just ended."""

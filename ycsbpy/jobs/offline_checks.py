@@ -10,7 +10,7 @@ from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import is_resume_origin
 from ycsbpy.drivers.capabilities import JobIntent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
-from ycsbpy.history.recorder import check_recordable
+from ycsbpy.history.recorder import require_async_driver
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.memory_check import check_memory
 from ycsbpy.jobs.plans import phase_plans
@@ -79,7 +79,7 @@ def check_driver(job: Job, driver: DriverBase, intent: JobIntent) -> None:
     workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
     lifecycle_for(workload).check_supported_calls(capabilities, intent)
     if job.outputs.history:
-        check_recordable(driver)
+        require_async_driver(driver)
     plan = phase_plans(job, load_first=False)[-1]
     if reason := engine_unsupported_reason(driver, workload, plan):
         if workload.strict_data is not None:

@@ -34,7 +34,7 @@ class Session final : public servers::Session {
             }
         }
         _written = 0;
-        if (call.writes()) {
+        if (call.is_write()) {
             send_next_write();
         } else if (call.verb == Verb::scan) {
             _commands.scan(call, call.rows[0].op->scan_length);

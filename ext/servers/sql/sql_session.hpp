@@ -131,7 +131,7 @@ class SqlSession : public servers::Session {
         if (is_scan()) {
             limit(_chunk.front().op->scan_length);
         }
-        if (_call->writes()) {
+        if (_call->is_write()) {
             Call::mark_write_sent(_chunk);
         }
     }
@@ -169,7 +169,7 @@ class SqlSession : public servers::Session {
                 return on_error("fewer_rows", "");
             }
             found = _chunk.size();
-        } else if (!_call->writes()) {
+        } else if (!_call->is_write()) {
             found = is_scan() ? _rows : 0;  // rows that a read found are finished already
         }
         // The server does not say which keys of a delete were missing. Workloads delete the oldest records first.

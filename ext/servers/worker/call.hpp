@@ -40,7 +40,7 @@ class Call {
     std::uint32_t step = 0;
     std::uint32_t redirects = 0;
 
-    [[nodiscard]] bool writes() const noexcept { return verb != Verb::read && verb != Verb::scan; }
+    [[nodiscard]] bool is_write() const noexcept { return verb != Verb::read && verb != Verb::scan; }
 
     /// Return the row indexes, stably sorted by key.
     [[nodiscard]] const std::vector<std::uint32_t>& row_indexes_by_key() {
@@ -168,7 +168,7 @@ class Call {
     /// records that were already received.
     void abort_call(std::string_view name, std::string_view detail) {
         for (Row& row : rows) {
-            if (!writes() && row.outcome < Outcome::failed) {
+            if (!is_write() && row.outcome < Outcome::failed) {
                 fail(row, Outcome::failed, name, detail);
             }
         }
