@@ -31,7 +31,7 @@ from ycsbpy.fleet.messages import ProgressUpdate, WindowHistograms
 from ycsbpy.fleet.packed_histograms import pack_series, with_total_series
 from ycsbpy.fleet.worker_pool import WorkerPool, _plan_for_shard
 from ycsbpy.fleet.worker_state import WorkerLink
-from ycsbpy.jobs.finalize import finalize_report, with_reports
+from ycsbpy.jobs.finalize import finalize_report, with_report_files
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
@@ -128,33 +128,33 @@ def _bytes_in_open_files(folder: str) -> int:
 
 def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
     values = {"recordcount": 10**9, "maxexecutiontime": seconds, "target": 2 * RATE * workers, "allowerrors": "100%"}
-    job = with_reports(Job.from_config("run", "tikv", make_config({**values, "threadcount": 16 * workers})))
+    job = with_report_files(Job.from_config("run", "tikv", make_config({**values, "threadcount": 16 * workers})))
     running, plan = RunningJob(job, NullObserver(), print, StopSignal()), phase_plans(job, load_first=False)[-1]
     crew = WorkerPool([_NoLink("worker", "host") for _ in range(workers)], running, print)
     order = PhaseRequest(plan, job.workload, None, SystemClock())
     usual, failing = (_merged_window(crew, order, stores, is_outage=is_outage) for is_outage in (False, True))
     live = crew._progress = CombinedProgress(order, crew._workers)
-    job.journal.attach(Sinks(), plan, running.build_report(), print)
-    job.journal.begin(time.time_ns())
+    job.recovery_journal.attach_to_phase(Sinks(), plan, running.build_report(), print)
+    job.recovery_journal.begin(time.time_ns())
     for second in range(seconds):
         window = failing if 0 <= second - seconds * 0.9 < OUTAGE_S else usual
         window = replace(window, start_ns=second * NS_PER_SECOND, end_ns=(second + 1) * NS_PER_SECOND)
         live.windows.append(window)
         index_windows(live.windows)
-        job.journal.progress(Progress(Phase.RUN, elapsed_ns=window.end_ns, window=window))
-        if second % 1000 == 0 and job.journal._pending_save is not None:  # in a real run, its thread has time
-            job.journal._pending_save.result()
+        job.recovery_journal.progress(Progress(Phase.RUN, elapsed_ns=window.end_ns, window=window))
+        if second % 1000 == 0 and job.recovery_journal._pending_save is not None:  # in a real run, its thread has time
+            job.recovery_journal._pending_save.result()
     for member in crew._workers:
         summary = _plan_for_shard(plan, member.shard).summary(_counts_of_worker(seconds))
         member.result_document = job.build_report([summary], cluster={"pd": "simulated"})
 
     began_s, began_cpu_s = time.monotonic(), time.process_time()
-    running.phases += crew._merge_results(plan).phases
+    running.phase_summaries += crew._merge_results(plan).phases
     document, _ = finalize_report(job, running.build_report(), is_printed_later=True)
     assert "Recovery" in as_text(ResultView(document.phases[0], document.headlines))
     times_s = time.monotonic() - began_s, time.process_time() - began_cpu_s
     cost = Cost(*times_s, _bytes_in_open_files(folder) / 1e6, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1e3)
-    job.journal.remove()
+    job.recovery_journal.remove()
     return cost
 
 

@@ -36,10 +36,10 @@ from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, driver_specific_properties
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.fleet.launcher import make_worker_executor
-from ycsbpy.jobs.build import LoadComplete, build_job, build_resume_job
+from ycsbpy.jobs.build import LoadAlreadyComplete, build_job, build_resume_job
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.execute import run_job
-from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_reports
+from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_report_files
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.report.document import non_problem_warnings
@@ -103,7 +103,7 @@ def load(
     try:
         with call.using_configured_table():
             return _final_summary(call.run(call.build_resume_job() if resume else call.build_job("load")))
-    except LoadComplete:
+    except LoadAlreadyComplete:
         return _empty_load_summary()
 
 
@@ -160,7 +160,7 @@ async def load_async(
         with call.using_configured_table():
             job = await asyncio.to_thread(call.build_resume_job) if resume else call.build_job("load")
             return _final_summary(await call.run_async(job, stop))
-    except LoadComplete:
+    except LoadAlreadyComplete:
         return _empty_load_summary()
 
 
@@ -400,7 +400,7 @@ class _ApiCall:
     def _with_reports(self, job: Job, baseline: Baseline | None, junit: str | Path | None) -> Job:
         file = "" if self.save is None else str(self.save)
         json_file, html_file = ("", file) if file.endswith(".html") else (file, "")
-        return with_reports(job, json_file, html_file, baseline, str(junit or ""))
+        return with_report_files(job, json_file, html_file, baseline, str(junit or ""))
 
 
 def _run_and_wait(job: Job, executor: JobExecutor) -> Document:

@@ -28,7 +28,7 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
     plan = PhasePlan(Phase.LOAD, 2043, batch=200)
 
     journal = RecoveryJournal(str(tmp_path / "load.json"))
-    journal.attach(Sinks(), plan, reportkit.document(3), print)
+    journal.attach_to_phase(Sinks(), plan, reportkit.document(3), print)
     journal.begin(0)
     journal.window(0, 2 * SECOND, series, {})
     written, window = {"small": 43, "large": 600}, make_window(0, 2 * SECOND, series)
@@ -42,10 +42,10 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
 def test_the_time_line_moves_to_the_spare_folder(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     journal, windows = RecoveryJournal(str(tmp_path / "first/run.json")), reportkit.summary(4).windows
-    journal.attach(Sinks(), PhasePlan(Phase.RUN, 5), reportkit.document(3), print)
+    journal.attach_to_phase(Sinks(), PhasePlan(Phase.RUN, 5), reportkit.document(3), print)
     counts = PhaseCounts(elapsed_ns=4 * SECOND)
-    assert not journal._save(replace(counts, windows=windows[:2]), ())
+    assert not journal._save_partial_results(replace(counts, windows=windows[:2]), ())
     shutil.rmtree(tmp_path / "first")
-    assert not journal._save(replace(counts, windows=windows[2:]), ())
+    assert not journal._save_partial_results(replace(counts, windows=windows[2:]), ())
     [folder] = tmp_path.rglob("*.unfinished-*")
     assert _read_saved_run(folder).phases[0].windows == windows

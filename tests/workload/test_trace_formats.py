@@ -136,7 +136,7 @@ def test_lines_are_sorted_by_time_except_on_one_key(read):
 )
 def test_preload(job_of, how, loaded, missing):
     with job_of(TWITTER, {"target": 0}, **how) as job:
-        records = [job.workload.draw(Phase.LOAD, number) for number in range(job.preload)]
+        records = [job.workload.draw(Phase.LOAD, number) for number in range(job.preload_record_count)]
         document = run_job(job)
     assert {one.key: len(one.values["field0"]) for one in records} == loaded
     assert document.phases[0].accounting.not_found == missing
@@ -236,7 +236,7 @@ def test_memory_does_not_grow_with_the_trace(job_of):
         tracemalloc.start()
         try:
             with opened as job:
-                assert job.preload == lines
+                assert job.preload_record_count == lines
                 return tracemalloc.get_traced_memory()[1]
         finally:
             tracemalloc.stop()

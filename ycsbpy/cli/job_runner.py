@@ -14,9 +14,9 @@ from ycsbpy.cli.terminal.signals import exit_immediately, ignore_first_interrupt
 from ycsbpy.cli.terminal.streams import tolerate_output_errors
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.launcher import make_worker_executor
-from ycsbpy.jobs.build import LoadComplete, build_job, build_resume_job
-from ycsbpy.jobs.execute import exit_error, run_job
-from ycsbpy.jobs.finalize import finalize_report, with_reports
+from ycsbpy.jobs.build import LoadAlreadyComplete, build_job, build_resume_job
+from ycsbpy.jobs.execute import error_for_exit_code, run_job
+from ycsbpy.jobs.finalize import finalize_report, with_report_files
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
@@ -55,7 +55,7 @@ def execute_load(arguments: BenchArguments, workers: str | None, *, resume: bool
     try:
         job = build_resume_job(arguments.database, arguments.config())
         run_and_report(job, arguments, make_worker_executor(workers), format_opening_message=_format_resume_position)
-    except LoadComplete:
+    except LoadAlreadyComplete:
         click.echo("the load is complete; nothing was written")
 
 
@@ -112,9 +112,9 @@ def _keep_or_remove_recovery_journal(job: Job, document: Document, *, was_printe
     """
     if not was_printed:
         with ignore_first_interrupt():
-            job.journal.save_final_report(document)
+            job.recovery_journal.save_final_report(document)
     elif not (job.json_file or job.html_file):
-        job.journal.remove()
+        job.recovery_journal.remove()
 
 
 def _save_and_print_result(
@@ -153,7 +153,7 @@ def run_and_report(
     ``executor`` executes the job, for example on workers. ``add_checks`` adds the results of post-run checks to the
     report. Raises the job's most severe problem, which may be a regression against ``baseline``.
     """
-    job = with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
+    job = with_report_files(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     line = make_live_progress()
     printer = make_result_printer(job, line, verbose=arguments.verbose, summary=arguments.summary)
 
@@ -171,7 +171,7 @@ def run_and_report(
     if job.deferred_config is None:
         begin(job)
     else:
-        job = replace(job, deferred_config=replace(job.deferred_config, on_resolved=begin))
+        job = replace(job, deferred_config=replace(job.deferred_config, on_job_rebuilt=begin))
     stop = StopSignal(last_resort=exit_immediately)
     output_errors: list[OSError] = []
 
@@ -200,6 +200,6 @@ def run_and_report(
         raise click.exceptions.Exit(document.exit_code)
     document = replace(document, problems=(*document.problems, *problems))
     printer.print_warnings(document)
-    problem = exit_error(document)
+    problem = error_for_exit_code(document)
     if problem is not None:
         raise problem

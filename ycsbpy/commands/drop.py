@@ -53,7 +53,7 @@ def drop(
 
 async def _check_can_drop(database: Database, notify: Notify) -> None:
     async with database.find_or_start(notify, may_start=False):
-        await database.check_drop(notify)
+        await database.check_drop_is_safe(notify)
 
 
 async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: bool) -> str:

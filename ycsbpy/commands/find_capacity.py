@@ -141,7 +141,7 @@ def capacity_search(
         job: Job, *, observer: Observer | None = None, notify: Notify = lambda _: None, stop: StopSignal | None = None
     ) -> Document:
         measurement = RateSearch(validate_slos(job.slos), minutes * 60, notify, max_rate)
-        job = replace(job, slos=(), search=measurement)
+        job = replace(job, slos=(), capacity_search=measurement)
         document = await (executor or run_job_async)(job, observer=observer, notify=notify, stop=stop)
         document = replace(document, command="capacity", problems=(*document.problems, *measurement.problems))
         if measurement.capacity is None:

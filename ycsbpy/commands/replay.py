@@ -121,7 +121,12 @@ def replay_job(
         job = Job.from_config("run", database, config, driver=driver, workload=workload)
         truncated_at = None if streams or reader.is_at_end else store.count
         runner = partial(_run_replay, times, stream, truncated_at, _explain_missing_records(store, preload=preload))
-        yield replace(job, preload=records, phase_runner=runner, inputs=tuple(files_with_role("the trace", *files)))
+        yield replace(
+            job,
+            preload_record_count=records,
+            phase_runner=runner,
+            extra_input_files=tuple(files_with_role("the trace", *files)),
+        )
 
 
 def _explicit_rate_property(config: Config) -> str:

@@ -150,7 +150,7 @@ def _verify_record_range(
         job,
         needs_existing_data=True,
         skipped_records=excluded,
-        inputs=tuple(files_with_role("the log of writes", *logs)),
+        extra_input_files=tuple(files_with_role("the log of writes", *logs)),
     )
     document, count = execute_job(job), job.settings.shard.operations_in_shard(count)
     if workload is None or workload.strict_data is None:
@@ -158,11 +158,11 @@ def _verify_record_range(
         return Verification(text, count, _run_check_and_get_error(check_all_records_read, document, count))
     result, first = collect_verification_result(workload.strict_data), config.integer("insertstart")
     error, part = (
-        _run_check_and_get_error(result.check, document, count),
+        _run_check_and_get_error(result.raise_if_failed, document, count),
         f", from record {first:,} on" if first else "",
     )
     text = "" if error else f"no acknowledged write is lost; {format_count(count, 'record')} checked{part}"
-    return Verification(text, count, error, result.wrong, result.uncertain)
+    return Verification(text, count, error, result.wrong_records, result.uncertain_keys)
 
 
 def check_table(

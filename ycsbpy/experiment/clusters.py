@@ -54,7 +54,7 @@ class SweepClusters:
                 errors.append(error)
                 continue
             database.check_writes_are_safe(lambda _: None)  # each run prints these warnings
-            await database.check_access(lambda _: None)
+            await database.check_reads_are_safe(lambda _: None)
             if case.job.settings.pre_split != 1:
                 await database.check_pre_split(lambda _: None)
             database.check_compatible_with(self._databases.values())
@@ -67,7 +67,7 @@ class SweepClusters:
     def config_with_address(self, case: SweepCase) -> Config:
         """Return a variant's configuration, with its cluster's address filled in."""
         database = self._databases.get(_cluster_key(case))
-        config = case.config if database is None else database.with_address(case.config)
+        config = case.config if database is None else database.with_discovered_address(case.config)
         if case.server_identity and self._has_tikv and config.rank("tikv.pd") > Rank.FILE:
             as_in_file = replace(config.settings["tikv.pd"], rank=Rank.FILE)  # avoids a warning: TiKV variants use it
             return replace(config, settings={**config.settings, "tikv.pd": as_in_file})

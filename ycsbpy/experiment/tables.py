@@ -12,8 +12,8 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.data_plan import DataPlan, config_for_load, disable_read_only_settings
 from ycsbpy.experiment.existing_data import check_table_names_unused, has_table_metadata
-from ycsbpy.jobs.build import LoadComplete, build_resume_job
-from ycsbpy.jobs.execute import exit_error
+from ycsbpy.jobs.build import LoadAlreadyComplete, build_resume_job
+from ycsbpy.jobs.execute import error_for_exit_code
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.table_queries import fetch_manifest, is_table_empty
@@ -206,7 +206,7 @@ class SweepTables:
             return
         if can_resume:
             try:
-                with suppress(LoadComplete):
+                with suppress(LoadAlreadyComplete):
                     await self._run_load(case, await asyncio.to_thread(build_resume_job, database, config))
             except UsageError as error:  # the sweep owns the table, so it may drop it
                 self._notify(f"its load cannot be continued, so it begins again ({error})")
@@ -221,7 +221,7 @@ class SweepTables:
         document = await self._run_job(job)
         if script_errors := filter_script_errors(document.headlines):
             raise ScriptError(script_errors, job.config.files)
-        if (error := exit_error(document)) is not None:
+        if (error := error_for_exit_code(document)) is not None:
             raise type(error)(f"its table was not loaded: {error}")
 
     def _save_table_state(self, key: str, state: str) -> SweepOwnedTable:

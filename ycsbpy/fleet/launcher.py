@@ -11,7 +11,7 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.execute import exit_error, run_job_async
+from ycsbpy.jobs.execute import error_for_exit_code, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
@@ -123,7 +123,7 @@ class _WorkerLauncher:
 
         if IS_WORKER.get():
             raise UsageError('its module starts workers when it is imported; do that under if __name__ == "__main__":')
-        job = replace(job, config=database.with_address(job.config))
+        job = replace(job, config=database.with_discovered_address(job.config))
         if database.is_fresh and job.command == "run":
             await _load_fresh_cluster(job, running)
         packed = _pack_job(job)
@@ -141,7 +141,7 @@ class _WorkerLauncher:
     def _limit_worker_count(self, running: RunningJob, count: int) -> int:
         """Limit the worker count so that each worker gets at least one client and one operation."""
         job = running.job
-        if job.search is not None:  # a capacity search chooses its own client count
+        if job.capacity_search is not None:  # a capacity search chooses its own client count
             return count
         limits = {"operation": phase_plans(job, load_first=False)[-1].operations or count}
         if job.config.was_set("threadcount"):
@@ -175,7 +175,7 @@ def _max_useful_workers(job: Job, database: Database) -> int:
     plan, driver = phase_plans(job, load_first=False)[-1], database.driver()
     if job.workload.native_source is not None and not engine_unsupported_reason(driver, job.workload, plan):
         return 1  # the engine uses all cores by itself
-    if job.search is not None:  # a search chooses its own clients and rates
+    if job.capacity_search is not None:  # a search chooses its own clients and rates
         return max_auto_processes(driver)
     return useful_process_count(plan, driver)
 
@@ -214,7 +214,7 @@ def _pack_job(job: Job) -> bytes:
         if text.startswith(_MAIN_MODULE_PREFIX) and (name := text[len(_MAIN_MODULE_PREFIX) :]) in main
     }
     workload = job.workload if job.has_workload_object else None
-    is_search = job.search is not None
+    is_search = job.capacity_search is not None
     try:
         return pack_with_code(
             JobSpec(
@@ -244,5 +244,5 @@ async def _load_fresh_cluster(job: Job, running: RunningJob) -> None:
     config = _config_for_workers(job).without("target", "stages", "maxexecutiontime", "warmuptime", "allowerrors")
     load = Job.from_config("load", job.database, config, workload=job.workload if job.has_workload_object else None)
     load = replace(load, settings=replace(load.settings, interval_seconds=0.0))
-    if (error := exit_error(await run_job_async(load, observer=running.observer))) is not None:
+    if (error := error_for_exit_code(await run_job_async(load, observer=running.observer))) is not None:
         raise ClusterError(f"the load has failed: {error}")

@@ -122,7 +122,7 @@ class Worker:
         job = replace(job, needs_existing_data=spec.needs_existing_data, skipped_records=spec.skipped_records)
         if spec.is_capacity_search:
             self._reporter.sends_statement_counts = True
-            job = replace(job, search=partial(self._run_search_steps, job))
+            job = replace(job, capacity_search=partial(self._run_search_steps, job))
         check_job(job, lambda _: None, is_worker=True)  # before the parent drops the table
         await self.stop.unless_requested(self._barrier.all_gather(0))
         return await run_job_async(

@@ -92,7 +92,7 @@ class WorkerPool:
 
         Raises the error of a worker that cannot start, or ``Interrupted`` if the job was stopped before any phase.
         """
-        is_step = self._running.job.search is not None
+        is_step = self._running.job.capacity_search is not None
         self._is_measuring, self._progress = False, CombinedProgress(request, self._workers)
         if is_step:
             self._request_search_step(request)
@@ -327,7 +327,7 @@ class WorkerPool:
     def _merge_results(self, plan: PhasePlan) -> Document:
         job = self._running.job
         all_settings = job.config.everything()  # the merged metrics are checked against these settings
-        if job.search is not None:
+        if job.capacity_search is not None:
             all_settings |= {"target": str(plan.target or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
         documents = {worker.shard: self._worker_report(worker, plan, all_settings) for worker in self._workers}
         return merge_shards(documents, None if self._progress is None else self._progress.windows)

@@ -34,9 +34,9 @@ class Baseline:
     runs: tuple[NamedDocument, ...]
     fail_conditions: tuple[FailOn, ...] = ()
     fail_inconclusive: bool = False
-    files: tuple[NamedFile, ...] = ()
+    report_files: tuple[NamedFile, ...] = ()
     """All report files that were read, including those excluded from the comparison."""
-    folders: tuple[str, ...] = ()
+    report_folders: tuple[str, ...] = ()
 
     @classmethod
     def read(cls, paths: Sources, fail_on: str | Sequence[str], *, fail_inconclusive: bool = False) -> Baseline:
@@ -70,13 +70,13 @@ class Baseline:
             document = self._without_more_clients_advice(document, comparison)
         return replace(document, problems=(*document.problems, *problems)), lines
 
-    def redirect_failed_run(self, document: Document, json_file: str) -> tuple[Document, str]:
+    def redirect_failed_report(self, document: Document, json_file: str) -> tuple[Document, str]:
         """Choose where to save a run's report, so that a failed run never becomes part of the baseline.
 
         Otherwise the next run would be compared with the failed one, and pass. Return the report and its path. If the
         path had to change, the report has a warning about it.
         """
-        if not document.exit_code or not json_file or not self._contains_path(json_file):
+        if not document.exit_code or not json_file or not self._is_baseline_path(json_file):
             return document, json_file
         beside = failed_report_path(json_file)
         kept = make_problem(
@@ -94,8 +94,8 @@ class Baseline:
         run = drop_more_clients_advice(run, "the baseline was faster without more clients")
         return revise_document(document, phases=(*earlier, run))
 
-    def _contains_path(self, path: str) -> bool:
-        if any(is_same_file(file.path, path) for file in self.files):
+    def _is_baseline_path(self, path: str) -> bool:
+        if any(is_same_file(file.path, path) for file in self.report_files):
             return True
         written = os.path.realpath(os.path.expanduser(path))  # noqa: PTH111  it raises nothing
-        return os.path.dirname(written) in map(os.path.realpath, self.folders)  # noqa: PTH120
+        return os.path.dirname(written) in map(os.path.realpath, self.report_folders)  # noqa: PTH120

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
 from ycsbpy.jobs.job import DeferredConfig, Job
-from ycsbpy.jobs.table_queries import query_table, reads_table_properties, uses_metadata
+from ycsbpy.jobs.table_queries import query_table, reads_table_properties, uses_table_metadata
 from ycsbpy.tables.actions.resume import resume_config
 from ycsbpy.tables.actions.table_config import with_planned_properties, with_table_properties
 from ycsbpy.tables.metadata.manifest import manifest_may_fix_error
@@ -27,14 +27,14 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["LoadComplete", "build_job", "build_resume_job", "build_run_job"]
+__all__ = ["LoadAlreadyComplete", "build_job", "build_resume_job", "build_run_job"]
 
 _RUN_PLACEHOLDER_PROPERTIES = {"recordcount": "1000"}
 _LOAD_PLACEHOLDER_PROPERTIES = {**_RUN_PLACEHOLDER_PROPERTIES, "seed": "0"}
 """Placeholder values for required properties, used until the manifest has been read."""
 
 
-class LoadComplete(Exception):  # noqa: N818  no error
+class LoadAlreadyComplete(Exception):  # noqa: N818  no error
     """Raised by ``--resume`` if the load is already complete."""
 
 
@@ -63,10 +63,10 @@ def build_run_job(make_job: Callable[[Config], Job], database: str, config: Conf
 def build_resume_job(database: str, config: Config, *, driver: DriverBase | None = None) -> Job:
     """Build the job that resumes the table's interrupted load.
 
-    Building or running the job raises ``LoadComplete`` if nothing is left to load, and ``UsageError`` if there is no
+    Building or running the job raises ``LoadAlreadyComplete`` if nothing is left to load, and ``UsageError`` if there is no
     checkpoint or the configuration contradicts the original load.
     """
-    if not uses_metadata(database, config, driver):
+    if not uses_table_metadata(database, config, driver):
         if isinstance(config, ConfigWithWorkload):
             config.for_command("load")  # may raise a more specific error
         raise NotSupportedError("--resume: needs a database that stores load checkpoints, without --ignore-manifest")
@@ -89,7 +89,7 @@ async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config:
     if table.manifest is None:
         config = with_planned_properties(table, config)
     if (rest := await resume_config(driver, table, config)) is None:
-        raise LoadComplete
+        raise LoadAlreadyComplete
     return rest
 
 
@@ -113,7 +113,9 @@ def _build_provisional_job(
         if not config.value(name):
             filled = filled.with_value(name, text, "the table")
     with suppress(UsageError):
-        return replace(deferred.build_job(filled), deferred_config=replace(deferred, deferred_error=original_error))
+        return replace(
+            deferred.build_job(filled), deferred_config=replace(deferred, missing_properties_error=original_error)
+        )
     # The job cannot be built without the manifest, so read it on a separate connection.
     if driver is not None and not driver.needs_tikv:  # it may belong to another event loop
         raise original_error

@@ -45,6 +45,6 @@ async def connect_driver(
         driver = database.driver()
         async with open_driver(driver, notify) if database.user_driver is None else nullcontext():
             if check_access:
-                await database.check_access(notify)
+                await database.check_reads_are_safe(notify)
             on_open(database)
             yield driver

@@ -66,7 +66,7 @@ class Database:
         self.is_fresh = False
         """Whether the database was started for this command."""
         self._driver: Driver | SyncDriver | None = None
-        self._driver_settings = _TrackedSettings(config.settings)
+        self._driver_settings = _ReadTrackingSettings(config.settings)
 
     # -- without a server
 
@@ -78,7 +78,7 @@ class Database:
         if self.user_driver is not None:
             return self.user_driver
         if self._driver is None:
-            self._driver_settings = _TrackedSettings(self.config.settings)
+            self._driver_settings = _ReadTrackingSettings(self.config.settings)
             self._driver = self._new_driver(replace(self.config, settings=self._driver_settings))
         return self._driver
 
@@ -94,7 +94,7 @@ class Database:
     def reconfigure(self, config: Config) -> bool:
         """Switch to a new configuration. Return True if the driver must be recreated because a setting that it uses has
         changed."""
-        self.config = self.with_address(config)
+        self.config = self.with_discovered_address(config)
         if self._driver_settings.try_replace(self.config.settings):
             return False
         self._driver = None
@@ -107,7 +107,7 @@ class Database:
 
     def check_job(self, job: Job, warn: Notify) -> None:
         """Raise ``UsageError`` if this kind of database does not support the job."""
-        if job.pre_splits:
+        if job.requests_pre_split:
             raise NotSupportedError(f"presplit: needs TiKV or TiDB, not {self.choice.name}")
 
     @property
@@ -115,12 +115,12 @@ class Database:
         """Whether the configuration specifies the database's address."""
         return True
 
-    def address(self) -> str:
+    def describe_address(self) -> str:
         """Describe the server's address for messages. Return an empty string if it is unknown."""
         address = self.capabilities.address
         return "" if address is None else f"server at {printable(address(self.driver()), 200)}"
 
-    def with_address(self, config: Config) -> Config:
+    def with_discovered_address(self, config: Config) -> Config:
         """Return ``config`` with the address at which the database was discovered."""
         return config
 
@@ -139,14 +139,14 @@ class Database:
         yield
 
     @asynccontextmanager
-    async def guard_job(
+    async def protect_from_job(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
     ) -> AsyncIterator[None]:
         """Protect the database from the job: reject a harmful job on entry, and stop the job later if needed, for
         example when a disk fills up. By default, do nothing."""
         yield
 
-    async def check_access(self, notify: Notify) -> None:
+    async def check_reads_are_safe(self, notify: Notify) -> None:
         """Raise ``UsageError`` if even reading the table would harm the database."""
 
     def check_writes_are_safe(self, notify: Notify, table: str = "") -> None:
@@ -159,7 +159,7 @@ class Database:
         """Raise ``UsageError`` if benchmarks on this database and on one of ``others`` would interfere with each other.
         By default, they never do."""
 
-    async def check_drop(self, notify: Notify) -> None:
+    async def check_drop_is_safe(self, notify: Notify) -> None:
         """Raise ``UsageError`` if deleting the table would harm the database."""
 
     def drop_prompt(self, *, all_keys: bool) -> str:
@@ -175,13 +175,13 @@ class Database:
         async with open_driver(self.driver(), notify) if self.user_driver is None else nullcontext():
             yield self.driver(), self.config
 
-    async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
+    async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         """Prepare the newly created table for a load, for example by pre-splitting it."""
 
     @asynccontextmanager
-    async def record_events(self, running: RunningJob) -> AsyncIterator[None]:
+    async def recording_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:
         """Record cluster events, such as leader changes, for the duration of the context."""
-        cluster, job = self._tikv_cluster(), running.job
+        cluster, job = self._tikv_cluster_settings(), running.job
         polls_pd = not job.settings.shard.index and job.config.boolean("events")  # only one shard polls PD
         pd, tls = (cluster.pd, cluster.tls_files) if cluster is not None and polls_pd else ((), None)
         with record_cluster_events(running.observer, pd, tls) as events:
@@ -189,11 +189,11 @@ class Database:
             yield
         running.events += events.events
 
-    def _tikv_cluster(self) -> TikvSettings | None:
+    def _tikv_cluster_settings(self) -> TikvSettings | None:
         """Return the settings of the underlying TiKV cluster, if there is one, so that its events can be recorded."""
         return None
 
-    def extend_watcher(self, watcher: Watcher, job: Job) -> Watcher:
+    def add_storage_monitoring(self, watcher: Watcher, job: Job) -> Watcher:
         """Extend a collector of server statistics to the database's storage layer, such as TiKV below TiDB. By default,
         return ``watcher`` unchanged."""
         return watcher
@@ -204,7 +204,7 @@ class Database:
         yield observer
 
 
-class _TrackedSettings(Mapping[str, Setting]):
+class _ReadTrackingSettings(Mapping[str, Setting]):
     """A mapping of settings that tracks which of them the driver has read."""
 
     def __init__(self, settings: Mapping[str, Setting]) -> None:

@@ -17,12 +17,12 @@ from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
 from ycsbpy.jobs.job_phases import run_phases
-from ycsbpy.jobs.memory_check import check_memory
+from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.prepare_table import prepared_table
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.jobs.server_checks import JobResources, check_server, connect, find_or_start_database
-from ycsbpy.jobs.watchers import with_metrics_endpoint, with_watcher
+from ycsbpy.jobs.watchers import with_metrics_endpoint, with_server_monitoring
 from ycsbpy.jobs.worker_parent import WorkerLauncher, connect_if_possible, prepare_for_workers, run_on_workers
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
 from ycsbpy.processes.memory_limit import translate_memory_errors
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["exit_error", "run_job", "run_job_async"]
+__all__ = ["error_for_exit_code", "run_job", "run_job_async"]
 
 
 def run_job(
@@ -77,18 +77,18 @@ async def run_job_async(
     Signals are not handled: use ``stop`` or cancel the task. A parent process passes ``workers``, which may then run
     the phases. A worker passes ``start`` to run its shard in step with the others.
     """
-    observers = ObserverGroup(observer or NullObserver(), job.journal)
+    observers = ObserverGroup(observer or NullObserver(), job.recovery_journal)
     running = RunningJob(
         job, observers, notify, stop or StopSignal(), start or _scheduled_start(job), is_worker=start is not None
     )
     reads = force_leader_reads() if job.needs_existing_data else nullcontext()  # a verification must see every write
     with translate_memory_errors(), use_connection_log(ConnectionLog()), reads:
         async with AsyncExitStack() as stack:
-            await _run_steps(running, workers, stack)
+            await _validate_and_run_job(running, workers, stack)
     return running.build_report()
 
 
-async def _run_steps(running: RunningJob, workers: WorkerLauncher | None, stack: AsyncExitStack) -> None:
+async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | None, stack: AsyncExitStack) -> None:
     job, stop = running.job, running.stop
     is_remote = workers is not None and workers.are_remote
     database = check_job(job, running.warn_once, is_local=not is_remote, is_worker=running.is_worker)
@@ -96,7 +96,7 @@ async def _run_steps(running: RunningJob, workers: WorkerLauncher | None, stack:
     needs_database = not (is_remote and database.has_address)
     if needs_database:
         await stack.enter_async_context(find_or_start_database(job, database, running.notify))
-        running.cluster = database.cluster_info
+        running.cluster_info = database.cluster_info
     if database.choice.reason:
         running.notify(f"driver {database.choice.name}: {database.choice.reason}")
     connection = await stack.enter_async_context(AsyncExitStack())
@@ -105,7 +105,7 @@ async def _run_steps(running: RunningJob, workers: WorkerLauncher | None, stack:
     if stop.reason:
         return
     if job.deferred_config is not None and not is_remote:
-        check_memory(running.job, None)  # the table may have larger records
+        check_records_fit_in_memory(running.job, None)  # the table may have larger records
     started = None if workers is None else await stop.unless_requested(workers.start(running, database, stack))
     if resources is not None and not stop.reason:
         if started is None:
@@ -116,7 +116,7 @@ async def _run_steps(running: RunningJob, workers: WorkerLauncher | None, stack:
         return
     if started is not None:
         await connection.aclose()
-        with _open_outputs(running, database) as files:
+        with _open_output_files(running, database) as files:
             await run_on_workers(running, started, files)
     elif resources is not None:
         await _prepare_and_run(running, database, resources)
@@ -124,16 +124,16 @@ async def _run_steps(running: RunningJob, workers: WorkerLauncher | None, stack:
 
 async def _prepare_and_run(running: RunningJob, database: Database, resources: JobResources) -> None:
     """Prepare the table and run the phases. This is the first step of a job that writes."""
-    running.job = with_watcher(running.job, database, resources.driver)
-    with _open_outputs(running, database) as files:
-        async with database.record_events(running), prepared_table(running, database, resources):
+    running.job = with_server_monitoring(running.job, database, resources.driver)
+    with _open_output_files(running, database) as files:
+        async with database.recording_cluster_events(running), prepared_table(running, database, resources):
             await run_phases(
-                running, resources.workload, resources.driver, resources.table, files, is_new=resources.is_new
+                running, resources.workload, resources.driver, resources.table, files, is_new=resources.is_new_database
             )
 
 
 @contextmanager
-def _open_outputs(running: RunningJob, database: Database) -> Iterator[MeasurementWriters]:
+def _open_output_files(running: RunningJob, database: Database) -> Iterator[MeasurementWriters]:
     """Open the output files of the measured phase, and attach the database's live dashboard if it has one."""
     job = running.job
     with (
@@ -149,6 +149,6 @@ def _scheduled_start(job: Job) -> CommonStart | None:
     return None if job.settings.start_at_ns is None else CommonStart.at(job.settings.start_at_ns)
 
 
-def exit_error(document: Document) -> YcsbpyError | None:
+def error_for_exit_code(document: Document) -> YcsbpyError | None:
     """Return the error that determines the exit code of a finished job, or ``None`` if the job succeeded."""
     return document.headlines[0].error() if document.headlines else None

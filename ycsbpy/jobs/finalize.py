@@ -10,7 +10,7 @@ from ycsbpy.jobs.conflicts import with_conflicts_allowed
 from ycsbpy.jobs.job_files import input_files, measurement_files
 from ycsbpy.jobs.journal import RecoveryJournal
 from ycsbpy.jobs.running_job import file_write_problem
-from ycsbpy.jobs.table_queries import uses_metadata
+from ycsbpy.jobs.table_queries import uses_table_metadata
 from ycsbpy.jobs.workload_checks import with_hint_for_checks
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.document import write_document
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.storage.report_sources import Sources
 
-__all__ = ["check_files", "finalize_report", "read_baseline", "with_reports", "with_resume_advice"]
+__all__ = ["check_output_paths", "finalize_report", "read_baseline", "with_report_files", "with_resume_advice"]
 
 _RESUME_ADVICE = "Load can continue: --resume starts at the first missing record"
 _SCENARIO_RESUME_ADVICE = "To go on: --resume continues the load if that is safe, or says how to start over"
@@ -50,25 +50,25 @@ def read_baseline(reports: Sources | None, fail_on: str | Sequence[str], *, fail
     return None
 
 
-def with_reports(
+def with_report_files(
     job: Job, json_file: str = "", html_file: str = "", baseline: Baseline | None = None, junit_file: str = ""
 ) -> Job:
     """Return a copy of the job with its report files and baseline set. Raises ``UsageError`` for an unusable path."""
     job = replace(job, json_file=json_file, html_file=html_file, junit_file=junit_file, baseline=baseline)
-    check_files(job)
-    return replace(job, journal=RecoveryJournal(json_file or html_file))
+    check_output_paths(job)
+    return replace(job, recovery_journal=RecoveryJournal(json_file or html_file))
 
 
-def check_files(job: Job) -> None:
+def check_output_paths(job: Job) -> None:
     """Raise ``UsageError`` if an output file is not writable, or would overwrite one of the job's inputs or other
     outputs.
 
     As an exception, the JSON report may overwrite the baseline report that it is compared with.
     """
     reports, measurements = report_files(job.json_file, job.html_file, job.junit_file), measurement_files(job)
-    check_distinct([*input_files(job.config), *job.inputs], [*reports, *measurements])
+    check_distinct([*input_files(job.config), *job.extra_input_files], [*reports, *measurements])
     if job.baseline is not None:
-        check_distinct(job.baseline.files, [*report_files(None, job.html_file, job.junit_file), *measurements])
+        check_distinct(job.baseline.report_files, [*report_files(None, job.html_file, job.junit_file), *measurements])
     for report in reports:
         check_writable(report.path)
     check_outputs(job.outputs)
@@ -90,7 +90,7 @@ def finalize_report(
     comparison: list[str] = []
     if job.baseline is not None:
         document, comparison = job.baseline.compare(document)
-        document, json_file = job.baseline.redirect_failed_run(document, job.json_file)
+        document, json_file = job.baseline.redirect_failed_report(document, job.json_file)
         job = replace(job, json_file=json_file)
     if before_saving is not None:
         before_saving(document, comparison)
@@ -109,7 +109,7 @@ def with_resume_advice(job: Job, document: Document) -> Document:
     if job.command != "load" or is_complete or is_gone or not job.config_describes_records:
         return document
     is_lost = has_problem(document.problems, ProblemKind.TABLE_LOST)
-    if is_lost or not uses_metadata(job.database, job.config, job.driver):
+    if is_lost or not uses_table_metadata(job.database, job.config, job.driver):
         return document
     advice = _SCENARIO_RESUME_ADVICE if lifecycle_for(job.workload).lacks_record_lookup else _RESUME_ADVICE
     if any(error.is_mistake for phase in document.phases for error in phase.errors):
@@ -127,7 +127,7 @@ def _save_reports(job: Job, document: Document, *, is_delivered: bool) -> Docume
             document, is_written = _save_with_fallback(document, file, write)
             is_delivered |= is_written
     if is_delivered:
-        job.journal.remove()
+        job.recovery_journal.remove()
     return document
 
 

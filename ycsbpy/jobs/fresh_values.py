@@ -17,12 +17,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import Job
 
-__all__ = ["noop_update_warning", "seed_values"]
+__all__ = ["noop_update_warning", "seed_value_generator"]
 
-_UPDATE_KINDS = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
+_UPDATE_OPERATION_NAMES = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
 
 
-def seed_values(job: Job, workload: Workload) -> None:
+def seed_value_generator(job: Job, workload: Workload) -> None:
     """Seed the generator of field values, from ``valueseed`` or at random.
 
     Once per job is enough, because each phase generates different values from the same seed.
@@ -34,7 +34,9 @@ def seed_values(job: Job, workload: Workload) -> None:
 def noop_update_warning(job: Job, driver: DriverBase) -> Problem | None:
     """Return a warning if the run's updates may rewrite identical values, and the database skips such writes."""
     workload = job.workload
-    updates = any(name.removeprefix("BATCH_") in _UPDATE_KINDS for name in workload.operation_names(Phase.RUN))
+    updates = any(
+        name.removeprefix("BATCH_") in _UPDATE_OPERATION_NAMES for name in workload.operation_names(Phase.RUN)
+    )
     if job.command != "run" or not updates or not capabilities_of(unwrapped(driver)).skips_noop_updates:
         return None
     if job.config.text("dataintegrity") == "true":

@@ -65,10 +65,10 @@ class DeferredConfig:
     config: Config
     read_config: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
     build_job: Callable[[Config], Job]
-    deferred_error: UsageError | None = None
+    missing_properties_error: UsageError | None = None
     """The error about required properties that the user has not set. It is held back, because the table's manifest may
     still supply them. ``None`` if no property is missing."""
-    on_resolved: Callable[[Job], None] = lambda _: None
+    on_job_rebuilt: Callable[[Job], None] = lambda _: None
     """Called with the rebuilt job after the manifest has been read."""
 
 
@@ -95,19 +95,19 @@ class Job:
     needs_existing_data: bool = False
     phase_runner: PhaseRunner = run_in_process
     """The function that runs each measured phase, in this process or on workers."""
-    search: Search | None = None
+    capacity_search: Search | None = None
     """A capacity search, which runs several phases instead of the single measured phase."""
     json_file: str = ""
     html_file: str = ""
     junit_file: str = ""
-    journal: RecoveryJournal = field(default_factory=RecoveryJournal)
+    recovery_journal: RecoveryJournal = field(default_factory=RecoveryJournal)
     baseline: Baseline | None = None
     has_workload_object: bool = False
     """Whether the user passed a ready-made ``Workload`` object. Its settings may then differ from ``config``."""
-    preload: int | None = None
+    preload_record_count: int | None = None
     """The number of records to load, unmeasured, before a run. With ``None``, a newly started database gets all
     records, and an existing database gets no load."""
-    inputs: tuple[NamedFile, ...] = ()
+    extra_input_files: tuple[NamedFile, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
     deferred_config: DeferredConfig | None = None
     skipped_records: RecordGaps = field(default_factory=RecordGaps)
@@ -167,20 +167,20 @@ class Job:
             has_workload_object=is_object,
         )
 
-    async def measure(self, request: PhaseRequest) -> Summary:
+    async def run_measured_phase(self, request: PhaseRequest) -> Summary:
         """Run the measured phase, or the capacity search if the job has one."""
-        if self.search is None:
+        if self.capacity_search is None:
             return await self.phase_runner(request)
-        return await self.search(self.phase_runner, request)
+        return await self.capacity_search(self.phase_runner, request)
 
     def with_resolved_config(self, config: Config) -> Job:
         """Rebuild the job with ``config``, which now includes the manifest's properties. Raises ``UsageError``."""
         deferred, job = self.deferred_config, replace(self, deferred_config=None)
         assert deferred is not None
-        if config != deferred.config or deferred.deferred_error is not None:
+        if config != deferred.config or deferred.missing_properties_error is not None:
             new = deferred.build_job(config)
             job = replace(job, **{name: getattr(new, name) for name in _FIELDS_FROM_PROPERTIES})
-        deferred.on_resolved(job)
+        deferred.on_job_rebuilt(job)
         return job
 
     @property
@@ -197,7 +197,7 @@ class Job:
         return self.command == "load" and config.boolean("dropdata") and not config.properties["dropdata"].ignored
 
     @property
-    def pre_splits(self) -> bool:
+    def requests_pre_split(self) -> bool:
         """Whether this is a load that pre-splits its table."""
         return self.command == "load" and self.settings.pre_split != 1
 
@@ -210,7 +210,7 @@ class Job:
     def may_write(self) -> bool:
         """Whether the job may write."""
         reads = {OpKind.READ.name, OpKind.BATCH_READ.name, OpKind.SCAN.name}
-        if self.command == "load" or self.preload:
+        if self.command == "load" or self.preload_record_count:
             return True
         return any(name not in reads for name in self.workload.operation_names(Phase.RUN))
 

@@ -93,12 +93,12 @@ def measurement_files(job: Job) -> list[NamedFile]:
     ):
         if prefix is not None:
             files += files_with_role(
-                role, *(f"{prefix}{name}{suffix}" for name in _series_names(job.workload.kind_names))
+                role, *(f"{prefix}{name}{suffix}" for name in _latency_series_names(job.workload.kind_names))
             )
     return files
 
 
-def _series_names(kinds: Sequence[str]) -> list[str]:
+def _latency_series_names(kinds: Sequence[str]) -> list[str]:
     ours = [TOTAL, *kinds]
     ours += [f"{kind}-{outcome.name}" for kind in kinds for outcome in Outcome if outcome is not Outcome.OK]
     names = {*ours, *map(java_name, ours), *map(go_ycsb_name, ours)}

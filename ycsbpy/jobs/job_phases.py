@@ -14,7 +14,7 @@ from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import (
     ClusterError,
 )
-from ycsbpy.jobs.fresh_values import noop_update_warning, seed_values
+from ycsbpy.jobs.fresh_values import noop_update_warning, seed_value_generator
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.ordered_load import enforce_load_step_order
 from ycsbpy.jobs.plans import phase_plans, with_load_steps
@@ -61,22 +61,26 @@ async def run_phases(
     """
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
-    measured = replace(measured, begins_empty=running.begins_empty)
-    seed_values(job, workload)
+    measured = replace(measured, begins_empty=running.table_starts_empty)
+    seed_value_generator(job, workload)
     if problem := noop_update_warning(job, driver):
         running.problems.append(problem)
     with closing(SystemClock()) as clock:
         for plan in unmeasured:
             if plan.phase == Phase.LOAD and not stop.reason:
-                await _preload(running, plan, workload, driver, clock)
+                await _preload_records(running, plan, workload, driver, clock)
         if job.command == "run" and not stop.reason:
-            broadcast = running.start.broadcast_from_first if running.is_worker and running.start is not None else None
+            broadcast = (
+                running.synchronized_start.broadcast_from_first
+                if running.is_worker and running.synchronized_start is not None
+                else None
+            )
             await stop.unless_requested(
                 lifecycle_for(workload).begin_run(job, driver, table, running.notify, broadcast)
             )
         for plan in unmeasured:
             if plan.phase != Phase.LOAD and not stop.reason:
-                await _run_unmeasured(running, plan, workload, driver, clock)
+                await _run_unmeasured_phase(running, plan, workload, driver, clock)
         checkpointer = None if stop.reason else await _start_checkpointing(running, workload, table)
         if checkpointer is not None and table is not None and checkpointer.previously_loaded:
             await _rewrite_lost_records(running, checkpointer, table, driver, clock)
@@ -88,23 +92,31 @@ async def run_phases(
                 if checkpointer is None
                 else ObserverGroup(running.observer, checkpointer, idempotency_guard)
             )
-            sinks = job.journal.attach(files.sinks, measured, running.build_report(), running.notify)
+            sinks = job.recovery_journal.attach_to_phase(files.sinks, measured, running.build_report(), running.notify)
             async with enforce_load_step_order(running, workload):
-                summary = await job.measure(
+                summary = await job.run_measured_phase(
                     PhaseRequest(
-                        measured, workload, client, clock, stop, observer, sinks, running.start, running.notify
+                        measured,
+                        workload,
+                        client,
+                        clock,
+                        stop,
+                        observer,
+                        sinks,
+                        running.synchronized_start,
+                        running.notify,
                     )
                 )
-            running.phases.append(summary)
+            running.phase_summaries.append(summary)
             running.has_run_measured_phase = True
             if job.command == "load":
-                await _end_load(running, summary, idempotency_guard)
+                await _store_final_checkpoint(running, summary, idempotency_guard)
             await finish_output_files(running, files, summary)
-    if job.outputs.write_log and running.phases and workload.strict_data is not None:
+    if job.outputs.write_log and running.phase_summaries and workload.strict_data is not None:
         running.problems += map(file_write_problem, save_write_log(workload, job.outputs.write_log, began_ns))
 
 
-async def _end_load(running: RunningJob, summary: Summary, idempotency_guard: IdempotencyGuard) -> None:
+async def _store_final_checkpoint(running: RunningJob, summary: Summary, idempotency_guard: IdempotencyGuard) -> None:
     """Store the load's final checkpoint. Without checkpoints, warn if broken connections may have lost records."""
     if (checkpointer := running.checkpointer) is not None:
         await checkpointer.end(summary)
@@ -116,7 +128,7 @@ async def _end_load(running: RunningJob, summary: Summary, idempotency_guard: Id
         running.problems.append(make_problem(ProblemKind.LOAD_NOT_CHECKED, text))
 
 
-async def _preload(
+async def _preload_records(
     running: RunningJob, plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
     """Load the records that a run needs, without measuring the load."""
@@ -124,18 +136,18 @@ async def _preload(
     plan = with_load_steps(plan, load)
     running.notify(f"loading {format_count(plan.count or 0, 'record')} first, unmeasured")
     async with enforce_load_step_order(running, load):
-        await _run_unmeasured(running, plan, load, driver, clock)
+        await _run_unmeasured_phase(running, plan, load, driver, clock)
     if not running.stop.reason:
         await running.stop.unless_requested(lifecycle_for(load).finish_load(driver, None, running.notify))
 
 
-async def _run_unmeasured(
+async def _run_unmeasured_phase(
     running: RunningJob, plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
     """Run a preload or a warm-up. Failed operations raise ``ClusterError`` in a preload, and only cause a warning in a
     warm-up."""
     is_load = plan.phase == Phase.LOAD
-    start = None if is_load else running.start
+    start = None if is_load else running.synchronized_start
     summary = await run_phase(
         plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start, notify=running.notify
     )
@@ -145,7 +157,7 @@ async def _run_unmeasured(
         if not running.stop.reason:
             running.stop.request(MISTAKE)
     if running.stop.reason not in ("", INCOMPLETE_STEP):
-        running.phases.append(summary)
+        running.phase_summaries.append(summary)
     elif bad := summary.accounting.failed + summary.accounting.unknown:
         commonest, done = commonest_error(summary.errors), summary.accounting.done
         assert commonest is not None
@@ -189,9 +201,9 @@ async def _rewrite_lost_records(
     for config in repair.loads:
         if not running.stop.reason:
             load = Job.from_config("load", job.database, config.with_value("seed", str(job.seed), Origin.RESUME))
-            seed_values(load, load.workload)
+            seed_value_generator(load, load.workload)
             plan = replace(phase_plans(load, load_first=False)[-1], seconds=None, interval=0.0, slos=())
-            await _run_unmeasured(running, plan, load.workload, driver, clock)
+            await _run_unmeasured_phase(running, plan, load.workload, driver, clock)
 
 
 async def finish_output_files(running: RunningJob, files: MeasurementWriters, summary: Summary) -> None:

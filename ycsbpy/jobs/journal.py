@@ -37,7 +37,7 @@ _FIRST_SAVE_DELAY_NS, _MAX_SAVE_INTERVAL_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SEC
 
 The interval grows with the elapsed time, because each save can delay Python clients.
 """
-_START_GRACE_NS = 50_000_000
+_LATE_OPERATION_GRACE_NS = 50_000_000
 """How late a scheduled operation may start before the partial results count it as dropped (never sent)."""
 
 
@@ -63,7 +63,9 @@ class RecoveryJournal(NullObserver):
         self._events: dict[ClusterEvent, None] = {}
         self._new_windows: list[Window] = []
 
-    def attach(self, sinks: Sinks, plan: PhasePlan, document: Document, notify: Callable[[str], None]) -> Sinks:
+    def attach_to_phase(
+        self, sinks: Sinks, plan: PhasePlan, document: Document, notify: Callable[[str], None]
+    ) -> Sinks:
         """Subscribe the crash recovery journal to the measurements of a phase.
 
         Return ``sinks``, the receivers of the measurements, with the journal added. ``document`` is the job's report so
@@ -114,7 +116,7 @@ class RecoveryJournal(NullObserver):
             windows=windows,
             problems=tuple(problem for problem in self._problems if problem.kind not in SUMMARY_PROBLEM_KINDS),
         )
-        self._pending_save = self._thread.submit(self._save, counts, tuple(self._events))
+        self._pending_save = self._thread.submit(self._save_partial_results, counts, tuple(self._events))
 
     def remove(self) -> None:
         """Delete the journal. Call this once the final report has been saved or shown."""
@@ -134,7 +136,7 @@ class RecoveryJournal(NullObserver):
             with suppress(RunError):
                 self._folders[-1].save_document(document)
 
-    def _save(self, counts: PhaseCounts, events: tuple[ClusterEvent, ...]) -> str:
+    def _save_partial_results(self, counts: PhaseCounts, events: tuple[ClusterEvent, ...]) -> str:
         """Save the partial results in the first writable folder. Return the error message, or an empty string."""
         document = replace(self._document, phases=(_summary_of_killed_run(self._plan, counts),), events=events)
         reason = ""
@@ -158,7 +160,7 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     """Build the phase summary that is recovered if the process is killed: the results so far, marked as incomplete."""
     due = 0
     if (times := plan.trace_schedule or due_times(plan)) is not None:
-        due = plan.shard.operations_in_shard(times.due_before(max(0, counts.elapsed_ns - _START_GRACE_NS)))
+        due = plan.shard.operations_in_shard(times.due_before(max(0, counts.elapsed_ns - _LATE_OPERATION_GRACE_NS)))
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
     phase = plan.summary(counts.finalize_aborted(planned=plan.operations, due=due))
     text = f"killed after {format_seconds(phase.seconds)} or more; later operations are missing"

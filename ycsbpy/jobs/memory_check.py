@@ -13,20 +13,20 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.registry import DriverChoice
     from ycsbpy.jobs.job import Job
 
-__all__ = ["check_memory"]
+__all__ = ["check_records_fit_in_memory"]
 
 _RECORD_OVERHEAD_BYTES, _FIELD_OVERHEAD_BYTES = 250, 55
 """The overhead of Python objects in the memory driver, in bytes."""
 _FREE_MEMORY_CHECK_MIN_BYTES = 8 * 2**20
 
 
-def check_memory(job: Job, choice: DriverChoice | None) -> None:
+def check_records_fit_in_memory(job: Job, choice: DriverChoice | None) -> None:
     """Raise ``PropertyError`` if the job's records would not fit into this machine's memory.
 
     This covers the records of concurrent operations and, with the in-memory driver, the whole table.
     """
     config, settings = job.config, job.settings
-    if job.preload is not None or not config.integer("recordcount") or config.value("insertcount") == 0:
+    if job.preload_record_count is not None or not config.integer("recordcount") or config.value("insertcount") == 0:
         return
     loaded = config.optional_integer("insertcount") or max(
         1, config.integer("recordcount") - config.integer("insertstart")

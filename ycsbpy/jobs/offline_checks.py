@@ -12,7 +12,7 @@ from ycsbpy.drivers.capabilities import JobIntent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import require_async_driver
 from ycsbpy.jobs.database import make_database
-from ycsbpy.jobs.memory_check import check_memory
+from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.workload_checks import validate_check_option
 from ycsbpy.ops import OpKind, Phase
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import Job, Notify
 
-__all__ = ["check_driver", "check_job", "job_intent"]
+__all__ = ["check_driver_supports_job", "check_job", "job_intent"]
 
 _MAX_KEY_HASH_DIGITS = 19
 
@@ -47,21 +47,21 @@ def check_job(
     if job.needs_existing_data and is_new:
         raise ClusterError(f"{database.choice.name} keeps no data between commands, so there is nothing to verify")
     if is_local:
-        check_memory(job, database.choice if job.driver is None else None)
+        check_records_fit_in_memory(job, database.choice if job.driver is None else None)
     if settings.batch > 1:
         check_batch_support(job.driver or database.choice.driver_class, job.workload)
     if settings.start_at_ns is None and not is_worker:
         _check_shard_inserts(job)
     _check_data_limits(job, capabilities.data_limits)
     if (driver := database.driver_for_validation()) is not None:
-        check_driver(job, driver, replace(job_intent(job, warn, is_new=is_new), is_dry_run=is_dry_run))
+        check_driver_supports_job(job, driver, replace(job_intent(job, warn, is_new=is_new), is_dry_run=is_dry_run))
     database.check_job(job, warn)
-    _check_dropdata(job, warn)
+    _check_dropdata_option(job, warn)
     validate_check_option(job, is_worker=is_worker)
     for warning in lifecycle_for(job.workload).warnings(job.database, capabilities):
         warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
-        address = database.address() or "server that its own properties name"
+        address = database.describe_address() or "server that its own properties name"
         if not capabilities.may_be_tidb:
             warn(f"--pd: has no effect: it is the address of TiKV, and {job.database} uses the {address}")
         elif is_dry_run and job.database != "tidb":
@@ -69,7 +69,7 @@ def check_job(
     return database
 
 
-def check_driver(job: Job, driver: DriverBase, intent: JobIntent) -> None:
+def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobIntent) -> None:
     """Raise ``UsageError`` if the driver does not support the job. The driver need not be open.
 
     The check is repeated after connecting, because the table's manifest may change the job's settings.
@@ -94,7 +94,7 @@ def job_intent(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
 
     ``is_new`` means that the database starts empty, so that even a run has to load records first.
     """
-    loads = job.command == "load" or is_new or bool(job.preload)
+    loads = job.command == "load" or is_new or bool(job.preload_record_count)
     operations = phase_operation_names(job.workload, Phase.RUN) if job.command == "run" else frozenset()
     if loads:
         operations |= phase_operation_names(job.workload, Phase.LOAD)
@@ -117,7 +117,7 @@ def job_intent(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
     return lifecycle_for(job.workload).add_workload_details(intent)
 
 
-def _check_dropdata(job: Job, warn: Notify) -> None:
+def _check_dropdata_option(job: Job, warn: Notify) -> None:
     if job.drops_table and (not job.settings.shard.is_unsharded or job.config.integer("insertstart")):
         raise job.config.error("dropdata", "a part of a load would drop the other parts; use ycsbpy drop before them")
     if job.command != "load" and replace(job, command="load").drops_table:

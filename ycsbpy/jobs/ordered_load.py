@@ -40,7 +40,7 @@ async def enforce_load_step_order(running: RunningJob, workload: Workload) -> As
     if load is None or load.order is None:
         yield
         return
-    opening = asyncio.create_task(_advance_steps(running, load, load.order))
+    opening = asyncio.create_task(_start_load_steps_in_order(running, load, load.order))
     try:
         yield
         if load.has_written_all:
@@ -51,7 +51,7 @@ async def enforce_load_step_order(running: RunningJob, workload: Workload) -> As
             await opening
 
 
-async def _advance_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder) -> None:
+async def _start_load_steps_in_order(running: RunningJob, load: ScenarioLoad, order: StepOrder) -> None:
     await order.wait_for_clients()
     try:
         for kind, size in zip(load.step_operation_kinds, load.sizes, strict=True):

@@ -29,7 +29,8 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         count=settings.operations,
         clients=shard.operations_in_shard(settings.threadcount),
         all_clients=0 if shard.is_unsharded else settings.threadcount,
-        allows_workers=workers_unsupported_error(job) is None and job.preload is None,  # replay has no --workers
+        allows_workers=workers_unsupported_error(job) is None
+        and job.preload_record_count is None,  # replay has no --workers
         target=settings.target,
         seconds=settings.max_seconds,
         interval=settings.interval_seconds,
@@ -60,7 +61,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         planned = times.due_before(times.end_ns) * settings.batch
         measured = replace(measured, count=planned, seconds=min(length, settings.max_seconds or length))
     plans = []
-    if records := _preload_count(job, is_needed=load_first):
+    if records := _preload_record_count(job, is_needed=load_first):
         load = PhasePlan(
             phase=Phase.LOAD,
             count=records,
@@ -91,9 +92,9 @@ def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
     return replace(plan, steps=steps, count=sum(step.records for step in steps))
 
 
-def _preload_count(job: Job, *, is_needed: bool) -> int | None:
-    if job.preload is not None:
-        return job.preload
+def _preload_record_count(job: Job, *, is_needed: bool) -> int | None:
+    if job.preload_record_count is not None:
+        return job.preload_record_count
     if is_needed and job.workload.operation_names(Phase.LOAD):
         return RunSettings.from_config(job.config, "load").operations
     return 0

@@ -9,7 +9,7 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
 from ycsbpy.jobs.ordered_load import finish_load
-from ycsbpy.jobs.server_checks import writer_info
+from ycsbpy.jobs.server_checks import make_heartbeat_info
 from ycsbpy.jobs.workload_checks import run_workload_checks
 from ycsbpy.tables.actions.analyze import analyze
 from ycsbpy.tables.actions.drop import TableDropper
@@ -57,14 +57,14 @@ async def _prepare_table(
     if table is not None and job.may_write:
         stack.push_async_callback(lifecycle.finalize_metadata, table)
         heartbeat = await stack.enter_async_context(
-            keep_heartbeat(table, writer_info(job), running.report_problem, running.stop)
+            keep_heartbeat(table, make_heartbeat_info(job), running.report_problem, running.stop)
         )
         await lifecycle.create_table(table)
         await stack.enter_async_context(track_deletes(job, driver, table, resources.workload))
         await stack.enter_async_context(track_inserts(job, driver, table, resources.workload))
-    if job.command == "load" or resources.is_new:
+    if job.command == "load" or resources.is_new_database:
         await lifecycle.begin_load(job, driver, table, running.notify)
-    await database.prepare(running, driver)
+    await database.prepare_table_for_load(running, driver)
     return heartbeat
 
 
@@ -83,7 +83,7 @@ async def _check_data_and_finish_load(
 ) -> None:
     """Check for lost records after the last phase. After a load, also run the ``after_load`` hooks and update the table
     statistics."""
-    job, table, summary, stop = running.job, resources.table, running.phases[-1], running.stop
+    job, table, summary, stop = running.job, resources.table, running.phase_summaries[-1], running.stop
     problem = await stop.unless_requested(detect_data_loss(job, resources.driver, table, resources.workload, summary))
     if problem is None and table is not None and heartbeat is not None and running.checkpointer is not None:
         check = LoadCheck(job, resources.driver, table, running.checkpointer, summary)

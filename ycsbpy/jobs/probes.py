@@ -29,7 +29,7 @@ __all__ = ["LivenessProber"]
 _PROBE_TIMEOUT_S = 3.0
 _PROBE_INTERVAL_NS = 5 * NS_PER_SECOND
 """The minimum time between two probes during one stall."""
-_MAX_PROBES = 20
+_MAX_LIVENESS_PROBES = 20
 
 
 class LivenessProber(NullObserver):
@@ -51,7 +51,7 @@ class LivenessProber(NullObserver):
     def progress(self, progress: Progress) -> None:
         if progress.window is None or progress.begun <= progress.ended or has_responses(progress.window):
             self._next_probe_ns = 0
-        elif progress.elapsed_ns >= self._next_probe_ns and len(self._tasks) < _MAX_PROBES:
+        elif progress.elapsed_ns >= self._next_probe_ns and len(self._tasks) < _MAX_LIVENESS_PROBES:
             self._next_probe_ns = progress.elapsed_ns + _PROBE_INTERVAL_NS
             self._tasks.append(asyncio.create_task(self._probe(), context=self._context.copy()))
 

@@ -38,25 +38,25 @@ def file_write_problem(reason: str) -> Problem:
 class RunningJob:
     """The mutable state that the steps of a job share.
 
-    ``start`` synchronises the start with other load generators. ``cluster`` and ``driver`` hold details for the report.
+    ``synchronized_start`` synchronises the start with other load generators. ``cluster_info`` and ``driver_info`` hold details for the report.
     """
 
     job: Job
     observer: Observer
     notify: Notify
     stop: StopSignal
-    start: CommonStart | None = None
+    synchronized_start: CommonStart | None = None
     is_worker: bool = False
     """Whether this process is a worker. If so, the parent process shows the progress."""
-    phases: list[Summary] = field(default_factory=list)
+    phase_summaries: list[Summary] = field(default_factory=list)
     has_run_measured_phase: bool = False
     """Whether the measured phase has run."""
-    begins_empty: bool = False
+    table_starts_empty: bool = False
     """Whether a sample of reads before the run found none of the expected records."""
     checkpointer: Checkpointer | None = None
     """Stores the checkpoints of a load into a persistent table."""
-    cluster: dict[str, str] = field(default_factory=dict)
-    driver: dict[str, str] = field(default_factory=dict)
+    cluster_info: dict[str, str] = field(default_factory=dict)
+    driver_info: dict[str, str] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
     problems: list[Problem] = field(default_factory=list)
     passed_checks: list[str] = field(default_factory=list)
@@ -65,16 +65,16 @@ class RunningJob:
     @property
     def pre_splits_table(self) -> bool:
         """Whether this process pre-splits the table. With workers, only the first does, and the others wait."""
-        return self.job.pre_splits and not (self.is_worker and self.job.settings.shard.index > 0)
+        return self.job.requests_pre_split and not (self.is_worker and self.job.settings.shard.index > 0)
 
     async def all_workers_ok(self, is_ok: bool) -> bool:
         """Wait at a barrier for all workers, and return whether all of them passed a true ``is_ok``.
 
         Return False if a worker has exited or the job was stopped. Without workers, return ``is_ok`` at once.
         """
-        if not self.is_worker or self.start is None:
+        if not self.is_worker or self.synchronized_start is None:
             return is_ok
-        return bool(await self.stop.unless_requested(self.start.all_workers_ok(is_ok)))
+        return bool(await self.stop.unless_requested(self.synchronized_start.all_workers_ok(is_ok)))
 
     def warn(self, line: str) -> None:
         """Show a warning now, and keep it for the report."""
@@ -93,21 +93,23 @@ class RunningJob:
 
     def build_report(self) -> Document:
         """Build the report from the results so far."""
-        measured = {problem.kind for phase in self.phases for problem in phase.problems}  # these supersede samples
+        measured = {
+            problem.kind for phase in self.phase_summaries for problem in phase.problems
+        }  # these supersede samples
         problems = [problem for problem in dict.fromkeys(self.problems) if problem.kind not in measured]
         if (
             self.stop.reason not in ("", LOW_DISK, TABLE_LOST)
             and not self.has_run_measured_phase
-            and not any(phase.stopped_by for phase in self.phases)
+            and not any(phase.stopped_by for phase in self.phase_summaries)
         ):
             problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
-        phases = [with_recovery_stats(phase, self.events) for phase in self.phases]
-        driver = dict(self.driver)
+        phases = [with_recovery_stats(phase, self.events) for phase in self.phase_summaries]
+        driver = dict(self.driver_info)
         if "server" in driver and any(phase.engine == "native" for phase in phases):
             driver["client"] = f"ycsbpy {__version__}, native engine"
         document = self.job.build_report(
             phases,
-            cluster=self.cluster,
+            cluster=self.cluster_info,
             driver=driver,
             warnings=(*self.job.warnings, *self.warnings),
             problems=problems,

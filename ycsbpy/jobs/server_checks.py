@@ -13,8 +13,8 @@ from ycsbpy.clock import SystemClock
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
-from ycsbpy.jobs.finalize import check_files
-from ycsbpy.jobs.offline_checks import check_driver, job_intent
+from ycsbpy.jobs.finalize import check_output_paths
+from ycsbpy.jobs.offline_checks import check_driver_supports_job, job_intent
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.driver_calls import get_custom_calls
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["JobResources", "check_server", "connect", "find_or_start_database", "writer_info"]
+__all__ = ["JobResources", "check_server", "connect", "find_or_start_database", "make_heartbeat_info"]
 
 _TABLE_READ_TIMEOUT_S = 5.0
 
@@ -49,19 +49,19 @@ class JobResources(NamedTuple):
     """The open driver, table and workload of a connected job.
 
     ``table`` is ``None`` if the data do not outlive the job, or the driver cannot manage tables. ``workload`` is
-    adjusted to the records that currently exist. ``is_new`` means that the database has no records yet.
+    adjusted to the records that currently exist. ``is_new_database`` means that the database has no records yet.
     """
 
     driver: Driver | SyncDriver
     table: Table | None
     workload: Workload
-    is_new: bool
+    is_new_database: bool
 
 
 @asynccontextmanager
 async def find_or_start_database(job: Job, database: Database, notify: Notify) -> AsyncIterator[None]:
     """Discover the job's database, or start one for the duration of the context."""
-    deferred_error = None if job.deferred_config is None else job.deferred_config.deferred_error
+    deferred_error = None if job.deferred_config is None else job.deferred_config.missing_properties_error
     may_start = job.settings.shard.is_unsharded and not job.needs_existing_data and deferred_error is None
     async with AsyncExitStack() as stack:
         try:
@@ -78,22 +78,22 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
     """
     connection = await stack.enter_async_context(AsyncExitStack())
     await _open_job_driver(running, database, connection)
-    resources, deferred = await _open_resources(running.job, database), running.job.deferred_config
+    resources, deferred = await _open_job_resources(running.job, database), running.job.deferred_config
     if deferred is None:
         return resources
     config = deferred.config
     if resources.table is not None:
         config = await deferred.read_config(resources.driver, resources.table, config)
-        if deferred.deferred_error is not None and database.capabilities.has_server:
+        if deferred.missing_properties_error is not None and database.capabilities.has_server:
             await _check_table_has_data(resources.table)
-    elif running.job.command == "load" and not resources.is_new:
+    elif running.job.command == "load" and not resources.is_new_database:
         raise NotSupportedError(f"--resume: the driver {resources.driver.name} stores no load checkpoints")
     running.job = running.job.with_resolved_config(config)
-    check_files(running.job)
+    check_output_paths(running.job)
     if database.reconfigure(running.job.database_config):  # an open driver cannot change its record format
         await connection.aclose()
         await _open_job_driver(running, database, connection)
-    return await _open_resources(running.job, database)
+    return await _open_job_resources(running.job, database)
 
 
 async def _check_table_has_data(table: Table) -> None:
@@ -111,10 +111,10 @@ async def _open_job_driver(running: RunningJob, database: Database, stack: Async
     if database.user_driver is None:
         await stack.enter_async_context(open_driver(driver, running.notify, running.warn))
     stack.push_async_callback(wait_for_cancellations, driver, running.problems.append)
-    running.driver = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
+    running.driver_info = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
 
 
-async def _open_resources(job: Job, database: Database) -> JobResources:
+async def _open_job_resources(job: Job, database: Database) -> JobResources:
     driver = database.driver()
     is_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
     table = None if is_new else open_table(driver, job.config, job.workload.table)
@@ -128,23 +128,23 @@ async def check_server(
 ) -> JobResources:
     """Run the checks that need the server, and return ``resources`` with the workload adjusted to the existing records.
 
-    Until ``stack`` closes, ``Database.guard_job`` stops the job if it endangers the database.
+    Until ``stack`` closes, ``Database.protect_from_job`` stops the job if it endangers the database.
     """
     job, driver, table = running.job, resources.driver, resources.table
-    intent = job_intent(job, running.warn_once, is_new=resources.is_new)
-    check_driver(job, driver, intent)
+    intent = job_intent(job, running.warn_once, is_new=resources.is_new_database)
+    check_driver_supports_job(job, driver, intent)
     get_custom_calls(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
-    await stack.enter_async_context(database.guard_job(running, driver, intent))
+    await stack.enter_async_context(database.protect_from_job(running, driver, intent))
     if database.capabilities.check_server is not None:
         await database.capabilities.check_server(driver, intent)
     if table is not None and job.command == "load":
         await lifecycle_for(job.workload).check_load(job, table)
     workload = job.workload
-    if job.command == "run" and not resources.is_new:
+    if job.command == "run" and not resources.is_new_database:
         workload = await _adapt_to_existing_records(running, driver, table)
         workload = await _with_inserts_after_existing(running, driver, workload)
     if table is not None and job.may_write:
-        await check_no_conflicting_writer(table, TableWriter("drop") if job.drops_table else writer_info(job))
+        await check_no_conflicting_writer(table, TableWriter("drop") if job.drops_table else make_heartbeat_info(job))
     if table is not None and job.command == "load" and database.capabilities.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)
@@ -191,7 +191,7 @@ async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncD
         records = initial_records(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
         await check_records(job, running.report_problem, driver, table, records)
         if table is not None and table.manifest is None:
-            running.begins_empty = await lacks_all_records(job, driver, records)
+            running.table_starts_empty = await lacks_all_records(job, driver, records)
     return workload
 
 
@@ -220,7 +220,7 @@ async def _with_inserts_after_existing(
     return copy_table_override(workload, workload.with_inserts_from(free))
 
 
-def writer_info(job: Job) -> TableWriter:
+def make_heartbeat_info(job: Job) -> TableWriter:
     """Return the description of a job that its heartbeat stores in the table's metadata. Other commands read it to
     detect conflicting writes."""
     records = {}

@@ -105,15 +105,17 @@ class RecordMismatch(NamedTuple):
 class StrictVerificationResult(NamedTuple):
     """The result of a verification: wrong records, and the keys of those whose last write is uncertain."""
 
-    wrong: Sequence[RecordMismatch]
-    uncertain: Sequence[str]
+    wrong_records: Sequence[RecordMismatch]
+    uncertain_keys: Sequence[str]
 
-    def check(self, document: Document, count: int) -> None:
+    def raise_if_failed(self, document: Document, count: int) -> None:
         """Raise ``DataIntegrityError`` if a record is wrong, ``Interrupted`` if the command was interrupted, and
         ``ClusterError`` if one of the ``count`` records could not be read."""
-        if self.wrong:
-            wrong = f"{format_count(len(self.wrong), 'record')} {'is' if len(self.wrong) == 1 else 'are'}"
-            raise DataIntegrityError(f"data: {wrong} not as acknowledged; the first: {self.wrong[0]}")
+        if self.wrong_records:
+            wrong = (
+                f"{format_count(len(self.wrong_records), 'record')} {'is' if len(self.wrong_records) == 1 else 'are'}"
+            )
+            raise DataIntegrityError(f"data: {wrong} not as acknowledged; the first: {self.wrong_records[0]}")
         if not document.phases:
             raise Interrupted("interrupted before the first record was read")
         phase = document.phases[-1]

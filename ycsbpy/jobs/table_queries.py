@@ -31,7 +31,7 @@ __all__ = [
     "is_table_empty",
     "query_table",
     "reads_table_properties",
-    "uses_metadata",
+    "uses_table_metadata",
     "with_manifest_warning",
 ]
 
@@ -74,7 +74,7 @@ def fetch_expected_records(
     ``RunError`` if no record is left, and ``ClusterError`` or ``DriverError`` if the database is unreachable.
     """
     everything = ExpectedRecords([config])
-    if not uses_metadata(database, config, driver):
+    if not uses_table_metadata(database, config, driver):
         return everything
     return query_table(
         database, config, driver, lambda opened, table: find_expected_records(opened, table, config, notify), everything
@@ -87,7 +87,7 @@ def fetch_manifest(database: str, config: Config) -> Manifest | None:
     async def read(_: Driver | SyncDriver, table: Table) -> Manifest | None:
         return table.manifest
 
-    return query_table(database, config, None, read, None) if uses_metadata(database, config, None) else None
+    return query_table(database, config, None, read, None) if uses_table_metadata(database, config, None) else None
 
 
 def is_table_empty(database: str, config: Config) -> bool:
@@ -95,7 +95,7 @@ def is_table_empty(database: str, config: Config) -> bool:
     return query_table(database, config, None, lambda _, table: table.is_empty(), default=True)
 
 
-def uses_metadata(database: str, config: Config, driver: DriverBase | None) -> bool:
+def uses_table_metadata(database: str, config: Config, driver: DriverBase | None) -> bool:
     """Return whether table metadata is in use: the driver supports it, and ``--ignore-manifest`` is not set."""
     if config.boolean("ignoremanifest"):
         return False
@@ -108,7 +108,7 @@ def reads_table_properties(database: str, config: Config, driver: DriverBase | N
     """Return whether a run must query the database to complete its settings, either by reading the table's manifest or
     by detecting the size of a scenario's tables."""
     can_find_size = isinstance(config, LoadConfig) and config.can_detect_table_size
-    return uses_metadata(database, config.without("ignoremanifest") if can_find_size else config, driver)
+    return uses_table_metadata(database, config.without("ignoremanifest") if can_find_size else config, driver)
 
 
 def query_table(

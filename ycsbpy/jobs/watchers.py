@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRequest
 
-__all__ = ["with_metrics_endpoint", "with_watcher"]
+__all__ = ["with_metrics_endpoint", "with_server_monitoring"]
 
 _WATCHER_LEAD_TIME_S = 3.0
 
@@ -48,14 +48,14 @@ async def with_metrics_endpoint(observer: Observer, job: Job, notify: Notify) ->
         yield ObserverGroup(observer, metrics)
 
 
-def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
+def with_server_monitoring(job: Job, database: Database, driver: DriverBase) -> Job:
     """Return the job with server monitoring around each measured phase. Only the first shard monitors the servers."""
     new_watcher = database.capabilities.create_server_watcher
     if new_watcher is None or job.settings.shard.index:
         return job
 
     async def run_watched(request: PhaseRequest) -> Summary:
-        watcher = database.extend_watcher(new_watcher(driver), job)
+        watcher = database.add_storage_monitoring(new_watcher(driver), job)
         prober = LivenessProber(watcher, database.create_extra_driver if database.user_driver is None else None)
         if job.config.boolean("diagnosis"):
             request = request.with_observer(

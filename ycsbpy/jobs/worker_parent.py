@@ -97,17 +97,19 @@ async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Me
     """Run the job's phases on the workers, and collect their results in ``running``."""
     job = replace(running.job, phase_runner=workers.run_phase)
     plan = phase_plans(job, load_first=False)[-1]
-    sinks = job.journal.attach(files.sinks, plan, replace(running.build_report(), driver={}), running.notify)
+    sinks = job.recovery_journal.attach_to_phase(
+        files.sinks, plan, replace(running.build_report(), driver={}), running.notify
+    )
     with closing(SystemClock()) as clock, suppress(Interrupted):
         request = PhaseRequest(plan, job.workload, None, clock, running.stop, running.observer, sinks)
-        running.phases.append(await job.measure(request))
+        running.phase_summaries.append(await job.run_measured_phase(request))
         running.has_run_measured_phase = True
     shards = await workers.finish()
-    running.cluster = {**shards.cluster, **running.cluster}
-    running.driver = dict(shards.driver)
+    running.cluster_info = {**shards.cluster, **running.cluster_info}
+    running.driver_info = dict(shards.driver)
     running.warnings += non_problem_warnings(shards)
     running.problems += shards.problems
     running.passed_checks += shards.proofs
     running.events += shards.events
     if running.has_run_measured_phase:
-        await finish_output_files(running, files, running.phases[-1])
+        await finish_output_files(running, files, running.phase_summaries[-1])

@@ -26,21 +26,21 @@ if TYPE_CHECKING:
 
 __all__ = ["run_workload_checks", "validate_check_option", "with_hint_for_checks"]
 
-_CHECK_PROPERTY = "check.after"
+_CHECK_AFTER_PROPERTY = "check.after"
 _RUN_ONLY_SECTIONS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)
 
 
 def validate_check_option(job: Job, *, is_worker: bool) -> None:
     """Raise ``UsageError`` if ``--check`` is set, but the workload has no checks or other shards may still write."""
-    if not job.config.boolean(_CHECK_PROPERTY):
+    if not job.config.boolean(_CHECK_AFTER_PROPERTY):
         return
     if not job.workload.checks_table:
         raise job.config.error(
-            _CHECK_PROPERTY, "this workload has no checks of its own; ycsbpy verify data reads its records"
+            _CHECK_AFTER_PROPERTY, "this workload has no checks of its own; ycsbpy verify data reads its records"
         )
     if not job.settings.shard.is_unsharded and not is_worker:
         raise job.config.error(
-            _CHECK_PROPERTY, "other shards may still write; run ycsbpy verify data when all have ended"
+            _CHECK_AFTER_PROPERTY, "other shards may still write; run ycsbpy verify data when all have ended"
         )
 
 
@@ -50,7 +50,7 @@ async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
     With workers, the first worker runs the checks after all have finished.
     """
     job = running.job
-    if not job.config.boolean(_CHECK_PROPERTY):
+    if not job.config.boolean(_CHECK_AFTER_PROPERTY):
         return
     have_all_ended = await running.all_workers_ok(is_ok=True)
     if job.settings.shard.index != 0:
@@ -78,7 +78,9 @@ def with_hint_for_checks(job: Job, document: Document) -> Document:
     """Add a hint about ``--check`` to a run's report, if the workload has consistency checks that were not run."""
     is_plain_run = job.command == "run" and not job.needs_existing_data and document.capacity is None
     has_verdict = (
-        document.proofs or has_problem(document.problems, ProblemKind.NOT_PROVEN) or job.config.boolean(_CHECK_PROPERTY)
+        document.proofs
+        or has_problem(document.problems, ProblemKind.NOT_PROVEN)
+        or job.config.boolean(_CHECK_AFTER_PROPERTY)
     )
     if not (is_plain_run and job.workload.checks_table and document.phases) or has_verdict:
         return document

@@ -24,7 +24,7 @@ from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.build import build_resume_job
-from ycsbpy.jobs.finalize import with_reports
+from ycsbpy.jobs.finalize import with_report_files
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import input_files
 from ycsbpy.jobs.offline_checks import check_job
@@ -81,13 +81,13 @@ def dry_run(
         raise job
     if resume:
         job = build_resume_job(job.database, job.config)
-    with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
+    with_report_files(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     if baseline is not None:  # --json writes the explanation here, not a report
-        check_distinct(baseline.files, report_files(arguments.json_file))
+        check_distinct(baseline.report_files, report_files(arguments.json_file))
     is_local = not make_launcher(job, workers).are_remote
     database = check_job(job, lambda line: echo.notify(f"warning: {line}"), is_local=is_local, is_dry_run=True)
     print_explanation({command: job}, arguments)
-    driver = ", ".join(filter(None, (database.choice.name, database.address())))
+    driver = ", ".join(filter(None, (database.choice.name, database.describe_address())))
     echo.print_result(f"driver   {driver}\nNothing was sent: this is a dry run.")
 
 
@@ -171,7 +171,7 @@ def _pre_split_keys(jobs: dict[Command, Job | UsageError], workload: Workload) -
     The cluster is not contacted, so ``--pre-split auto`` assumes a typical number of stores.
     """
     load = jobs.get("load")
-    if not isinstance(load, Job) or not load.pre_splits or not (_targets_tikv(load) or _may_be_tidb(load)):
+    if not isinstance(load, Job) or not load.requests_pre_split or not (_targets_tikv(load) or _may_be_tidb(load)):
         return []
     return region_boundaries(
         workload, load.settings.pre_split or suggested_regions(workload, stores=DEFAULT_STORE_COUNT)

@@ -173,12 +173,12 @@ def _verify_and_print(
     from ycsbpy.commands.verify_data import verify_data
     from ycsbpy.fleet.launcher import make_worker_executor
     from ycsbpy.jobs.execute import run_job
-    from ycsbpy.jobs.finalize import finalize_report, with_reports
+    from ycsbpy.jobs.finalize import finalize_report, with_report_files
 
     notify = echo.notify
 
     def run_and_save(job: Job) -> Document:
-        job = with_reports(job, arguments.json_file)
+        job = with_report_files(job, arguments.json_file)
         with progress_observer() as observer:
             document = run_job(job, observer=observer, notify=notify, executor=make_worker_executor(workers))
         return finalize_report(job, document)[0]

@@ -30,14 +30,14 @@ class TidbDatabase(Database):
 
     def check_job(self, job: Job, warn: Notify) -> None:
         _explicit_cluster_settings(job)
-        if job.pre_splits:
+        if job.requests_pre_split:
             check_pre_split(job)
 
     @asynccontextmanager
-    async def guard_job(
+    async def protect_from_job(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
     ) -> AsyncIterator[None]:
-        if running.job.pre_splits:
+        if running.job.requests_pre_split:
             check_server_can_split(_as_mysql_driver(driver))
         if (cluster := _explicit_cluster_settings(running.job)) is not None:
             if _as_mysql_driver(driver).is_tidb:
@@ -46,7 +46,9 @@ class TidbDatabase(Database):
                 await check_same_cluster(_as_mysql_driver(driver), cluster)
                 self._tikv_settings, self._scenario_tables = cluster, intent.scenario_tables
             else:
-                running.warn_once(f"--pd: has no effect: it needs TiDB, and the server is {running.driver['server']}")
+                running.warn_once(
+                    f"--pd: has no effect: it needs TiDB, and the server is {running.driver_info['server']}"
+                )
         yield
 
     async def check_pre_split(self, notify: Notify) -> None:
@@ -54,11 +56,11 @@ class TidbDatabase(Database):
         async with open_driver(driver, notify):
             check_server_can_split(_as_mysql_driver(driver))
 
-    async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
+    async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.pre_splits_table:
             running.notify(await pre_split(running.job, _as_mysql_driver(driver), running.warn))
 
-    def extend_watcher(self, watcher: Watcher, job: Job) -> Watcher:
+    def add_storage_monitoring(self, watcher: Watcher, job: Job) -> Watcher:
         if self._tikv_settings is None:
             return watcher
         from ycsbpy.databases.tidb.cluster import ClusterWatcher
@@ -66,7 +68,7 @@ class TidbDatabase(Database):
         tables = self._scenario_tables or [job.workload.table]
         return ClusterWatcher(watcher, _as_mysql_driver(self.driver()), self._tikv_settings, tables)
 
-    def _tikv_cluster(self) -> TikvSettings | None:
+    def _tikv_cluster_settings(self) -> TikvSettings | None:
         return self._tikv_settings
 
 

@@ -73,7 +73,7 @@ class TikvDatabase(Database):
 
     def reconfigure(self, config: Config) -> bool:
         return self._apply_settings(
-            config, self._explicit_settings or TikvSettings.from_config(self.with_address(config))
+            config, self._explicit_settings or TikvSettings.from_config(self.with_discovered_address(config))
         )
 
     def _apply_settings(self, config: Config, settings: TikvSettings) -> bool:
@@ -91,7 +91,7 @@ class TikvDatabase(Database):
         return None
 
     def check_job(self, job: Job, warn: Notify) -> None:
-        if job.pre_splits:
+        if job.requests_pre_split:
             check_pre_split(job.workload, self.choice.driver_class)
         if (settings := settings_of(job.workload)) and settings.largest_record > _DEFAULT_MAX_ENTRY_BYTES:
             mib = format_value(round(settings.largest_record / 2**20, 1))
@@ -101,10 +101,10 @@ class TikvDatabase(Database):
     def has_address(self) -> bool:
         return bool(self.tikv.pd)
 
-    def address(self) -> str:
+    def describe_address(self) -> str:
         return f"PD at {','.join(self.tikv.pd)}" if self.has_address else "on the cluster that is found when it runs"
 
-    def with_address(self, config: Config) -> Config:
+    def with_discovered_address(self, config: Config) -> Config:
         return config if self._discovered_pd is None else config.with_value("tikv.pd", *self._discovered_pd)
 
     def for_other_event_loop(self) -> Database:
@@ -129,13 +129,13 @@ class TikvDatabase(Database):
         return ClusterSafetyChecker(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
 
     @asynccontextmanager
-    async def guard_job(
+    async def protect_from_job(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
     ) -> AsyncIterator[None]:
         job, guard = running.job, ClusterSafetyChecker(self._cluster(), running.report_problem, driver, running.notify)
         if job.may_write:
             guard.check_writes_are_safe(intent.table)
-        await guard.check_raw_access_is_safe(intent.table, splits=job.pre_splits)
+        await guard.check_raw_access_is_safe(intent.table, splits=job.requests_pre_split)
         if intent.writes_data:
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
             await guard.check_ttl_supported(intent.table, by_workload=sets_ttl)
@@ -147,7 +147,7 @@ class TikvDatabase(Database):
             await check_free_space(guard, self.tikv)
         yield
 
-    async def check_access(self, notify: Notify) -> None:
+    async def check_reads_are_safe(self, notify: Notify) -> None:
         await self._new_safety_checker(notify).check_raw_access_is_safe(self.config.text("table"))
 
     def check_writes_are_safe(self, notify: Notify, table: str = "") -> None:
@@ -170,7 +170,7 @@ class TikvDatabase(Database):
         """The cluster ID, or else the PD addresses. Available once the cluster has been found."""
         return self.cluster_info.get("cluster_id", self.cluster_info["pd"])
 
-    async def check_drop(self, notify: Notify) -> None:
+    async def check_drop_is_safe(self, notify: Notify) -> None:
         self.check_writes_are_safe(notify)
         await check_free_space(
             self._new_safety_checker(notify), replace(self.tikv, type="raw")
@@ -193,13 +193,13 @@ class TikvDatabase(Database):
             driver.use_reserve()
             yield driver, _split_table_at_colon(self.config)
 
-    async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
+    async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.pre_splits_table:
             assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job`
             running.notify(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
 
     @asynccontextmanager
-    async def record_events(self, running: RunningJob) -> AsyncIterator[None]:
+    async def recording_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:
         """Diagnose each measured phase and record cluster events, unless disabled.
 
         In a sharded run, only the first shard queries PD and the stores.
@@ -209,12 +209,12 @@ class TikvDatabase(Database):
             from ycsbpy.diagnosis.phases import run_phase_with_diagnosis
 
             running.job = replace(job, phase_runner=partial(run_phase_with_diagnosis, job.phase_runner, pd, tls))
-        async with super().record_events(running):
+        async with super().recording_cluster_events(running):
             if job.outputs.write_log or job.settings.start_at_ns is not None:
                 running.warnings += await asyncio.to_thread(clock_warnings, pd, tls)
             yield
 
-    def _tikv_cluster(self) -> TikvSettings:
+    def _tikv_cluster_settings(self) -> TikvSettings:
         return self.tikv
 
     @contextmanager
