@@ -9,7 +9,7 @@ from recordings import recorded
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.key_heatmap import KeySamples
-from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, IN_STORES
+from ycsbpy.measure.diagnosis import CLIENT_WAIT_COMPONENTS, IN_STORES
 from ycsbpy.measure.server_info import Setup
 from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.measure.summary import Series
@@ -97,8 +97,8 @@ def with_answers(name, operation, kind, **ms):
     times |= {f"{kind}.count": count, f"{kind}.detailed": count, "timestamps_ns": 10**6 * count}
     summary = replace(phase(name), times={operation: times})
     (found,) = (each for each in diagnose(summary, summary.diagnosis.stores).breakdowns if each.operation == operation)
-    parts = {part: ns for part, ns in found.parts_ns.items() if part not in CLIENT_WAIT_PARTS}
-    parts["rest"] = found.of("rest", *CLIENT_WAIT_PARTS)
+    parts = {part: ns for part, ns in found.parts_ns.items() if part not in CLIENT_WAIT_COMPONENTS}
+    parts["rest"] = found.of("rest", *CLIENT_WAIT_COMPONENTS)
     return {part: round(ns / 1e6) for part, ns in parts.items() if ns > 5e5}
 
 

@@ -82,7 +82,7 @@ def test_a_later_part_of_a_phase_has_only_its_own_calls_and_errors():
         calls = {"READ": CallCounts(sent, statements=statements)}
         return PhaseCounts(calls=calls, errors=timeouts(sent), attempts=Attempts(sent, {"busy": 1}), **more)
 
-    part = counts(5, 900, cpu_ns=7, batch=10).since(counts(2, 600, cpu_ns=3), {"READ": READS}, {})
+    part = counts(5, 900, cpu_ns=7, batch=10).delta_since(counts(2, 600, cpu_ns=3), {"READ": READS}, {})
     assert part.calls == {"READ": CallCounts(3, statements={"GET": StatementCounts(3, 0, 300, READS.service.max_ns)})}
     assert (part.errors, part.attempts, part.cpu_ns, part.batch) == (timeouts(3), Attempts(3), 4, 10)
 

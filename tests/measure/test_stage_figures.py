@@ -4,7 +4,7 @@ import pytest
 from phasekit import MS, OK, SECOND, go
 
 from ycsbpy.config.stages import parse_stages
-from ycsbpy.measure.stage_metrics import compute_stage_metrics, mean_target
+from ycsbpy.measure.stage_metrics import compute_stage_metrics, mean_target_rate
 from ycsbpy.ops import Phase
 from ycsbpy.report.formatting.stages import stage_lines
 from ycsbpy.runner.plan import PhasePlan
@@ -14,7 +14,7 @@ PLAN = PhasePlan(Phase.RUN, None, clients=8, seconds=8, stages=parse_stages(["4s
 
 
 def test_the_target_of_an_interval_is_its_average() -> None:
-    means = [mean_target(PLAN.target_points, a * SECOND, b * SECOND) for a, b in ((0, 2), (2, 6), (6, 10))]
+    means = [mean_target_rate(PLAN.target_points, a * SECOND, b * SECOND) for a, b in ((0, 2), (2, 6), (6, 10))]
     assert means == [50, 100, 25]
 
 

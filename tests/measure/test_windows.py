@@ -82,7 +82,7 @@ def test_a_disk_that_stays_full_ends_the_time_line_and_not_the_run(monkeypatch: 
     monkeypatch.undo()
     collector.close_window(2 * SECOND)
     assert tuple(collector.windows) == (Window(0, SECOND),)
-    [problem] = collector.problems()
+    [problem] = collector.time_series_warnings()
     assert problem.text.startswith("it ends after 1 s, because")
     assert problem.text.endswith("No space left on device")
 

@@ -566,7 +566,7 @@ class RateSearch:
         The summary reports a problem if more operations failed than the user's ``plan`` allows.
         """
         summary = summary_of(
-            counts_of(full_summary).since(step.warmup_counts, step.series, step.read_modify_write_series)
+            counts_of(full_summary).delta_since(step.warmup_counts, step.series, step.read_modify_write_series)
         )
         if (known := full_summary.diagnosis) is not None:
             if (counters := get_server_counters(known)) is not None:

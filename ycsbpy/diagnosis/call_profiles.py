@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS, StatementCounts, timed_calls
 from ycsbpy.measure.diagnosis import DominantCall
-from ycsbpy.measure.series_names import kind_of
+from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.statement_groups import group_statements, sum_statement_groups
 from ycsbpy.measure.waits import Activity
 from ycsbpy.ops import TOTAL
@@ -121,7 +121,9 @@ def profile_calls(summary: Summary) -> list[CallProfile]:
 
 
 def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile]:
-    series = [each.service for name, each in summary.series.items() if name != TOTAL and kind_of(name) == operation]
+    series = [
+        each.service for name, each in summary.series.items() if name != TOTAL and operation_name_of(name) == operation
+    ]
     count, all_ns = sum(each.total for each in series), sum(each.sum_ns for each in series)
     if not count or not all_ns:
         return

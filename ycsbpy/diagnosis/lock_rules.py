@@ -15,7 +15,7 @@ from ycsbpy.diagnosis.common_findings import (
 )
 from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
 from ycsbpy.measure.diagnosis import Finding
-from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY, LOCK_ACTIVITIES, Activity
+from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, LOCK_ACTIVITIES, Activity
 from ycsbpy.runner.contention import conflict_costs, count_conflict_failures
 from ycsbpy.wording import format_count, format_latency
 
@@ -205,7 +205,7 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
         evidence += ", which no statement of this run takes" * _is_lock_held_by_other_program(server, operation)
         return evidence, _UNKNOWN_HOLDER_ADVICE[kind]
     evidence += ", held by other clients of this run"
-    if LATENCY_PART_BY_ACTIVITY.get(holder) in ("log", "replicas", "store_writes"):
+    if LATENCY_COMPONENT_BY_ACTIVITY.get(holder) in ("log", "replicas", "store_writes"):
         evidence += " while they commit"
     counts = run.summary.calls.get(operation.operation)
     rows = server.counters.of("changed_rows") / run.operation_count + (
@@ -227,7 +227,7 @@ def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -
     if (
         not summary.calls
         or _is_lock_held_by_other_program(server, operation)
-        or server.lock_holder_activity in LATENCY_PART_BY_ACTIVITY
+        or server.lock_holder_activity in LATENCY_COMPONENT_BY_ACTIVITY
     ):
         return ""
     name, counts = max(summary.calls.items(), key=lambda item: item[1].own_in_transactions_ns)

@@ -30,8 +30,8 @@ from ycsbpy.diagnosis.common_findings import (
 )
 from ycsbpy.diagnosis.phase_metrics import thread_pool_size
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_SYNC_S, THREAD_POOLS
-from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, FEW_CLIENTS, SLOW_NETWORK, Finding
-from ycsbpy.measure.problems import BUSY_MACHINE, ProblemKind, has_problem
+from ycsbpy.measure.diagnosis import CLIENT_WAIT_COMPONENTS, FEW_CLIENTS, SLOW_NETWORK_RULE, Finding
+from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
 from ycsbpy.measure.stalls import has_outage
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.contention import conflict_costs, count_conflict_failures, count_conflicts
@@ -70,8 +70,8 @@ _NOT_FIXED_BY_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu", "ful
 _SYMPTOM_CAUSE_PAIRS = {
     ("round_trips", "conflicts"),
     ("large_results", "conflicts"),
-    (SLOW_NETWORK, "round_trips"),
-    ("slow_timestamps", SLOW_NETWORK),
+    (SLOW_NETWORK_RULE, "round_trips"),
+    ("slow_timestamps", SLOW_NETWORK_RULE),
 }
 """Pairs of rule names, as ``(symptom, cause)``. The symptom's finding is omitted if the cause's finding explains at
 least half as much latency."""
@@ -113,7 +113,9 @@ def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> boo
     if finding.rule == "other_programs":  # how much time they cost is a guess, so any measured cause is preferred
         return other.rule != FEW_CLIENTS
     if finding.rule == FEW_CLIENTS:  # all clients are busy whenever something else is the limit
-        is_large = other.rule != SLOW_NETWORK and other.explains_ns >= _BOTTLENECK_TIME_FRACTION * run.mean_service_ns
+        is_large = (
+            other.rule != SLOW_NETWORK_RULE and other.explains_ns >= _BOTTLENECK_TIME_FRACTION * run.mean_service_ns
+        )
         return other.rule in _NOT_FIXED_BY_MORE_CLIENTS or is_large
     if finding.rule == "slow_store":
         return other.stores == finding.stores and other.explains_ns >= finding.explains_ns / 2
@@ -179,7 +181,7 @@ def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
         title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
     elif has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON):
         evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'responses'} waiting"
-    return Finding("client_cpu", title, evidence, advice, run.time_in_components(*CLIENT_WAIT_PARTS).mean_ns)
+    return Finding("client_cpu", title, evidence, advice, run.time_in_components(*CLIENT_WAIT_COMPONENTS).mean_ns)
 
 
 def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
@@ -333,7 +335,7 @@ def detect_cpu_taken_by_other_programs(run: PhaseMetrics) -> Finding | None:
         f"{host.cores:g} cores"
     )
     ns = _cpu_bound_latency_ns(run) * (1 - host.used_cores / host.cores)
-    return Finding("other_programs", BUSY_MACHINE, evidence, "Stop the other programs", ns)
+    return Finding("other_programs", BUSY_MACHINE_TITLE, evidence, "Stop the other programs", ns)
 
 
 def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:

@@ -16,7 +16,7 @@ from ycsbpy.diagnosis.client_waits import with_client_waits, with_latency_compon
 from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.measure.call_counts import BEGINNINGS
-from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY
+from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY
 from ycsbpy.runner.contention import conflict_fraction
 
 if TYPE_CHECKING:
@@ -48,7 +48,7 @@ def _split_call_time(breakdown: Breakdown, server: ServerMetrics, unexplained_pa
     parts: defaultdict[str, float] = defaultdict(float)
     for call in calls:
         for activity, ns in server.activity_times[call].items():
-            parts[LATENCY_PART_BY_ACTIVITY[activity]] += ns / breakdown.count
+            parts[LATENCY_COMPONENT_BY_ACTIVITY[activity]] += ns / breakdown.count
     if server.counters.is_tidb:
         _split_store_time(parts, server.phase.stores)
     left_ns = max(0.0, breakdown.of("rest") - sum(parts.values()))

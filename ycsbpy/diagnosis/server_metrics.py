@@ -153,7 +153,7 @@ class ServerMetrics:
             or waits.sessions <= run.summary.clients + len(run.summary.load_generators)
         ):
             return False
-        return waits.seconds_in(*Activity) * NS_PER_SECOND > 2 * run.mean_service_ns * run.operation_count
+        return waits.seconds_in_activities(*Activity) * NS_PER_SECOND > 2 * run.mean_service_ns * run.operation_count
 
     @property
     def lock_holder_activity(self) -> str:

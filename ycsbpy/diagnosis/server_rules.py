@@ -16,16 +16,16 @@ from ycsbpy.diagnosis.client_waits import busiest_thread_load
 from ycsbpy.diagnosis.common_findings import NOTABLE_TIME_FRACTION, other_traffic_finding
 from ycsbpy.diagnosis.rules import detect_client_cpu, detect_too_few_clients
 from ycsbpy.measure.diagnosis import (
-    CLIENT_WAIT_PARTS,
+    CLIENT_WAIT_COMPONENTS,
     EVICTIONS_RULE,
     RESTART_RULE,
-    SLOW_NETWORK,
-    UNATTRIBUTED_PARTS,
+    SLOW_NETWORK_RULE,
+    UNEXPLAINED_LATENCY_KEYS,
     Finding,
 )
-from ycsbpy.measure.problems import BUSY_MACHINE, ProblemKind, has_problem
+from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
 from ycsbpy.measure.stalls import has_outage
-from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY
+from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
@@ -70,7 +70,7 @@ _SERVER_WORK_RULES = (
     _detect_large_results,
 )
 _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
-    CLIENT_WAIT_PARTS: (work_rules.detect_slow_command, *_RESULT_SIZE_AND_ROUND_TRIP_RULES, _detect_client_cpu),
+    CLIENT_WAIT_COMPONENTS: (work_rules.detect_slow_command, *_RESULT_SIZE_AND_ROUND_TRIP_RULES, _detect_client_cpu),
     ("network",): (_detect_many_round_trips, _detect_slow_network),
     ("running",): (*_SERVER_WORK_RULES, work_rules.detect_slow_statement, _detect_many_round_trips),
     _LOCK_LATENCY_COMPONENTS: (lock_rules.detect_conflicts,),
@@ -94,7 +94,7 @@ _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
     ("timestamps",): (tidb_rules.detect_slow_timestamps,),
     ("retries",): (tidb_rules.detect_cluster_bottleneck, tidb_rules.report_backoff),
     ("quota",): (tidb_rules.report_throttling,),
-    UNATTRIBUTED_PARTS: (wait_rules.detect_exhausted_pooler, *_SERVER_WORK_RULES, _detect_many_round_trips),
+    UNEXPLAINED_LATENCY_KEYS: (wait_rules.detect_exhausted_pooler, *_SERVER_WORK_RULES, _detect_many_round_trips),
     ("scenario",): (),
 }
 """Maps latency components, such as ``network``, to the diagnosis rules that can explain time spent there. The rules are
@@ -172,9 +172,9 @@ def find_server_causes(server: ServerMetrics) -> list[BottleneckCause]:
         causes += filter(None, [lock_rules.detect_frequent_aborts(server)])
     if traffic := detect_other_traffic(server):
         causes.append(BottleneckCause(traffic))
-    if not causes and components and components[0].component_names == UNATTRIBUTED_PARTS:
+    if not causes and components and components[0].component_names == UNEXPLAINED_LATENCY_KEYS:
         causes += filter(None, [_apply_rules(components[0], [work_rules.detect_unexplained_time], server)])
-    if not causes or causes[0].finding.rule == SLOW_NETWORK:
+    if not causes or causes[0].finding.rule == SLOW_NETWORK_RULE:
         last = None if causes else detect_client_cpu(run) or detect_busy_machine(server)
         causes += map(
             BottleneckCause,
@@ -213,7 +213,7 @@ def _explain_largest_component(
                 else [cause]
             )
             is_largest_part = component.breakdown.of(*component.component_names) >= component.breakdown.of(
-                *CLIENT_WAIT_PARTS
+                *CLIENT_WAIT_COMPONENTS
             )
             return [*found, *causes] if is_largest_part else [*causes, *found]
         causes = causes or [*filter(None, [cause])]
@@ -241,15 +241,15 @@ def _explain_long_held_locks(locks: _LatencyComponentTime, server: ServerMetrics
         for component in _latency_component_times(server.phase.breakdowns)
         if component.component_names != _LOCK_LATENCY_COMPONENTS
     ]
-    if holder in LATENCY_PART_BY_ACTIVITY:
-        part = "tidb" if server.counters.is_tidb else LATENCY_PART_BY_ACTIVITY[holder]
+    if holder in LATENCY_COMPONENT_BY_ACTIVITY:
+        part = "tidb" if server.counters.is_tidb else LATENCY_COMPONENT_BY_ACTIVITY[holder]
         components = [component for component in components if part in component.component_names]
     else:
         components = [component for component in components if component.breakdown is locks.breakdown]
     largest = components[0]
     if largest.component_names in (
-        CLIENT_WAIT_PARTS,
-        UNATTRIBUTED_PARTS,
+        CLIENT_WAIT_COMPONENTS,
+        UNEXPLAINED_LATENCY_KEYS,
     ):  # on a busy machine, these hide the work of a server
         cause = _apply_rules(largest, [work_rules.detect_wasteful_scans], server)
     else:
@@ -265,7 +265,7 @@ def detect_other_traffic(server: ServerMetrics) -> Finding | None:
     """Detect that the server receives many requests from other clients."""
     counters, run = server.counters, server.phase
     in_server_ns = run.time_in_components(
-        "running", "queues", *UNATTRIBUTED_PARTS, *tidb_rules.CLUSTER_LATENCY_COMPONENTS
+        "running", "queues", *UNEXPLAINED_LATENCY_KEYS, *tidb_rules.CLUSTER_LATENCY_COMPONENTS
     ).mean_ns
     for counter in ("requests", "writes") if run.covers_all_shards and counters.seconds else ():
         others, received = (
@@ -285,11 +285,11 @@ def detect_busy_machine(server: ServerMetrics) -> Finding | None:
         return None
     # A server thread that the client preempts is sampled as sending its result, which is among the other waits.
     needs_cores_ns = run.time_in_components(
-        *CLIENT_WAIT_PARTS,
+        *CLIENT_WAIT_COMPONENTS,
         "running",
         "queues",
         "other_waits",
-        *UNATTRIBUTED_PARTS,
+        *UNEXPLAINED_LATENCY_KEYS,
         *tidb_rules.CLUSTER_LATENCY_COMPONENTS,
     ).mean_ns
     if (
@@ -301,4 +301,4 @@ def detect_busy_machine(server: ServerMetrics) -> Finding | None:
     evidence = f"the server shares this machine with the client, and it is {server.machine_cpu_fraction:.0%} busy"
     if run.time_in_components("core").mean_ns >= NOTABLE_TIME_FRACTION * run.mean_service_ns:
         evidence += f"; the client waits for a core {busiest_thread_load(run.summary).waiting:.0%} of the time"
-    return Finding("other_programs", BUSY_MACHINE, evidence, "Give the server a machine of its own")
+    return Finding("other_programs", BUSY_MACHINE_TITLE, evidence, "Give the server a machine of its own")

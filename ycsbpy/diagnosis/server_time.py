@@ -15,7 +15,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.server_metrics import MAX_SERVER_TO_CLIENT_TIME_RATIO, MIN_SIGNIFICANT_EVENTS
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
 from ycsbpy.measure.statement_names import normalize_statement
-from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY, Activity
+from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, Activity
 from ycsbpy.ops import READING_KINDS
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ _ACTIVITY_BY_TIME_COUNTER = {
     **{
         f"{activity}_s": activity
         for activity in Activity
-        if activity in LATENCY_PART_BY_ACTIVITY and activity is not Activity.SYNC
+        if activity in LATENCY_COMPONENT_BY_ACTIVITY and activity is not Activity.SYNC
     },
     "lock_s": Activity.ROW_LOCK,
     "miss_s": Activity.DISK_READ,
@@ -84,7 +84,7 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
     counters = server.counters
     executions = counters.growth_by_name("executions")
     for fingerprint in sorted(executions, key=lambda fingerprint: {"select": 1, "begin": 2}.get(fingerprint, 0)):
-        times_s = {activity: counters.of(f"{activity}_s:{fingerprint}") for activity in LATENCY_PART_BY_ACTIVITY}
+        times_s = {activity: counters.of(f"{activity}_s:{fingerprint}") for activity in LATENCY_COMPONENT_BY_ACTIVITY}
         calls = calls_matching_fingerprint(server.phase.call_profiles, fingerprint)
         left = {call: max(0.0, call.attributed_ns - sum(times_by_call[call].values())) for call in calls}
         benchmark_fraction = min(
@@ -132,12 +132,12 @@ def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerM
     Time that ``times_by_call`` already contains is not counted twice.
     """
     sampled: ActivityTimesByCall = {call: defaultdict(float) for call in times_by_call}
-    waits = [wait for wait in server.sampled_waits.waits if wait.activity in LATENCY_PART_BY_ACTIVITY]
+    waits = [wait for wait in server.sampled_waits.waits if wait.activity in LATENCY_COMPONENT_BY_ACTIVITY]
     hits: Counter[str] = Counter()
     for wait in waits:
-        hits[LATENCY_PART_BY_ACTIVITY[wait.activity]] += wait.hits
+        hits[LATENCY_COMPONENT_BY_ACTIVITY[wait.activity]] += wait.hits
     for wait in waits:
-        if hits[LATENCY_PART_BY_ACTIVITY[wait.activity]] >= _MIN_SESSION_SAMPLES:
+        if hits[LATENCY_COMPONENT_BY_ACTIVITY[wait.activity]] >= _MIN_SESSION_SAMPLES:
             calls = _calls_that_may_have_waited(server.phase.call_profiles, wait.activity, wait.statement)
             for call, ns in _split_by_weight(
                 wait.seconds * NS_PER_SECOND, {call: call.attributed_ns for call in calls}

@@ -19,7 +19,7 @@ from ycsbpy.diagnosis.common_findings import NOTABLE_TIME_FRACTION, format_possi
 from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES
 from ycsbpy.diagnosis.work_rules import is_slow_statement, rows_per_call
-from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES, TIDB_STORE_WAIT_PARTS, Finding
+from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES_RULE, TIDB_STORE_WAIT_COMPONENTS, Finding
 from ycsbpy.measure.store_info import host_of
 from ycsbpy.measure.waits import Activity
 from ycsbpy.wording import format_count, format_latency
@@ -41,7 +41,7 @@ __all__ = [
     "report_throttling",
 ]
 
-CLUSTER_LATENCY_COMPONENTS = ("tidb", *TIDB_STORE_WAIT_PARTS, *IN_STORES)
+CLUSTER_LATENCY_COMPONENTS = ("tidb", *TIDB_STORE_WAIT_COMPONENTS, *IN_STORES)
 """The names of the latency components that arise inside TiDB or TiKV.
 
 They are diagnosed as one group. TiDB does not time all of its TiKV requests, so some TiKV time appears as TiDB time.
@@ -175,7 +175,7 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     evidence = f"a commit waits {format_latency(each_ns)} for them, which explains {format_time_fraction(time)}"
     test = "The stores' metrics show which" if server.phase.stores else "--pd shows which"
     advice = format_possible_causes("slow disks", "one slow store", "a hot Region", "too little CPU", test=test)
-    return Finding(SLOW_STORES, "Slow stores", evidence, advice, time.mean_ns)
+    return Finding(SLOW_STORES_RULE, "Slow stores", evidence, advice, time.mean_ns)
 
 
 def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:

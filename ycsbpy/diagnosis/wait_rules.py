@@ -71,7 +71,7 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Bottleneck
     if server.setup.syncs is False:
         return None
     time, counters = _latency_component(server, operation, "log"), server.counters
-    sampled_ns = server.sampled_waits.seconds_in(Activity.SYNC) * NS_PER_SECOND
+    sampled_ns = server.sampled_waits.seconds_in_activities(Activity.SYNC) * NS_PER_SECOND
     if sync_ns := mean_fsync_ns(server) or (sampled_ns / counters.of("syncs") if counters.of("syncs") else 0.0):
         finding = slow_disk_finding("log", sync_ns, "" if "syncs" in counters.growth else "or more", time)
         if sync_ns >= server.slow_sync_threshold_ns:
@@ -160,7 +160,7 @@ def detect_exhausted_pooler(server: ServerMetrics, _: Breakdown) -> BottleneckCa
     queued = min(run.summary.clients, round(run.mean_operations_in_flight)) - sessions
     evidence = f"about {queued:,} of {run.summary.clients:,} clients wait for its {format_count(sessions, 'session')}"
     advice = "Give it more sessions (default_pool_size) if the server has room, or use fewer clients"
-    if waits.seconds_in(*LOCK_ACTIVITIES) >= NOTABLE_TIME_FRACTION * sessions * run.summary.seconds:
+    if waits.seconds_in_activities(*LOCK_ACTIVITIES) >= NOTABLE_TIME_FRACTION * sessions * run.summary.seconds:
         evidence += ", which wait for locks"
         advice = "More sessions would only wait too; run without the pooler to see the locks"
     return BottleneckCause(Finding("full_pooler", "Full pooler", evidence, advice))

@@ -18,7 +18,7 @@ from ycsbpy.diagnosis.phase_metrics import sum_stall_latencies_ns
 from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
 from ycsbpy.diagnosis.server_time import calls_matching_fingerprint, find_call_sending_command, is_driver_command
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
-from ycsbpy.measure.diagnosis import UNATTRIBUTED_PARTS, UNEXPLAINED_TIME, Finding
+from ycsbpy.measure.diagnosis import UNEXPLAINED_LATENCY_KEYS, UNEXPLAINED_TIME_RULE, Finding
 from ycsbpy.measure.stalls import has_outage, total_stall_ns
 from ycsbpy.measure.statement_groups import wildcard_table_name
 from ycsbpy.measure.statement_names import TRUNCATION_SUFFIX, normalize_statement
@@ -417,7 +417,7 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Bott
     """Detect slow calls that no measurement explains."""
     summary, calls = server.phase.summary, server.call_profiles_of(operation)
     call = max(calls, key=lambda call: call.attributed_ns - server.activity_time_ns(call, *Activity))
-    ns = min(call.attributed_ns, operation.of(*UNATTRIBUTED_PARTS) * operation.count)
+    ns = min(call.attributed_ns, operation.of(*UNEXPLAINED_LATENCY_KEYS) * operation.count)
     if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
         return None
     if stalls := _describe_stalls(server, operation):
@@ -425,7 +425,7 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Bott
         advice = format_possible_causes(
             *causes, test="Compare the times of the stalls (--report) with the server's log"
         )
-        return BottleneckCause(Finding(UNEXPLAINED_TIME, "Stalls", stalls, advice))
+        return BottleneckCause(Finding(UNEXPLAINED_TIME_RULE, "Stalls", stalls, advice))
     if not is_slow_statement(server, call, ns):
         return None
     causes = ["large requests or responses", "a proxy", "a server that pauses or lacks a core"]
@@ -435,7 +435,7 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Bott
         f"{call.name} takes {format_latency(ns / call.counts.count)} more than the round trip and all that was measured"
     )
     advice = format_possible_causes(*causes, test="Compare with --threads 1, and with a run on the server's machine")
-    return BottleneckCause(Finding(UNEXPLAINED_TIME, "Unexplained time", evidence, advice), call)
+    return BottleneckCause(Finding(UNEXPLAINED_TIME_RULE, "Unexplained time", evidence, advice), call)
 
 
 def _describe_stalls(server: ServerMetrics, operation: Breakdown) -> str:

@@ -16,7 +16,7 @@ from ycsbpy.drivers.access import Access, AccessError
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
-from ycsbpy.measure.statement_groups import group_key
+from ycsbpy.measure.statement_groups import statement_group_key
 from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.ops import Outcome
 
@@ -85,7 +85,7 @@ class StatementTally(dict[str, StatementCounter]):
         name = sanitize_record_text(statement_name(text))
         if name not in self:
             if OTHER_STATEMENTS not in self:  # skip the cost of grouping once the limit is reached
-                self._groups.add(group_key(name))
+                self._groups.add(statement_group_key(name))
             if len(self._groups) > _MAX_STATEMENT_GROUPS or len(self) >= _MAX_STATEMENTS:
                 name = OTHER_STATEMENTS
         counts = self.setdefault(name, StatementCounter())

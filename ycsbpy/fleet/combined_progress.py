@@ -13,7 +13,7 @@ from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_total_
 from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.load_steps import RecordDeltaCounter, mean_batch_sizes
 from ycsbpy.measure.merge_rules import merge_fields
-from ycsbpy.measure.stage_metrics import mean_target
+from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.summary import Interval
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import Window, WindowLog, added
@@ -150,7 +150,7 @@ class CombinedProgress:
             total=added((last.total, series)),
             total_inner=added((last.total_inner, inner)),
             window_inner=added((last.window_inner, inner)),
-            target=mean_target(plan.target_points, last.start_ns, end_ns),
+            target=mean_target_rate(plan.target_points, last.start_ns, end_ns),
         )
         if interval.seconds >= plan.interval * 0.95:
             sizes = mean_batch_sizes(self._interval_records.take_delta(records_by_kind), interval.window)

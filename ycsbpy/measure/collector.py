@@ -30,16 +30,18 @@ if TYPE_CHECKING:
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.windows import StoreWindow
 
-__all__ = ["Collector", "ErrorLog", "make_window", "new_recorder", "truncated_time_series_warnings"]
+__all__ = ["Collector", "ErrorLog", "make_window", "new_latency_recorder", "truncated_time_series_warnings"]
 
 _INITIAL_WINDOWS_KEPT = 60
 
-CountsKey = tuple[int, int, bool]
+HistogramKey = tuple[int, int, bool]
 """The kind of operation, its outcome, and whether the latencies are response times instead of service times."""
-Counts = dict[CountsKey, LatencyCounts]
+HistogramsByKey = dict[HistogramKey, LatencyCounts]
 
 
-def new_recorder(*, paced: bool, samples: SampleQueue | None = None, names: Sequence[str] = KIND_NAMES) -> Recorder:
+def new_latency_recorder(
+    *, paced: bool, samples: SampleQueue | None = None, names: Sequence[str] = KIND_NAMES
+) -> Recorder:
     """Create a latency recorder with a histogram for each operation name and outcome.
 
     Set ``paced`` if the phase has a target rate. Latencies are then also measured from each operation's scheduled
@@ -86,7 +88,7 @@ class ErrorLog:
 class Collector:
     """Drains latency recorders into time windows and phase totals.
 
-    Window times are relative to ``origin_ns``, the start of the phase. ``inner`` records the reads and updates inside
+    Window times are relative to ``origin_ns``, the start of the phase. ``series_inside_read_modify_writes`` records the reads and updates inside
     read-modify-writes, which are kept separately.
     """
 
@@ -104,13 +106,13 @@ class Collector:
         self._names = names
         self._recorders = recorders
         self._inner = inner
-        self._inner_totals: Counts = {}
-        self._inner_window: Counts = {}
+        self._inner_totals: HistogramsByKey = {}
+        self._inner_window: HistogramsByKey = {}
         self._sinks = sinks
         self._phase_start_ns = origin_ns
         self._paced = paced
-        self._totals: Counts = {}
-        self._interval_counts: Counts = {}
+        self._totals: HistogramsByKey = {}
+        self._interval_counts: HistogramsByKey = {}
         self._interval_start_ns = 0
         self._last_window_end_ns = 0
         self.windows: WindowLog | list[Window] = WindowLog() if keeps_all_windows else []
@@ -125,14 +127,14 @@ class Collector:
         recorded as response times, so that a stalled database does not look fast. The waits are divided proportionally
         among the operation types.
         """
-        fresh: Counts = {}
+        fresh: HistogramsByKey = {}
         for recorder in self._recorders:
-            _merge(fresh, recorder.take())
+            _merge_histograms(fresh, recorder.take())
             recorder.flush_samples()
-        waited = _distribute_dropped_waits(dropped, (self._totals, fresh))
-        _merge(fresh, waited)
-        _merge(self._totals, fresh)
-        _merge(self._interval_counts, fresh)
+        waited = _distribute_waits_of_dropped_operations(dropped, (self._totals, fresh))
+        _merge_histograms(fresh, waited)
+        _merge_histograms(self._totals, fresh)
+        _merge_histograms(self._interval_counts, fresh)
         fresh_inner = self._drain_read_modify_write_recorder(waited)
         end = now_ns - self._phase_start_ns
         if self._sinks:
@@ -148,22 +150,24 @@ class Collector:
             index_windows(self.windows)
         return window
 
-    def _drain_read_modify_write_recorder(self, waited: Counts) -> Counts:
+    def _drain_read_modify_write_recorder(self, waited: HistogramsByKey) -> HistogramsByKey:
         """Collect the new latencies of the reads and updates inside read-modify-writes.
 
         ``waited`` has the wait times of operations that were scheduled but never started. If a read-modify-write never
         started, its wait is recorded twice: once for its read, and once for its update.
         """
-        fresh: Counts = {}
+        fresh: HistogramsByKey = {}
         if self._inner is None:
             return fresh
-        _merge(fresh, self._inner.take())
+        _merge_histograms(fresh, self._inner.take())
         self._inner.flush_samples()
         whole = waited.get((OpKind.READ_MODIFY_WRITE, Outcome.OK, True))
         if whole is not None and (fresh or self._inner_totals):
-            _merge(fresh, {(int(kind), int(Outcome.OK), True): whole for kind in (OpKind.READ, OpKind.UPDATE)})
-        _merge(self._inner_totals, fresh)
-        _merge(self._inner_window, fresh)
+            _merge_histograms(
+                fresh, {(int(kind), int(Outcome.OK), True): whole for kind in (OpKind.READ, OpKind.UPDATE)}
+            )
+        _merge_histograms(self._inner_totals, fresh)
+        _merge_histograms(self._inner_window, fresh)
         return fresh
 
     def close_interval(self) -> Interval:
@@ -178,8 +182,8 @@ class Collector:
             start,
             self._last_window_end_ns,
             self._series_with_total(window),
-            self._series_with_total(_copy_counts(self._totals)),  # the totals continue to change
-            self._series_by_name(_copy_counts(self._inner_totals)),
+            self._series_with_total(_copy_histograms(self._totals)),  # the totals continue to change
+            self._series_by_name(_copy_histograms(self._inner_totals)),
             self._series_by_name(inner_window),
         )
 
@@ -187,16 +191,16 @@ class Collector:
         """Return the totals of the phase, by name of series."""
         return self._series_with_total(self._totals)
 
-    def inner(self) -> dict[str, Series]:
+    def series_inside_read_modify_writes(self) -> dict[str, Series]:
         """Return the latency histograms of the reads and updates inside read-modify-writes, keyed by names like
         ``READ``."""
         return self._series_by_name(self._inner_totals)
 
-    def problems(self) -> tuple[Problem, ...]:
+    def time_series_warnings(self) -> tuple[Problem, ...]:
         """Return a warning if the time series is incomplete."""
         return truncated_time_series_warnings(self.windows) if isinstance(self.windows, WindowLog) else ()
 
-    def accounting(self) -> dict[str, Accounting]:
+    def outcome_counts_by_operation(self) -> dict[str, Accounting]:
         """Count the finished operations of each kind by outcome. ``planned`` is set to the number that finished."""
         ended: dict[int, list[int]] = {}
         for (kind, outcome, response), counts in self._totals.items():
@@ -209,7 +213,7 @@ class Collector:
             for kind, by in sorted(ended.items())
         }
 
-    def _series_with_total(self, counts: Counts) -> dict[str, Series]:
+    def _series_with_total(self, counts: HistogramsByKey) -> dict[str, Series]:
         series = self._series_by_name(counts)
         total = LatencyCounts()
         total_response = LatencyCounts() if self._paced else None
@@ -222,7 +226,7 @@ class Collector:
             series[TOTAL] = Series(total, total_response)
         return series
 
-    def _series_by_name(self, counts: Mapping[CountsKey, LatencyCounts]) -> dict[str, Series]:
+    def _series_by_name(self, counts: Mapping[HistogramKey, LatencyCounts]) -> dict[str, Series]:
         series: dict[str, Series] = {}
         for kind, outcome in sorted({(kind, outcome) for kind, outcome, _ in counts}):
             service = counts.get((kind, outcome, False)) or LatencyCounts()  # empty if all due operations were dropped
@@ -240,11 +244,11 @@ def truncated_time_series_warnings(log: WindowLog) -> tuple[Problem, ...]:
     return (make_problem(ProblemKind.TIME_LINE_INCOMPLETE, text),)
 
 
-def _copy_counts(counts: Counts) -> Counts:
+def _copy_histograms(counts: HistogramsByKey) -> HistogramsByKey:
     return {key: latencies.copy() for key, latencies in counts.items()}
 
 
-def _merge(into: Counts, fresh: Mapping[CountsKey, LatencyCounts]) -> None:
+def _merge_histograms(into: HistogramsByKey, fresh: Mapping[HistogramKey, LatencyCounts]) -> None:
     """Add the histograms in ``fresh`` to those with the same keys in ``into``.
 
     A histogram with a new key is copied, so that later additions do not modify the original.
@@ -256,7 +260,9 @@ def _merge(into: Counts, fresh: Mapping[CountsKey, LatencyCounts]) -> None:
             into[key] = counts.copy()
 
 
-def _distribute_dropped_waits(waits: Iterable[tuple[int, int]], counted: Iterable[Counts]) -> Counts:
+def _distribute_waits_of_dropped_operations(
+    waits: Iterable[tuple[int, int]], counted: Iterable[HistogramsByKey]
+) -> HistogramsByKey:
     """Record the waits of operations that were scheduled but never started as response times.
 
     ``waits`` does not say which operation types they had. Each type, such as ``READ``, therefore gets waits in

@@ -28,7 +28,7 @@ __all__ = [
 
 _DataclassT = TypeVar("_DataclassT")
 
-_MAX_NUMBER = 1e24
+_MAX_JSON_NUMBER = 1e24
 """Numbers of this size or more are rejected when a JSON report is read.
 
 No valid value comes close, not even the sum of all latencies of a run in nanoseconds.
@@ -82,18 +82,22 @@ def dataclass_to_json(value: Any, **overrides: Any) -> dict[str, Any]:
 def dataclass_from_json(cls: type[_DataclassT], data: Mapping[str, Any], /, **overrides: Any) -> _DataclassT:
     """Build a dataclass from a JSON object. Keyword arguments override fields. Raises ``InvalidFieldError``."""
     _require_type(data, dict)
-    for name, kind, is_needed in _fields_of(cls):  # type: ignore[arg-type]
+    for name, target_type, is_needed in _resolve_init_fields(cls):  # type: ignore[arg-type]
         if name in data and name not in overrides:
-            overrides[name] = from_json_value(kind, data[name], name)
+            overrides[name] = from_json_value(target_type, data[name], name)
         elif is_needed and name not in overrides:
             raise InvalidFieldError("is missing", name)
     return cls(**overrides)
 
 
-def from_json_value(kind: Any, value: Any, *path: object) -> Any:
-    """Validate a JSON value and convert it with ``kind``, a type or function. Raises ``InvalidFieldError``."""
+def from_json_value(target_type: Any, value: Any, *path: object) -> Any:
+    """Validate a JSON value and convert it with ``target_type``, a type or function. Raises ``InvalidFieldError``."""
     try:
-        return _convert_simple_type(kind, value) if get_origin(kind) is None else _convert_generic_type(kind, value)
+        return (
+            _convert_simple_type(target_type, value)
+            if get_origin(target_type) is None
+            else _convert_generic_type(target_type, value)
+        )
     except InvalidFieldError as error:
         raise InvalidFieldError(error.reason, *path, *error.path) from None
     except KeyError as error:
@@ -103,31 +107,35 @@ def from_json_value(kind: Any, value: Any, *path: object) -> Any:
 
 
 @cache
-def _fields_of(cls: Any) -> list[tuple[str, Any, bool]]:
-    kinds = get_type_hints(cls, localns={**_registered_types, **vars(sys.modules[cls.__module__])})
+def _resolve_init_fields(cls: Any) -> list[tuple[str, Any, bool]]:
+    target_types = get_type_hints(cls, localns={**_registered_types, **vars(sys.modules[cls.__module__])})
     return [
-        (one.name, kinds[one.name], one.default is one.default_factory is MISSING) for one in fields(cls) if one.init
+        (one.name, target_types[one.name], one.default is one.default_factory is MISSING)
+        for one in fields(cls)
+        if one.init
     ]
 
 
-def _convert_simple_type(kind: Any, value: Any) -> Any:
-    if kind in (int, float):
-        return _convert_number(kind, value)
-    if kind in _TYPE_DESCRIPTIONS:
-        _require_type(value, kind)
-        return replace_control_chars(value) if kind is str else value
-    if kind in (Any, object):
+def _convert_simple_type(target_type: Any, value: Any) -> Any:
+    if target_type in (int, float):
+        return _convert_number(target_type, value)
+    if target_type in _TYPE_DESCRIPTIONS:
+        _require_type(value, target_type)
+        return replace_control_chars(value) if target_type is str else value
+    if target_type in (Any, object):
         exact = {dict: dict[str, Any], list: list[Any], str: str, float: float}.get(type(value))
         return value if exact is None else from_json_value(exact, value)
-    if type(value) is kind:
+    if type(value) is target_type:
         return value
-    if hasattr(kind, "from_json"):
-        return kind.from_json(value)
-    return dataclass_from_json(kind, value) if hasattr(kind, "__dataclass_fields__") else kind(value)
+    if hasattr(target_type, "from_json"):
+        return target_type.from_json(value)
+    return (
+        dataclass_from_json(target_type, value) if hasattr(target_type, "__dataclass_fields__") else target_type(value)
+    )
 
 
-def _convert_generic_type(kind: Any, value: Any) -> Any:
-    origin, parts = get_origin(kind), get_args(kind)
+def _convert_generic_type(target_type: Any, value: Any) -> Any:
+    origin, parts = get_origin(target_type), get_args(target_type)
     if origin in (UnionType, Union):
         return (
             None
@@ -144,23 +152,23 @@ def _convert_generic_type(kind: Any, value: Any) -> Any:
         }
     if not isinstance(value, tuple):
         _require_type(value, list)
-    kinds = parts if origin is tuple and parts[-1] is not ... else parts[:1] * len(value)
-    items = [from_json_value(*pair, index) for index, pair in enumerate(zip(kinds, value, strict=True))]
+    target_types = parts if origin is tuple and parts[-1] is not ... else parts[:1] * len(value)
+    items = [from_json_value(*pair, index) for index, pair in enumerate(zip(target_types, value, strict=True))]
     return items if origin is list else tuple(items)
 
 
-def _convert_number(kind: type, value: Any) -> Any:
+def _convert_number(target_type: type, value: Any) -> Any:
     if type(value) not in (int, float):
-        _require_type(value, kind)
-    if not abs(value) < _MAX_NUMBER:
+        _require_type(value, target_type)
+    if not abs(value) < _MAX_JSON_NUMBER:
         raise InvalidFieldError("is infinite or too large")
-    if kind is int and value != int(value):  # jq writes large whole numbers as 1.7e+18
-        _require_type(value, kind)
-    return kind(value)
+    if target_type is int and value != int(value):  # jq writes large whole numbers as 1.7e+18
+        _require_type(value, target_type)
+    return target_type(value)
 
 
-def _require_type(value: Any, kind: type) -> None:
-    if not isinstance(value, kind) or (kind is not bool and isinstance(value, bool)):
+def _require_type(value: Any, target_type: type) -> None:
+    if not isinstance(value, target_type) or (target_type is not bool and isinstance(value, bool)):
         raise InvalidFieldError(
-            f"is {_TYPE_DESCRIPTIONS.get(type(value), 'null')}, but must be {_TYPE_DESCRIPTIONS[kind]}"
+            f"is {_TYPE_DESCRIPTIONS.get(type(value), 'null')}, but must be {_TYPE_DESCRIPTIONS[target_type]}"
         )

@@ -20,11 +20,11 @@ FEW_CLIENTS = "few_clients"
 RESTART_RULE, EVICTIONS_RULE = "restart", "evictions"
 """The diagnosis rules whose findings are also reported as problems."""
 
-SLOW_NETWORK, UNEXPLAINED_TIME, SLOW_STORES = "slow_network", "unexplained_time", "slow_stores"
+SLOW_NETWORK_RULE, UNEXPLAINED_TIME_RULE, SLOW_STORES_RULE = "slow_network", "unexplained_time", "slow_stores"
 
-CALL_RULES = (
+RULES_THAT_BLAME_A_CALL = (
     *("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips"),
-    *(SLOW_NETWORK, UNEXPLAINED_TIME),
+    *(SLOW_NETWORK_RULE, UNEXPLAINED_TIME_RULE),
 )
 """The diagnosis rules that blame a specific statement, command or key-value call."""
 
@@ -48,7 +48,7 @@ IN_STORES = {
 }
 """The stages of a request inside a TiKV store, with their display names."""
 
-TIDB_STORE_WAIT_PARTS = {
+TIDB_STORE_WAIT_COMPONENTS = {
     "store_reads": "waiting for reads in the stores",
     "store_writes": "waiting for commits in the stores",
 }
@@ -57,12 +57,12 @@ TIDB_STORE_WAIT_PARTS = {
 They are used when TiKV's own metrics give no finer breakdown.
 """
 
-CLIENT_WAIT_PARTS = ("python", "engine", "core")
+CLIENT_WAIT_COMPONENTS = ("python", "engine", "core")
 """The parts of the latency in which a response waits for a client thread."""
 
-SERVER_WAIT_PARTS = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
+SERVER_WAIT_COMPONENTS = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
 
-UNATTRIBUTED_PARTS = ("unexplained", "server")
+UNEXPLAINED_LATENCY_KEYS = ("unexplained", "server")
 """The keys in ``Breakdown.parts_ns`` for latency whose cause is unknown.
 
 If the server reports its execution time, the remainder is under ``unexplained``. Otherwise, the server's time and the
@@ -80,7 +80,7 @@ PARTS = {
     "locks": "locks and conflicts",
     "retries": "other retries",
     **IN_STORES,
-    **TIDB_STORE_WAIT_PARTS,
+    **TIDB_STORE_WAIT_COMPONENTS,
     "tidb": "in TiDB or its calls to the stores",
     "running": "running in the server",
     "lock_waits": "waiting for locks",
@@ -98,7 +98,13 @@ PARTS = {
 }
 """All parts of a latency breakdown, with their display names."""
 
-_LEGACY_SERVER_PARTS = (*CLIENT_WAIT_PARTS, "network", "running", *SERVER_WAIT_PARTS, *UNATTRIBUTED_PARTS)
+_LEGACY_SERVER_LATENCY_KEYS = (
+    *CLIENT_WAIT_COMPONENTS,
+    "network",
+    "running",
+    *SERVER_WAIT_COMPONENTS,
+    *UNEXPLAINED_LATENCY_KEYS,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,10 +134,17 @@ class Breakdown:
         As a special case for backward compatibility, ``of("server")`` returns all time spent in database calls, not
         only the ``server`` component.
         """
-        if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_STORE_WAIT_PARTS)):
-            parts = (*_LEGACY_SERVER_PARTS, "timestamps", "retries", *IN_STORES, *TIDB_STORE_WAIT_PARTS, "tidb")
+        if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_STORE_WAIT_COMPONENTS)):
+            parts = (
+                *_LEGACY_SERVER_LATENCY_KEYS,
+                "timestamps",
+                "retries",
+                *IN_STORES,
+                *TIDB_STORE_WAIT_COMPONENTS,
+                "tidb",
+            )
         elif parts == ("server",) and self.parts_ns.keys().isdisjoint(("rest", *IN_STORES)):
-            parts = _LEGACY_SERVER_PARTS
+            parts = _LEGACY_SERVER_LATENCY_KEYS
         return sum(self.parts_ns.get(part, 0.0) for part in parts)
 
 
@@ -243,7 +256,7 @@ class Diagnosis:
             findings=tuple(map(_parse_finding, data["findings"])),
             breakdowns=tuple(map(_parse_breakdown, data["breakdowns"])),
             stores=stores_from_json(data),
-            keys=None if data["keys"] is None else _parse_key_map(data["keys"]),
+            keys=None if data["keys"] is None else _parse_key_heat_map(data["keys"]),
             ruled_out=str(data["ruled_out"]),
             gap=str(data["gap"]),
             is_short=bool(data["is_short"]),
@@ -265,7 +278,7 @@ def dominant_call_of(diagnosis: Diagnosis) -> DominantCall | None:
     return diagnosis._subject  # noqa: SLF001
 
 
-def explained_operation(diagnosis: Diagnosis) -> str:
+def get_diagnosed_operation_name(diagnosis: Diagnosis) -> str:
     """Return the name of the operation that the main bottleneck slows down; empty if it affects all operations."""
     return diagnosis._subject.operation if diagnosis._subject else diagnosis._operation  # noqa: SLF001
 
@@ -286,7 +299,7 @@ def _parse_breakdown(data: Mapping[str, Any]) -> Breakdown:
     return Breakdown(str(data["operation"]), int(data["count"]), parts)
 
 
-def _parse_key_map(data: Mapping[str, Any]) -> KeyMap:
+def _parse_key_heat_map(data: Mapping[str, Any]) -> KeyMap:
     keys = KeyMap(
         samples=int(data["samples"]),
         first_keys=tuple(map(str, data["first_keys"])),

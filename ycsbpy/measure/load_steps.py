@@ -30,7 +30,7 @@ class LoadStepSize(NamedTuple):
     batch_size: int
 
     @property
-    def operations(self) -> int:
+    def batch_count(self) -> int:
         return -(-self.records // self.batch_size)
 
 
@@ -39,7 +39,7 @@ def operations_to_records(steps: Sequence[LoadStepSize], operations: int) -> int
     records = 0
     for step in steps:
         records += min(step.records, operations * step.batch_size)
-        operations = max(0, operations - step.operations)
+        operations = max(0, operations - step.batch_count)
     return records
 
 
@@ -47,7 +47,7 @@ def records_to_operations(steps: Sequence[LoadStepSize], records: int) -> int:
     """Return the number of operations needed to write the first ``records`` records of a load."""
     operations = 0
     for step in steps:
-        operations += min(step.operations, -(-records // step.batch_size))
+        operations += min(step.batch_count, -(-records // step.batch_size))
         records = max(0, records - step.records)
     return operations
 

@@ -22,7 +22,7 @@ __all__ = [
     "summed_mapping_field",
 ]
 
-_Record = TypeVar("_Record")
+_DataclassT = TypeVar("_DataclassT")
 
 
 def merged_field(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
@@ -53,7 +53,7 @@ def optional_merged_field(rule: Callable[[Any, Any], Any]) -> Any:
     return merged_field(lambda left, right: None if left is None or right is None else rule(left, right), default=None)
 
 
-def merge_fields(left: _Record, right: _Record) -> _Record:
+def merge_fields(left: _DataclassT, right: _DataclassT) -> _DataclassT:
     """Merge two instances of a dataclass, using the merge function that each field declares with ``merged_field``.
 
     Other fields keep the value of ``left``.

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 from ycsbpy.config.values import format_value, printable
 from ycsbpy.errors import ObjectiveMissed, UsageError, did_you_mean
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.series_names import is_successful, kind_of
+from ycsbpy.measure.series_names import is_successful, operation_name_of
 from ycsbpy.ops import KIND_NAMES, TOTAL
 from ycsbpy.wording import format_latency
 
@@ -40,7 +40,7 @@ _SLO_PATTERN = re.compile(
     r"\s*(?P<sign><=|>=|<|>|≤|≥)\s*(?P<value>[0-9]+(?:\.[0-9]+)?|\.[0-9]+)\s*(?P<unit>[^\s0-9.]*)"
 )
 _NS_PER_UNIT = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9}
-_UNITS = (("s", 10**9), ("ms", 10**6), ("us", 10**3), ("ns", 1))
+_TIME_UNITS_LARGEST_FIRST = (("s", 10**9), ("ms", 10**6), ("us", 10**3), ("ns", 1))
 _METRIC_ALIASES = {"mean": "mean", "avg": "mean", "median": "p50", "max": "max", "errors": "errors", "rate": "rate"}
 _SLO_EXAMPLES = "READ.p99<5ms, errors<0.1% or rate>=99%"
 
@@ -147,7 +147,7 @@ class Objective:
 
     def __str__(self) -> str:
         sign = (">" if self.figure == "rate" else "<") + "=" * self.inclusive
-        return f"{self.name} {sign} {self._limit_text()}"
+        return f"{self.name} {sign} {self._format_limit()}"
 
     @property
     def name(self) -> str:
@@ -180,7 +180,7 @@ class Objective:
         late = total = failed if with_failed else 0
         for name, part in self._matching_series(series):
             if is_successful(name):
-                latencies = _latencies(part)
+                latencies = _response_or_service_times(part)
                 total += latencies.total
                 late += latencies.total - latencies.at_or_below(int(self.limit))
         return SloMissCount(late, total)
@@ -207,9 +207,9 @@ class Objective:
             failed, done = self._count_failures(metrics.series)
             return 100 * failed / done if done else None
         part = metrics.series.get(_match_ignoring_case(self.kind, metrics.series))
-        return None if part is None else self._latency(_latencies(part))
+        return None if part is None else self._latency_metric_ns(_response_or_service_times(part))
 
-    def _latency(self, latencies: LatencyHistogram) -> float | None:
+    def _latency_metric_ns(self, latencies: LatencyHistogram) -> float | None:
         if not latencies.total:
             return None
         if self.figure == "mean":
@@ -219,9 +219,9 @@ class Objective:
 
     def _matching_series(self, series: Mapping[str, LatencySeries]) -> Iterator[tuple[str, LatencySeries]]:
         """Yield the name and latencies of each series that the SLO applies to, such as ``READ`` and ``READ-FAILED``."""
-        kind = _match_ignoring_case(self.kind, (kind_of(name) for name in series))
+        kind = _match_ignoring_case(self.kind, (operation_name_of(name) for name in series))
         for name, part in series.items():
-            if name != TOTAL and kind in (TOTAL, kind_of(name)):
+            if name != TOTAL and kind in (TOTAL, operation_name_of(name)):
                 yield name, part
 
     def _count_failures(self, series: Mapping[str, LatencySeries]) -> tuple[int, int]:
@@ -229,17 +229,19 @@ class Objective:
         counts = {name: part.service.total for name, part in self._matching_series(series)}
         return sum(n for name, n in counts.items() if name.endswith(("-FAILED", "-UNKNOWN"))), sum(counts.values())
 
-    def _limit_text(self) -> str:
+    def _format_limit(self) -> str:
         if self.figure == "errors" or self.of_target:
             return f"{format_value(self.limit)}%"
         if self.figure == "rate":
             return format_value(self.limit)
-        unit, size = next((entry for entry in _UNITS if self.limit >= entry[1]), _UNITS[-1])
+        unit, size = next(
+            (entry for entry in _TIME_UNITS_LARGEST_FIRST if self.limit >= entry[1]), _TIME_UNITS_LARGEST_FIRST[-1]
+        )
         return f"{format_value(self.limit / size)}{unit}"
 
     def _format_verdict(self, value: float, *, met: bool) -> str:
         """Format the verdict, as in ``READ.p99 was 7.1 ms, 42% above the limit of 5ms``."""
-        limit = f"the limit of {self._limit_text()}"
+        limit = f"the limit of {self._format_limit()}"
         if self.figure == "errors":
             text = f"{self.name} were {self._format_percent(value)}"
         elif self.of_target:
@@ -326,7 +328,7 @@ def _match_ignoring_case(kind: str, names: Iterable[str]) -> str:
     return kind if kind in alike or not alike else alike[0]
 
 
-def _latencies(part: LatencySeries) -> LatencyHistogram:
+def _response_or_service_times(part: LatencySeries) -> LatencyHistogram:
     """Return the latencies that SLOs apply to: measured from the scheduled start if available, or else from sending."""
     return part.service if part.response is None else part.response
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.measure.series_names import kind_of
+from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_clock, format_count, format_latency
 
@@ -59,7 +59,7 @@ class Glance:
         ``ended`` maps names such as ``READ`` and ``READ-FAILED`` to operation counts; entries for other operations are
         ignored. For a load in batches, ``block_sizes`` has the records per batch of each load step.
         """
-        kinds = {key: kind_of(key) for key in ended if key != TOTAL}
+        kinds = {key: operation_name_of(key) for key in ended if key != TOTAL}
         ended = {key: ended[key] for key, kind in kinds.items() if name in (TOTAL, kind)}
         sizes = block_sizes or {}
         count = round(sum(number * sizes.get(key, 1) for key, number in ended.items() if "-" not in key))
@@ -88,14 +88,14 @@ class Glance:
 class HeadlineMetric(NamedTuple):
     """A formatted headline metric: a ``value`` with its prefix and suffix, and its ``width`` in aligned lines.
 
-    ``tone`` selects the style: ``bad``, ``warn``, ``plain`` or ``main``.
+    ``style_name`` selects the style: ``bad``, ``warn``, ``plain`` or ``main``.
     """
 
     prefix: str
     value: str
     suffix: str = ""
     width: int = 0
-    tone: str = "main"
+    style_name: str = "main"
 
 
 def headline_metrics(glance: Glance) -> list[HeadlineMetric]:
@@ -104,20 +104,20 @@ def headline_metrics(glance: Glance) -> list[HeadlineMetric]:
         HeadlineMetric("", f"{glance.rate:,.0f}", f" {glance.unit}/s", 9),
         HeadlineMetric("p50 ", glance.time(glance.p50_ns), width=6),
         HeadlineMetric("p99 ", glance.time(glance.p99_ns), width=6),
-        HeadlineMetric("", format_count(glance.failed, "error"), tone="bad" if glance.failed else "plain"),
+        HeadlineMetric("", format_count(glance.failed, "error"), style_name="bad" if glance.failed else "plain"),
     ]
     if glance.not_found:
-        metrics.append(HeadlineMetric("", f"{glance.not_found:,} not found", tone="warn"))
+        metrics.append(HeadlineMetric("", f"{glance.not_found:,} not found", style_name="warn"))
     return metrics
 
 
 class ResultColumn(NamedTuple):
-    """A column of the result table. A narrow screen may omit columns that have ``is_extra`` set."""
+    """A column of the result table. A narrow screen may omit columns that have ``is_hidden_when_narrow`` set."""
 
     title: str
     cells: list[str]
-    is_extra: bool = False
-    counts_errors: bool = False
+    is_hidden_when_narrow: bool = False
+    is_error_column: bool = False
 
 
 def result_columns(rows: Sequence[Glance]) -> list[ResultColumn]:
@@ -128,11 +128,11 @@ def result_columns(rows: Sequence[Glance]) -> list[ResultColumn]:
         ResultColumn("p50", [row.time(row.p50_ns) for row in rows]),
         ResultColumn("p95", [row.time(row.p95_ns) for row in rows]),
         ResultColumn("p99", [row.time(row.p99_ns) for row in rows]),
-        ResultColumn("p99.9", [row.time(row.p999_ns) for row in rows], is_extra=True),
-        ResultColumn("max", [row.time(row.max_ns) for row in rows], is_extra=True),
+        ResultColumn("p99.9", [row.time(row.p999_ns) for row in rows], is_hidden_when_narrow=True),
+        ResultColumn("max", [row.time(row.max_ns) for row in rows], is_hidden_when_narrow=True),
     ]
     if any(row.failed for row in rows):
-        columns.append(ResultColumn("errors", [f"{row.failed:,}" for row in rows], counts_errors=True))
+        columns.append(ResultColumn("errors", [f"{row.failed:,}" for row in rows], is_error_column=True))
     if any(row.not_found for row in rows):
         columns.append(ResultColumn("not found", [f"{row.not_found:,}" for row in rows]))
     return columns

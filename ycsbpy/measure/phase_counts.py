@@ -23,7 +23,7 @@ from ycsbpy.measure.merge_rules import (
     summed_mapping_field,
 )
 from ycsbpy.measure.problems import worst_first
-from ycsbpy.measure.series_names import kind_of
+from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.windows import added, merged_windows
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ def _add_rate_schedules(left: _RatePoints, right: _RatePoints) -> _RatePoints:
     return tuple((second, rate + more) for (second, rate), (_, more) in zip(left, right, strict=False))
 
 
-def _add_times(left: _TimesByKind, right: _TimesByKind) -> _TimesByKind:
+def _sum_request_stage_times(left: _TimesByKind, right: _TimesByKind) -> _TimesByKind:
     return {kind: added((left.get(kind, {}), right.get(kind, {}))) for kind in {**left, **right}}
 
 
@@ -59,7 +59,7 @@ def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series]
     statement's maximum may therefore date from before that part. The operation's latencies in ``series`` cover only
     that part, so they give an upper bound.
     """
-    max_ns = max((one.service.max_ns for name, one in series.items() if kind_of(name) == kind), default=0)
+    max_ns = max((one.service.max_ns for name, one in series.items() if operation_name_of(name) == kind), default=0)
     statements, key_calls = (
         {text: replace(each, max_ns=min(each.max_ns, max_ns)) for text, each in timed.items() if each.count}
         for timed in (calls.statements, calls.key_calls)
@@ -91,7 +91,7 @@ class PhaseCounts:
     integrity_violations: int = summed_field(default=0)
     integrity_example: str = first_nonempty_field("")
     attempts: Attempts | None = optional_merged_field(operator.add)
-    times: _TimesByKind = merged_field(_add_times, default_factory=dict)
+    times: _TimesByKind = merged_field(_sum_request_stage_times, default_factory=dict)
     calls: Mapping[str, CallCounts] = summed_mapping_field()
     records_by_kind: Mapping[str, int] = summed_mapping_field()
     engine: str = merged_field(_merge_engine_names, default="")
@@ -115,7 +115,9 @@ class PhaseCounts:
         """Merge the counts of two load generators that ran at the same time."""
         return merge_fields(self, other)
 
-    def since(self, earlier: PhaseCounts, series: Mapping[str, Series], inner: Mapping[str, Series]) -> PhaseCounts:
+    def delta_since(
+        self, earlier: PhaseCounts, series: Mapping[str, Series], inner: Mapping[str, Series]
+    ) -> PhaseCounts:
         """Return the counts since an ``earlier`` snapshot of the same phase.
 
         Histograms cannot be subtracted, so the caller supplies ``series`` and ``inner`` for that period.

@@ -161,7 +161,7 @@ TOO_FEW_CLIENTS = ProblemKind.TOO_FEW_CLIENTS.heading
 FEW_CLIENTS_AT_TIMES = ProblemKind.FEW_CLIENTS.heading
 PYTHON_DELAYS = ProblemKind.DELAYED_BY_PYTHON.heading
 
-BUSY_MACHINE = ProblemKind.BUSY_MACHINE.heading
+BUSY_MACHINE_TITLE = ProblemKind.BUSY_MACHINE.heading
 """The title shown when the client and the servers share a machine that has no idle CPU core."""
 
 _ERRORS_BY_SEVERITY = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMissed)

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 __all__ = ["NullObserver", "Observer", "ObserverGroup", "Progress"]
 
 
-def _distinct_stores(left: tuple[LostStore, ...], right: tuple[LostStore, ...]) -> tuple[LostStore, ...]:
+def _merge_lost_stores(left: tuple[LostStore, ...], right: tuple[LostStore, ...]) -> tuple[LostStore, ...]:
     return tuple({store.store_id: store for store in (*left, *right)}.values())
 
 
@@ -52,7 +52,7 @@ class Progress:
     """The counters since the phase began, without histograms."""
     target: float | None = optional_merged_field(operator.add)
     objectives: tuple[Verdict, ...] = ()
-    lost_stores: tuple[LostStore, ...] = merged_field(_distinct_stores, default=())
+    lost_stores: tuple[LostStore, ...] = merged_field(_merge_lost_stores, default=())
     """The stores that are currently not responding."""
     events: tuple[ClusterEvent, ...] = ()
     """The latest events in the cluster, the newest last."""

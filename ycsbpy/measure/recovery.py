@@ -28,11 +28,11 @@ _LEGACY_PD_RECOVERED_TEXT = "PD answers again"
 """The wording of ``PD_RECOVERED_TEXT`` up to ycsbpy 0.6.0. ``ycsbpy merge`` needs it for reports of those versions."""
 RECOVERED_RATE_FRACTION = 0.95
 """The throughput has recovered when it reaches this fraction of its value before the fault."""
-_BASELINE_WINDOWS = 30
+_PRE_FAULT_WINDOW_COUNT = 30
 """The normal throughput is the median over this many time windows before a fault."""
 _MIN_WINDOW_S = 0.5
 """Windows up to this length, such as the last one of a phase, are too short for a reliable rate."""
-_MAX_DIP_DELAY_NS = 5 * NS_PER_SECOND
+_MAX_THROUGHPUT_DROP_DELAY_NS = 5 * NS_PER_SECOND
 """A drop in throughput is attributed to a fault only if it begins within this time after the first error."""
 
 
@@ -118,14 +118,17 @@ def measure_recovery(
     too_short_s = min(_MIN_WINDOW_S, windows[0].seconds / 2)
     first = bisect_right(index.ends_ns, fault_ns)
     rate = median(
-        [rate for rate, _ in _window_rates(index, range(max(0, first - _BASELINE_WINDOWS), first), 0)] or [0.0]
+        [rate for rate, _ in _throughput_per_window(index, range(max(0, first - _PRE_FAULT_WINDOW_COUNT), first), 0)]
+        or [0.0]
     )
     back_ns, worst = _measure_throughput_dip(
-        _window_rates(index, range(first, len(windows)), too_short_s), fault_ns, rate
+        _throughput_per_window(index, range(first, len(windows)), too_short_s), fault_ns, rate
     )
-    lowest, worst_ns = min(_window_rates(index, range(len(windows)), too_short_s), default=(worst, 0))
+    lowest, worst_ns = min(_throughput_per_window(index, range(len(windows)), too_short_s), default=(worst, 0))
     failed = index.failed - conflicts
-    recovery = Recovery(fault_ns, rate, worst, back_ns, failed, index.unknown, *_replica_recovery(timed, fault_ns))
+    recovery = Recovery(
+        fault_ns, rate, worst, back_ns, failed, index.unknown, *_measure_replica_recovery(timed, fault_ns)
+    )
     return replace(recovery, worst_rate=lowest, worst_ns=worst_ns) if is_steady and lowest < worst else recovery
 
 
@@ -142,7 +145,7 @@ def _start_of_fault(windows: Sequence[Window], index: WindowIndex, noticed_ns: i
     return noticed_ns
 
 
-def _replica_recovery(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
+def _measure_replica_recovery(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
     """Return when all replicas were restored after the fault, and whether some were known to be missing at the end.
 
     The final state is unknown if PD stopped responding, or had too many Regions to read.
@@ -157,7 +160,7 @@ def _replica_recovery(events: Iterable[tuple[int, str, str]], fault_ns: int) -> 
     return complete_ns, is_known and state != REPLICAS_COMPLETE_TEXT
 
 
-def _window_rates(index: WindowIndex, numbers: range, too_short_s: float) -> Iterator[tuple[float, int]]:
+def _throughput_per_window(index: WindowIndex, numbers: range, too_short_s: float) -> Iterator[tuple[float, int]]:
     """Yield the throughput and start time of each selected window that is longer than ``too_short_s``."""
     for number in numbers:
         if (length_s := (index.ends_ns[number] - index.starts_ns[number]) / NS_PER_SECOND) > too_short_s:
@@ -175,7 +178,7 @@ def _measure_throughput_dip(
     worst = before
     for (rate, start_ns), (next_rate, _) in pairwise(chain(rates, [(before, 0)])):
         at_ns, is_back = start_ns - fault_ns, min(rate, next_rate) >= RECOVERED_RATE_FRACTION * before
-        if is_back and (worst < RECOVERED_RATE_FRACTION * before or at_ns > _MAX_DIP_DELAY_NS):
+        if is_back and (worst < RECOVERED_RATE_FRACTION * before or at_ns > _MAX_THROUGHPUT_DROP_DELAY_NS):
             return (max(0, at_ns) if worst < RECOVERED_RATE_FRACTION * before else 0), worst
         worst = min(worst, rate)
     return (None if worst < RECOVERED_RATE_FRACTION * before else 0), worst

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-__all__ = ["is_successful", "kind_of"]
+__all__ = ["is_successful", "operation_name_of"]
 
 
-def kind_of(series_name: str) -> str:
+def operation_name_of(series_name: str) -> str:
     """Return the kind of operation that a series counts: ``READ`` for both ``READ`` and ``READ-FAILED``."""
     kind, _, _ = series_name.partition("-")
     return kind

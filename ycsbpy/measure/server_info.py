@@ -8,9 +8,17 @@ from dataclasses import dataclass, field
 from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.waits import Waits  # noqa: TC001  the same
 
-__all__ = ["TIDB_STORE_SETTING", "DdlJob", "LivenessProbe", "LowHitRate", "RegionCounts", "ServerCounters", "Setup"]
+__all__ = [
+    "TIDB_STORAGE_ENGINE_SETTING",
+    "DdlJob",
+    "LivenessProbe",
+    "PoorlyCachedStatement",
+    "RegionCounts",
+    "ServerCounters",
+    "Setup",
+]
 
-TIDB_STORE_SETTING = "store"
+TIDB_STORAGE_ENGINE_SETTING = "store"
 """The name of TiDB's storage engine setting. Its value is ``tikv`` if the data is in TiKV."""
 
 
@@ -77,7 +85,7 @@ class DdlJob:
 
 
 @dataclass(frozen=True, slots=True)
-class LowHitRate:
+class PoorlyCachedStatement:
     """A statement that often misses TiDB's plan cache. ``reason`` is TiDB's explanation for not caching its plan."""
 
     statement: str
@@ -119,7 +127,7 @@ class ServerCounters:
     regions: tuple[RegionCounts, ...] = ()
     ddl_jobs: tuple[DdlJob, ...] = ()
     why_uncacheable: Mapping[str, str] = field(default_factory=dict)
-    low_plan_cache: tuple[LowHitRate, ...] = ()
+    low_plan_cache: tuple[PoorlyCachedStatement, ...] = ()
 
     def of(self, name: str) -> float:
         """Return the growth of a counter, or 0 if the database lacks it."""

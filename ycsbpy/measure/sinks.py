@@ -42,7 +42,7 @@ class Sinks:
     samples: SampleQueue | None = None
     windows: tuple[WindowSink, ...] = ()
     samples_inner: bool = False
-    keeps_time_line: bool = False
+    stores_all_windows: bool = False
     """Whether one of the sinks stores the complete time series.
 
     If so, the phase's ``Summary`` needs no second copy, and keeps only the first and last time windows, for warnings.

@@ -12,12 +12,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.call_counts import CallCounts
 
-__all__ = ["SKIPPED_RECORDS", "skipped_records"]
+__all__ = ["SKIPPED_RECORDS_EVENT", "skipped_records"]
 
-SKIPPED_RECORDS = "records that were there already"
+SKIPPED_RECORDS_EVENT = "records that were there already"
 """The name of the event that counts the skipped records."""
 
 
 def skipped_records(calls: Mapping[str, CallCounts], steps: Iterable[str]) -> int:
     """Return the number of records that these load steps skipped."""
-    return sum(calls[step].events.get(SKIPPED_RECORDS, 0) for step in steps if step in calls)
+    return sum(calls[step].events.get(SKIPPED_RECORDS_EVENT, 0) for step in steps if step in calls)

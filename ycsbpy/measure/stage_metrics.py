@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.overview import Glance  # noqa: TC001  documents read the annotations
-from ycsbpy.measure.series_names import kind_of
+from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.windows import Window
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = ["StageFigures", "compute_stage_metrics", "mean_target"]
+__all__ = ["StageFigures", "compute_stage_metrics", "mean_target_rate"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +35,7 @@ class StageFigures:
     kinds: tuple[Glance, ...]
 
 
-def mean_target(points: Sequence[tuple[float, float]], start_ns: int, end_ns: int) -> float | None:
+def mean_target_rate(points: Sequence[tuple[float, float]], start_ns: int, end_ns: int) -> float | None:
     """Return the mean target rate between two times, or ``None`` without a rate schedule.
 
     ``points`` is the schedule: (second, rate) pairs, between which the rate changes linearly.
@@ -64,8 +64,8 @@ def compute_stage_metrics(
     stages = []
     for number, group in groupby(windows, lambda each: bisect_right(starts_ns, (each.start_ns + each.end_ns) / 2)):
         whole = reduce(Window.until, (Window(each.start_ns, each.end_ns, each.series) for each in group))
-        target = (mean_target(points, whole.start_ns, whole.end_ns) or 0.0) / batch
-        names = sorted({kind_of(name) for name in whole.series})
+        target = (mean_target_rate(points, whole.start_ns, whole.end_ns) or 0.0) / batch
+        names = sorted({operation_name_of(name) for name in whole.series})
         kinds = tuple(whole.glance(name, service=service) for name in names)
         start_s, end_s = whole.start_ns / NS_PER_SECOND, whole.end_ns / NS_PER_SECOND
         stages.append(StageFigures(number, start_s, end_s, target, whole.glance(service=service), kinds))

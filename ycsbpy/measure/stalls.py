@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.series_names import kind_of
-from ycsbpy.measure.window_index import FAILURE_SUFFIXES, index_windows
+from ycsbpy.measure.series_names import operation_name_of
+from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES, index_windows
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_count, format_seconds
 
@@ -29,7 +29,7 @@ __all__ = ["has_outage", "stall_warning", "total_stall_ns"]
 _MIN_STALL_NS = 0.9 * NS_PER_SECOND
 _CLIENT_PAUSE_THRESHOLD_NS = 1.5 * NS_PER_SECOND
 """If a one-second measurement window lasts this long, the client process was paused, so it is not a server stall."""
-_STALL_LATENCY_FACTOR = 10
+_MIN_STALL_TO_LATENCY_RATIO = 10
 """A period without responses is a stall only if it lasts this many times the minimum latency of the waiting operations.
 A shorter period can be normal latency."""
 _NO_RESPONSE_ERRORS = ("timeout", "no_connection")
@@ -64,8 +64,8 @@ def stall_warning(summary: Summary) -> Problem | None:
         return None
     states = {_state_of_server(summary, stall) for stall in stalls} - {_ServerState.UNKNOWN}
     if states == {_ServerState.STOPPED}:
-        probes = [probe for stall in stalls for probe in _probes_during(summary, stall)]
-        return make_problem(ProblemKind.NO_ANSWERS, _stopped_servers_text(probes, _format_stall_times(stalls)))
+        probes = [probe for stall in stalls for probe in _liveness_probes_during(summary, stall)]
+        return make_problem(ProblemKind.NO_ANSWERS, _describe_unresponsive_servers(probes, _format_stall_times(stalls)))
     text = f"operations got no response {_format_stall_times(stalls)}"
     if states == {_ServerState.ALIVE}:
         text += f"; {_describe_stall_cause(summary)}"
@@ -86,7 +86,7 @@ def _describe_stall_cause(summary: Summary) -> str:
     )
 
 
-def _stopped_servers_text(probes: Sequence[LivenessProbe], when: str) -> str:
+def _describe_unresponsive_servers(probes: Sequence[LivenessProbe], when: str) -> str:
     """Describe which servers stopped responding.
 
     One dead server of several can block all clients, because each client soon needs a key on that server.
@@ -124,7 +124,7 @@ def _state_of_server(summary: Summary, stall: _Stall) -> _ServerState:
     A response that arrived after the stall does not count, because the server may have recovered by then.
     """
     end_ns, state = summary.started_wall_ns + stall.end_ns, _ServerState.UNKNOWN
-    for probe in _probes_during(summary, stall):
+    for probe in _liveness_probes_during(summary, stall):
         is_within = probe.ended_wall_ns <= end_ns
         if probe.is_answered and is_within:
             state = _ServerState.ALIVE
@@ -133,7 +133,7 @@ def _state_of_server(summary: Summary, stall: _Stall) -> _ServerState:
     return state
 
 
-def _probes_during(summary: Summary, stall: _Stall) -> list[LivenessProbe]:
+def _liveness_probes_during(summary: Summary, stall: _Stall) -> list[LivenessProbe]:
     counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     start_ns, end_ns = summary.started_wall_ns + stall.start_ns, summary.started_wall_ns + stall.end_ns
     return [probe for probe in counters.probes if start_ns <= probe.asked_wall_ns <= end_ns] if counters else []
@@ -166,12 +166,14 @@ def _find_stalls(summary: Summary) -> list[_Stall]:
     waiting = {name: service for name, service in waiting.items() if service.max_ns >= min_wait_ns}
     if not waiting:  # avoids scanning the many windows of a long run
         return []
-    fastest_ns = min(0 if name.endswith(FAILURE_SUFFIXES) else service.min_ns for name, service in waiting.items())
-    min_stall_ns = max(_MIN_STALL_NS, _STALL_LATENCY_FACTOR * fastest_ns)
+    fastest_ns = min(
+        0 if name.endswith(FAILED_SERIES_SUFFIXES) else service.min_ns for name, service in waiting.items()
+    )
+    min_stall_ns = max(_MIN_STALL_NS, _MIN_STALL_TO_LATENCY_RATIO * fastest_ns)
     scenario_ns = sum(counts.own_ns for name, counts in summary.calls.items() if _has_slow_scenario_code(summary, name))
     stalls = [
         stall
-        for stall, waited_ns, max_wait_ns in _response_gaps(summary.windows)
+        for stall, waited_ns, max_wait_ns in _find_periods_without_responses(summary.windows)
         if stall.duration_ns >= min_stall_ns and waited_ns >= stall.duration_ns / 2 and max_wait_ns >= min_wait_ns
     ]
     if scenario_ns >= sum(stall.duration_ns for stall in stalls) / 2:  # the scenario itself has slept
@@ -181,12 +183,12 @@ def _find_stalls(summary: Summary) -> list[_Stall]:
 
 def _has_slow_scenario_code(summary: Summary, operation: str) -> bool:
     """Whether an operation spends most of its time in scenario code, and is slow enough to look like a stall."""
-    parts = [part.service for name, part in summary.series.items() if kind_of(name) == operation]
+    parts = [part.service for name, part in summary.series.items() if operation_name_of(name) == operation]
     is_mostly_scenario = summary.calls[operation].own_ns >= sum(each.sum_ns for each in parts) / 2
     return is_mostly_scenario and any(each.max_ns >= _MIN_STALL_NS for each in parts)
 
 
-def _response_gaps(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
+def _find_periods_without_responses(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
     """Yield each period without a response, with the total and the longest time that operations waited in it.
 
     The waits include operations that ended in the next time window. Long waits indicate a stall. Short waits mean that

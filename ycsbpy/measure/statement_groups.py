@@ -16,7 +16,7 @@ from ycsbpy.measure.call_counts import StatementCounts
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["group_key", "group_statements", "sum_statement_groups", "wildcard_table_name"]
+__all__ = ["group_statements", "statement_group_key", "sum_statement_groups", "wildcard_table_name"]
 
 _TABLE_NAME_PATTERN = re.compile(r"""\b(?:FROM|JOIN|INTO|UPDATE|TABLE) ([\w.`"]+)""", re.IGNORECASE)
 _IDENTIFIER_PATTERN = re.compile(r"\b([^\W\d]\w*)")
@@ -29,7 +29,7 @@ def wildcard_table_name(table: str) -> str:
     return f"{table.rstrip(digits)}*"
 
 
-def group_key(text: str) -> str:
+def statement_group_key(text: str) -> str:
     """Return a statement with its table numbers replaced by ``*``, so that ``sbtest1`` and ``sbtest2`` match."""
     tables = set(_IDENTIFIER_PATTERN.findall(" ".join(_TABLE_NAME_PATTERN.findall(text))))
     return _IDENTIFIER_PATTERN.sub(lambda word: wildcard_table_name(word[0]) if word[0] in tables else word[0], text)
@@ -43,10 +43,10 @@ def group_statements(statements: Mapping[str, StatementCounts], *, keep_slow: bo
     """
     by_key: dict[str, list[str]] = {}
     for text in statements:
-        by_key.setdefault(group_key(text), []).append(text)
+        by_key.setdefault(statement_group_key(text), []).append(text)
     groups: dict[str, list[str]] = {}
     for texts in by_key.values():
-        slow = _slow_outliers({text: statements[text] for text in texts}) if keep_slow else []
+        slow = _find_unusually_slow_statements({text: statements[text] for text in texts}) if keep_slow else []
         alike = [text for text in texts if text not in slow]
         if len(alike) >= _MIN_TABLES_PER_GROUP:
             groups |= {_wildcard_statement_name(alike): alike} | {text: [text] for text in slow}
@@ -63,7 +63,7 @@ def sum_statement_groups(
     return {name: sum((statements[text] for text in texts), StatementCounts()) for name, texts in groups.items()}
 
 
-def _slow_outliers(group: Mapping[str, StatementCounts]) -> list[str]:
+def _find_unusually_slow_statements(group: Mapping[str, StatementCounts]) -> list[str]:
     """Among copies of one statement for different tables, return those that are much slower than the median.
 
     Each copy's slowest execution is ignored, because a server stall can hit any table by chance.

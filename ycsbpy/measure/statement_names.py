@@ -21,7 +21,7 @@ _SQL_TOKEN_PATTERN = re.compile(
     | (?P<word>[^\W\d][\w$]*|[<>])""",
     re.VERBOSE | re.IGNORECASE,
 )
-_TIME_WRAPPER_KEYWORDS = ("convert_tz", "interval", "microsecond")
+_IGNORED_TIME_CONVERSION_KEYWORDS = ("convert_tz", "interval", "microsecond")
 """Keywords that ycsbpy's driver wraps around time parameters. They are ignored when a scenario's statement is matched
 with the text that the server reports."""
 
@@ -49,4 +49,4 @@ def normalize_statement(name: str) -> str:
     The result is the same for ycsbpy's name of a statement and for the text in TiDB's statement summary.
     """
     words = (token["word"] or token["name"] for token in _SQL_TOKEN_PATTERN.finditer(name.lower()))
-    return " ".join(word for word in words if word and word not in _TIME_WRAPPER_KEYWORDS)
+    return " ".join(word for word in words if word and word not in _IGNORED_TIME_CONVERSION_KEYWORDS)

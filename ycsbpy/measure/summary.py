@@ -101,7 +101,7 @@ class LatencyStats:
     @classmethod
     def of(cls, counts: LatencyCounts, ranks: Iterable[float] = PERCENTILES) -> LatencyStats:
         """Compute a histogram's statistics. This takes microseconds, so it can be done during a run."""
-        return cls(counts.total, _mean(counts), counts.min_ns, counts.max_ns, percentiles(counts, ranks))
+        return cls(counts.total, _mean_latency_ns(counts), counts.min_ns, counts.max_ns, percentiles(counts, ranks))
 
     @classmethod
     def quick(cls, counts: LatencyCounts, ranks: Iterable[float] = PERCENTILES) -> LatencyStats:
@@ -112,14 +112,14 @@ class LatencyStats:
 _EMPTY_STATS = LatencyStats(0, 0.0, 0, 0, {})
 
 
-def _key_metrics(
+def _compute_key_metrics(
     name: str, seconds: float, stats: LatencyStats, series: Mapping[str, Series], block_sizes: Mapping[str, float]
 ) -> Glance:
     ended = {key: part.count for key, part in series.items()}
     return Glance.of(name, seconds, ended, stats.max_ns, stats.percentiles_ns, block_sizes, mean_ns=stats.mean_ns)
 
 
-def _mean(counts: LatencyCounts) -> float:
+def _mean_latency_ns(counts: LatencyCounts) -> float:
     return counts.sum_ns / counts.total if counts.total else 0.0
 
 
@@ -178,7 +178,7 @@ class Interval:
         """Return the key metrics of all operations that ended in this interval."""
         series = self.window.get(TOTAL)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
-        return _key_metrics(TOTAL, self.seconds, stats, self.window, self.block_sizes)
+        return _compute_key_metrics(TOTAL, self.seconds, stats, self.window, self.block_sizes)
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -310,7 +310,7 @@ class Summary:
         return 0.0 if self.targets else self.target
 
     @property
-    def _scheduled_batch_shortfall(self) -> int:
+    def _records_short_of_full_batches(self) -> int:
         """The amount to subtract from ``batches * batch size`` to get the number of scheduled records.
 
         Some batches are not full. Records that a resumed load skipped still count as scheduled, so unlike in
@@ -326,7 +326,7 @@ class Summary:
         """
         if self.target is None or not self.scheduled_ns:
             return self.target
-        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._scheduled_batch_shortfall
+        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._records_short_of_full_batches
         return due * NS_PER_SECOND / self.scheduled_ns
 
     @property
@@ -338,9 +338,9 @@ class Summary:
         """
         if not self.due_rate or not self.elapsed_ns:
             return None
-        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._scheduled_batch_shortfall
+        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._records_short_of_full_batches
         responses = max(
-            0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._scheduled_batch_shortfall
+            0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._records_short_of_full_batches
         )
         if self.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
             due = min(due, max(responses, self.due_rate * self.seconds))
@@ -365,7 +365,7 @@ class Summary:
 
     def _latencies(self, name: str) -> LatencyCounts:
         if name not in self.series:
-            if reason := self._why_no_success(name):
+            if reason := self._explain_missing_latencies(name):
                 raise UsageError(f'this run has no series "{name}", because no such operation succeeded: {reason}')
             near = did_you_mean(name, self.series)
             raise UsageError(f'this run has no series "{name}"{near} (it has {", ".join(self.series) or "none"})')
@@ -373,9 +373,9 @@ class Summary:
 
     def mean(self, name: str = TOTAL) -> float:
         """Return the mean latency in milliseconds."""
-        return _mean(self._latencies(name)) / 1e6
+        return _mean_latency_ns(self._latencies(name)) / 1e6
 
-    def _why_no_success(self, name: str) -> str:
+    def _explain_missing_latencies(self, name: str) -> str:
         """Explain why the operation ``name`` never succeeded, for an error message.
 
         Return an empty string if other operations succeeded and this one never ran, which suggests a misspelt name.
@@ -402,7 +402,7 @@ class Summary:
         """Return the key metrics of one kind of operation, or of all operations together."""
         series = self.series.get(name)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
-        return _key_metrics(name, self.seconds, stats, self.series, self.block_sizes)
+        return _compute_key_metrics(name, self.seconds, stats, self.series, self.block_sizes)
 
     def glances(self, *, service: bool = False, over_time: bool = False) -> list[Glance]:
         """Return the key metrics of each kind of operation, sorted by name. ``over_time`` adds the p99 over time, which

@@ -6,7 +6,7 @@ from collections.abc import Mapping  # noqa: TC003  reports are read by their an
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-__all__ = ["ACTIVITY_LABELS", "LATENCY_PART_BY_ACTIVITY", "LOCK_ACTIVITIES", "Activity", "Wait", "Waits"]
+__all__ = ["ACTIVITY_LABELS", "LATENCY_COMPONENT_BY_ACTIVITY", "LOCK_ACTIVITIES", "Activity", "Wait", "Waits"]
 
 
 class Activity(StrEnum):
@@ -63,7 +63,7 @@ ACTIVITY_LABELS: Mapping[str, str] = {
 }
 """The display name of each session activity, in chart order."""
 
-LATENCY_PART_BY_ACTIVITY: Mapping[str, str] = {
+LATENCY_COMPONENT_BY_ACTIVITY: Mapping[str, str] = {
     **dict.fromkeys((Activity.RUNNING, Activity.SCAN, Activity.TEMPORARY_FILE), "running"),
     **dict.fromkeys(LOCK_ACTIVITIES, "lock_waits"),
     **dict.fromkeys((Activity.SYNC, Activity.LOG), "log"),
@@ -116,7 +116,7 @@ class Waits:
     over_time: Mapping[str, tuple[float, ...]] = field(default_factory=dict)
     foreign_session: str = ""
 
-    def seconds_in(self, *activities: str) -> float:
+    def seconds_in_activities(self, *activities: str) -> float:
         return sum(wait.seconds for wait in self.waits if wait.activity in activities)
 
     def lock_holder_fraction(self, part: str) -> float:
@@ -124,5 +124,7 @@ class Waits:
 
         For example, ``log`` gives the fraction that held their lock while they waited for the log.
         """
-        found = sum(count for activity, count in self.holders.items() if LATENCY_PART_BY_ACTIVITY.get(activity) == part)
+        found = sum(
+            count for activity, count in self.holders.items() if LATENCY_COMPONENT_BY_ACTIVITY.get(activity) == part
+        )
         return found / (sum(self.holders.values()) or 1)

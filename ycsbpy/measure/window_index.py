@@ -18,15 +18,15 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.windows import StoreWindow, Window
 
-__all__ = ["FAILURE_SUFFIXES", "WindowIndex", "has_responses", "index_windows"]
+__all__ = ["FAILED_SERIES_SUFFIXES", "WindowIndex", "has_responses", "index_windows"]
 
-FAILURE_SUFFIXES = ("-FAILED", "-UNKNOWN")
-_NO_LATENCY = -1
+FAILED_SERIES_SUFFIXES = ("-FAILED", "-UNKNOWN")
+_NO_LATENCY_SENTINEL = -1
 
 
 def has_responses(window: Window) -> bool:
     """Whether any operation in a window completed without failing."""
-    return any(part.count and not name.endswith(FAILURE_SUFFIXES) for name, part in window.series.items())
+    return any(part.count and not name.endswith(FAILED_SERIES_SUFFIXES) for name, part in window.series.items())
 
 
 class WindowIndex:
@@ -53,21 +53,26 @@ class WindowIndex:
                 successes += part.count
                 for service in (False, True):
                     if (latencies := part.latencies(service=service)).total:
-                        self._padded_p99(name, service=service).append(latencies.value_at_percentile(99))
+                        self._p99_array_padded_to_window_count(name, service=service).append(
+                            latencies.value_at_percentile(99)
+                        )
         self.starts_ns.append(window.start_ns)
         self.ends_ns.append(window.end_ns)
         self.successes.append(successes)
         self.has_responses.append(has_responses(window))
-        self.has_failures.append(any(name.endswith(FAILURE_SUFFIXES) for name in window.series))
+        self.has_failures.append(any(name.endswith(FAILED_SERIES_SUFFIXES) for name in window.series))
         self.stores = added((self.stores, window.stores))
 
     def p99_ns(self, name: str, *, service: bool) -> list[int | None]:
         """Return the p99 of the operation ``name`` in each time window; ``None`` where it has no latencies."""
-        return [None if value == _NO_LATENCY else value for value in self._padded_p99(name, service=service)]
+        return [
+            None if value == _NO_LATENCY_SENTINEL else value
+            for value in self._p99_array_padded_to_window_count(name, service=service)
+        ]
 
-    def _padded_p99(self, name: str, *, service: bool) -> array[int]:
+    def _p99_array_padded_to_window_count(self, name: str, *, service: bool) -> array[int]:
         values = self._p99_ns.setdefault((name, service), array("q"))
-        values.extend(repeat(_NO_LATENCY, len(self.ends_ns) - len(values)))
+        values.extend(repeat(_NO_LATENCY_SENTINEL, len(self.ends_ns) - len(values)))
         return values
 
 

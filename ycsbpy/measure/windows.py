@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 __all__ = ["StoreWindow", "Window", "WindowLog", "WindowSeries", "added", "merged_windows", "without_short_end"]
 
-_KEY_PERCENTILES = (50.0, 95.0, 99.0, 99.9)
+_DISPLAYED_PERCENTILES = (50.0, 95.0, 99.0, 99.9)
 _FLUSH_THRESHOLD_BYTES = 1 << 20
 """Windows are buffered up to this many bytes, so short runs need no temporary file."""
 _MAX_BUFFER_BYTES = 256 << 20
@@ -107,7 +107,7 @@ class Window:
         """Return the key metrics of the operations that ended in this window."""
         series = self.get(name)
         latencies = series.latencies(service=service) if series else CoarseCounts()
-        percentiles_ns = {rank: latencies.value_at_percentile(rank) for rank in _KEY_PERCENTILES}
+        percentiles_ns = {rank: latencies.value_at_percentile(rank) for rank in _DISPLAYED_PERCENTILES}
         ended = {key: part.count for key, part in self.series.items()}
         mean_ns = latencies.sum_ns / max(1, latencies.total)
         return Glance.of(name, self.seconds, ended, latencies.max_ns, percentiles_ns, block_sizes, mean_ns=mean_ns)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.measure.call_counts import CallCounts, first_attempts
-from ycsbpy.measure.series_names import kind_of
+from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_count
 
@@ -61,7 +61,7 @@ def conflict_costs(summary: Summary) -> list[ConflictCost]:
         return []
     found = []
     for name, counts in summary.calls.items():
-        parts = (part for series, part in summary.series.items() if kind_of(series) == name)
+        parts = (part for series, part in summary.series.items() if operation_name_of(series) == name)
         calls_ns = max(0, sum(part.service.sum_ns for part in parts) - counts.own_ns)
         attempts = first_attempts(counts) + counts.repeated_transactions
         for lost, tried, what, ending in (

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
-from ycsbpy.measure.collector import ErrorLog, new_recorder
+from ycsbpy.measure.collector import ErrorLog, new_latency_recorder
 from ycsbpy.measure.script_errors import ScriptErrorResult
 from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batch_support
@@ -87,8 +87,10 @@ class PhaseState:
         self.dispenser = OperationDispenser(plan.operations, schedule, deadline, plan.shard, plan.catch_up)
         paced = schedule is not None
         sinks.begin(self.started_wall_ns, self.origin_ns, paced=paced)
-        self.recorder: Recorder = new_recorder(paced=paced, samples=sinks.samples, names=self.workload.kind_names)
-        self.inner_recorder: Recorder = new_recorder(
+        self.recorder: Recorder = new_latency_recorder(
+            paced=paced, samples=sinks.samples, names=self.workload.kind_names
+        )
+        self.inner_recorder: Recorder = new_latency_recorder(
             paced=paced, samples=sinks.samples if sinks.samples_inner else None
         )
         """Records the reads and updates inside of read-modify-writes."""

@@ -24,7 +24,7 @@ from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import NullObserver, Observer, Progress
 from ycsbpy.measure.sinks import Sinks
-from ycsbpy.measure.stage_metrics import mean_target
+from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.summary import Accounting, Attempts
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import ClientCountCheck
@@ -183,7 +183,7 @@ class _PhaseRun:
             sinks=(*sinks.windows, *followers),
             inner=state.inner_recorder,
             names=state.workload.kind_names,
-            keeps_all_windows=not sinks.keeps_time_line,
+            keeps_all_windows=not sinks.stores_all_windows,
         )
 
     async def run(self) -> Summary:
@@ -275,7 +275,7 @@ class _PhaseRun:
     def _close_interval(self) -> Interval:
         interval, records = self._collector.close_interval(), self._records_by_kind()
         sizes = mean_batch_sizes(self._interval_records.take_delta(records), interval.window)
-        target = mean_target(self._plan.target_points, interval.start_ns, interval.end_ns)
+        target = mean_target_rate(self._plan.target_points, interval.start_ns, interval.end_ns)
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
 
     def _close_window(self, now: int) -> None:
@@ -353,7 +353,7 @@ class _PhaseRun:
 
     def _snapshot_counters(self) -> PhaseCounts:
         """Return the phase's counters so far, without the histograms."""
-        state, by_kind = self._state, self._collector.accounting()
+        state, by_kind = self._state, self._collector.outcome_counts_by_operation()
         ended = sum(by_kind.values(), Accounting())
         attempts = None if self._counting_engine is None else self._counting_engine.attempts()
         return PhaseCounts(
@@ -379,7 +379,10 @@ class _PhaseRun:
     def _snapshot_with_histograms(self) -> PhaseCounts:
         collector = self._collector
         return replace(
-            self._snapshot_counters(), series=collector.series(), inner=collector.inner(), windows=collector.windows
+            self._snapshot_counters(),
+            series=collector.series(),
+            inner=collector.series_inside_read_modify_writes(),
+            windows=collector.windows,
         )
 
     def _summary(self, result: ClientsResult) -> Summary:
@@ -405,7 +408,10 @@ class _PhaseRun:
             if delayed := result.python_delay_watch.problem(service_ns, advice):
                 summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.slos))
-        seen = [*self._monitor.store_outage_problems(self._state.clock.now_ns()), *self._collector.problems()]
+        seen = [
+            *self._monitor.store_outage_problems(self._state.clock.now_ns()),
+            *self._collector.time_series_warnings(),
+        ]
         seen += connection_log().problems()
         if self._slo_monitor.problem is not None:
             seen.append(self._slo_monitor.problem)

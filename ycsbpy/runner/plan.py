@@ -131,7 +131,7 @@ class PhasePlan:
     def all_operations(self) -> int:
         """The total number of operations across all shards, for a phase with a ``count``."""
         if self.steps:
-            return sum(step.operations for step in self.steps)
+            return sum(step.batch_count for step in self.steps)
         return -(-(self.count or 0) // self.batch)
 
     @property

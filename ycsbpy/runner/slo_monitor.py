@@ -9,7 +9,7 @@ from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.load_steps import mean_planned_batch_size
 from ycsbpy.measure.objectives import PeriodMetrics, count_responses
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.stage_metrics import mean_target
+from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.stop import MISSED_OBJECTIVE
 
@@ -50,7 +50,7 @@ class SloMonitor:
         done = count_responses(series) * batch
         target = self._target_at((start_ns + end_ns) // 2)
         if self._plan.stages:
-            target = mean_target(self._plan.target_points, start_ns, end_ns)
+            target = mean_target_rate(self._plan.target_points, start_ns, end_ns)
         is_due = target is None or target * seconds >= batch
         metrics = PeriodMetrics(series, found / seconds, done / seconds / target if target and is_due else None)
         self.verdicts = tuple(slo.judge(metrics) for slo in self._plan.slos)

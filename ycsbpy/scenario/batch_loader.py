@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 from ycsbpy._native.workload import DrawSource, RecordLoadLoop
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
+from ycsbpy.measure.skipped_records import SKIPPED_RECORDS_EVENT
 from ycsbpy.ops import Outcome, Phase
 from ycsbpy.scenario.db import raise_unhandled_errors
 from ycsbpy.scenario.expected import match_expected_error
@@ -138,7 +138,7 @@ class BatchLoader:
                     rest = rest[await db._track_multi_call_helper(db._run_transaction(attempt, (), mode), 1) :]
             del self._attempts_by_batch[draw.number]
             if skipped := len(batch) - sum(map(len, self._uncommitted_ranges(batch, self.log))):
-                db.count(SKIPPED_RECORDS, skipped)
+                db.count(SKIPPED_RECORDS_EVENT, skipped)
 
         async def one_by_one(db: Db, draw: Draw) -> None:
             is_transaction = bool(step.transaction) and not table.is_raw

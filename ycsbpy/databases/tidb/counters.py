@@ -15,7 +15,7 @@ from ycsbpy.databases.mysql.waits import SESSION_TAG_COLUMN, SESSIONS_QUERY, par
 from ycsbpy.databases.tidb import statement_summary
 from ycsbpy.databases.tidb.ddl_jobs import DdlJobCollector
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.server_info import TIDB_STORE_SETTING, Setup
+from ycsbpy.measure.server_info import TIDB_STORAGE_ENGINE_SETTING, Setup
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:
@@ -57,8 +57,10 @@ async def read_tidb_stats(
     settings = select_settings(_REPORTED_SETTINGS, await fetch_variables(query, "VARIABLES", _REPORTED_SETTINGS))
     for (about,) in await query("SELECT TIDB_VERSION()"):
         if found := re.search(r"^Store: (\w+)", about, re.MULTILINE):
-            settings[TIDB_STORE_SETTING] = found[1]
-    store = settings.get(TIDB_STORE_SETTING)  # TiKV always syncs; the other stores are inside of TiDB's process
+            settings[TIDB_STORAGE_ENGINE_SETTING] = found[1]
+    store = settings.get(
+        TIDB_STORAGE_ENGINE_SETTING
+    )  # TiKV always syncs; the other stores are inside of TiDB's process
     setup = Setup(syncs=True if store == "tikv" else None, copies=int(store not in ("tikv", None)), settings=settings)
     sample = CounterSample(translate_counters({"Uptime": ("uptime_s", 1)}, status))
     collectors: dict[str, StatsCollector] = {

@@ -10,7 +10,7 @@ import json
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.series_names import kind_of
+from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.report.export.go_ycsb_styles import count_records, java_name, series_rows
@@ -74,7 +74,7 @@ def _status_count_entries(
     Read-modify-writes get no entries, because Java YCSB counts only their individual reads and updates.
     """
     by_kind: dict[str, list[ExportEntry]] = {}
-    kinds = sorted({kind_of(name) for name in series} - {OpKind.READ_MODIFY_WRITE.name})
+    kinds = sorted({operation_name_of(name) for name in series} - {OpKind.READ_MODIFY_WRITE.name})
     for kind in kinds:
         for outcome, status in _STATUS_NAMES.items():
             name = kind if outcome is Outcome.OK else f"{kind}-{outcome.name}"

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, first_attempts, reads_rows
-from ycsbpy.measure.series_names import kind_of
+from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.statement_groups import sum_statement_groups
 from ycsbpy.report.formatting.detail_titles import DetailTitle
 from ycsbpy.report.formatting.diagnosis import shown_breakdowns
@@ -175,7 +175,7 @@ def _describe_call_anomalies(summary: Summary, name: str, counts: CallCounts) ->
         yield f"{format_count(first_attempts(counts), 'transaction')}, retried {times} after conflicts"
     if OTHER_STATEMENTS in counts.statements:
         yield "hundreds of different statements; pass values as parameters ($1), not with an f-string"
-    service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if kind_of(key) == name)
+    service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if operation_name_of(key) == name)
     scenario_ns = _mean_scenario_time_ns(summary, name)
     is_explained = any(each.operation == name and each.of("scenario") for each in shown_breakdowns(summary))
     if (

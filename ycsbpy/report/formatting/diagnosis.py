@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.measure.diagnosis import (
-    CLIENT_WAIT_PARTS,
+    CLIENT_WAIT_COMPONENTS,
     FEW_CLIENTS,
     IN_STORES,
     MIN_DIAGNOSED_DURATION_S,
-    SERVER_WAIT_PARTS,
-    SLOW_STORES,
-    TIDB_STORE_WAIT_PARTS,
-    UNATTRIBUTED_PARTS,
-    UNEXPLAINED_TIME,
+    SERVER_WAIT_COMPONENTS,
+    SLOW_STORES_RULE,
+    TIDB_STORE_WAIT_COMPONENTS,
+    UNEXPLAINED_LATENCY_KEYS,
+    UNEXPLAINED_TIME_RULE,
     dominant_call_of,
-    explained_operation,
+    get_diagnosed_operation_name,
     get_server_counters,
 )
 from ycsbpy.measure.problems import PROBLEM_KIND_BY_RULE, ProblemKind, has_problem
@@ -42,15 +42,15 @@ __all__ = [
 ]
 
 _LATENCY_CATEGORIES = {
-    "waiting in the client": ("client", *CLIENT_WAIT_PARTS),
+    "waiting in the client": ("client", *CLIENT_WAIT_COMPONENTS),
     "in the scenario's own code or sleep": ("scenario",),
     "in the network": ("network",),
     "for timestamps": ("timestamps",),
     "in locks and retries": ("locks", "retries"),
-    "in the stores": (*IN_STORES, *TIDB_STORE_WAIT_PARTS),
+    "in the stores": (*IN_STORES, *TIDB_STORE_WAIT_COMPONENTS),
     "in TiDB or its calls": ("tidb",),
     "running in the server": ("running",),
-    "waiting in the server": SERVER_WAIT_PARTS,
+    "waiting in the server": SERVER_WAIT_COMPONENTS,
     "unexplained": ("unexplained",),
     "in the network or unexplained": ("rest",),
     "in the server or unexplained": ("server",),
@@ -69,13 +69,13 @@ _WAIT_PHRASES = {
     "sleep": "while it sleeps",
     "quota": "for its resource group",
 }
-_ALL_UNATTRIBUTED_PARTS = (*UNATTRIBUTED_PARTS, "rest", "calls")
+_ALL_UNATTRIBUTED_PARTS = (*UNEXPLAINED_LATENCY_KEYS, "rest", "calls")
 _MIN_SHOWN_FRACTION = 0.1
 _MAX_LATENCY_CATEGORIES_SHOWN = 3
 _MIN_SHOWN_UNATTRIBUTED_NS = 2_000_000
 _SERVER_WORK_PARTS, _LONG_SERVER_WORK_NS = ("running", "tidb"), 2_000_000
 _RULES_UNRELATED_TO_CALLS = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
-_RULES_WITHOUT_ROOT_CAUSE = (*_RULES_UNRELATED_TO_CALLS, UNEXPLAINED_TIME, SLOW_STORES)
+_RULES_WITHOUT_ROOT_CAUSE = (*_RULES_UNRELATED_TO_CALLS, UNEXPLAINED_TIME_RULE, SLOW_STORES_RULE)
 _MAX_STATEMENT_CHARS = 220
 _MAX_SOURCE_LOCATIONS = 3
 
@@ -114,7 +114,7 @@ def describe_measurement_gap(summary: Summary) -> str:
     times = diagnosis.missed or diagnosis.breakdowns
     min_ns = 0 if get_server_counters(diagnosis) is None else _MIN_SHOWN_UNATTRIBUTED_NS
     unknown = (
-        (_sum_parts_ns(each, (*_ALL_UNATTRIBUTED_PARTS, *IN_STORES, *TIDB_STORE_WAIT_PARTS, "tidb")), each.mean_ns)
+        (_sum_parts_ns(each, (*_ALL_UNATTRIBUTED_PARTS, *IN_STORES, *TIDB_STORE_WAIT_COMPONENTS, "tidb")), each.mean_ns)
         for each in times
     )
     return diagnosis.gap if not times or any(ns >= max(min_ns, mean_ns / 2) for ns, mean_ns in unknown) else ""
@@ -152,7 +152,7 @@ def shown_breakdowns(summary: Summary) -> list[Breakdown]:
         return []
     shown = list(diagnosis.missed)
     if not shown or any(each.of("calls") > each.mean_ns / 2 for each in shown):  # calls are broken down only in total
-        explained = [each for each in diagnosis.breakdowns if each.operation == explained_operation(diagnosis)]
+        explained = [each for each in diagnosis.breakdowns if each.operation == get_diagnosed_operation_name(diagnosis)]
         shown.append(max(explained or diagnosis.breakdowns, key=lambda each: each.count * each.mean_ns))
     return shown
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.diagnosis import get_server_counters
-from ycsbpy.measure.server_info import TIDB_STORE_SETTING
+from ycsbpy.measure.server_info import TIDB_STORAGE_ENGINE_SETTING
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -27,7 +27,11 @@ def get_region_counts(summary: Summary) -> Sequence[RegionCounts]:
 def describe_regions_per_store(summary: Summary) -> list[tuple[str, str]]:
     """Return a (title, sentence) pair on the Regions per store, if TiDB keeps its data in TiKV."""
     diagnosis, counts = summary.diagnosis, get_region_counts(summary)
-    if diagnosis is None or diagnosis.setup is None or diagnosis.setup.settings.get(TIDB_STORE_SETTING) != "tikv":
+    if (
+        diagnosis is None
+        or diagnosis.setup is None
+        or diagnosis.setup.settings.get(TIDB_STORAGE_ENGINE_SETTING) != "tikv"
+    ):
         return []
     if not diagnosis.stores and not counts:
         return [("Stores", "not read; --pd HOST:PORT adds their time and findings, replicas, Regions and events")]

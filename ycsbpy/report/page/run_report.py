@@ -177,8 +177,8 @@ def _operations_table(total: Glance, kinds: Sequence[Glance]) -> str:
     rows = [[escape(glance.name)] for glance in glances]
     for column in columns:
         for row, glance, cell in zip(rows, glances, column.cells, strict=True):
-            row.append(f'<span class="bad">{cell}</span>' if column.counts_errors and glance.failed else cell)
-    extra = [index for index, column in enumerate(columns, 1) if column.is_extra]
+            row.append(f'<span class="bad">{cell}</span>' if column.is_error_column and glance.failed else cell)
+    extra = [index for index, column in enumerate(columns, 1) if column.is_hidden_when_narrow]
     return table(["Operation", *(column.title for column in columns)], rows, kind="operations", optional_columns=extra)
 
 

@@ -111,14 +111,18 @@ def _finished_line(summary: Summary) -> Text:
 
 
 def _metrics_line(glance: Glance) -> Text:
-    parts = (Text.assemble(one.prefix, (one.value, _STYLES[one.tone]), one.suffix) for one in headline_metrics(glance))
+    parts = (
+        Text.assemble(one.prefix, (one.value, _STYLES[one.style_name]), one.suffix) for one in headline_metrics(glance)
+    )
     return Text(_METRIC_SEPARATOR).join(parts)
 
 
 def _operations_table(rows: Sequence[Glance], width: int) -> Table:
     """Build the table with a row per kind of operation. A wide enough terminal also gets the p99 over time."""
     columns = {
-        one.title: one.cells for one in result_columns(rows) if width >= _WIDE_TERMINAL_COLUMNS or not one.is_extra
+        one.title: one.cells
+        for one in result_columns(rows)
+        if width >= _WIDE_TERMINAL_COLUMNS or not one.is_hidden_when_narrow
     }
     table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="dim")
     table.add_column("", no_wrap=True)
