@@ -15,12 +15,12 @@ def report(at: float, benchmark: str = "a", name: str = "run", **more: Any) -> d
 
 
 def lines(benchmarks: BenchmarkMetrics) -> dict[str, list[float | None]]:
-    rate, _latency = benchmarks.panels(1000.0, 60.0)
+    rate, _latency = benchmarks.chart_panels(1000.0, 60.0)
     return {line.name: [value for _, value in line.points] for line in rate.lines}
 
 
 def test_no_charts_before_the_first_report() -> None:
-    assert BenchmarkMetrics().panels(0.0, 1.0) == []
+    assert BenchmarkMetrics().chart_panels(0.0, 1.0) == []
 
 
 def test_a_later_run_continues_the_line_after_a_gap() -> None:
@@ -34,7 +34,7 @@ def test_a_second_without_a_success_has_no_latency() -> None:
     benchmarks = BenchmarkMetrics()
     for each in (report(1001), report(1002, rate=0, p50_us=0, p99_us=0)):
         benchmarks.add(each)
-    _rate, latency = benchmarks.panels(1000.0, 2.0)
+    _rate, latency = benchmarks.chart_panels(1000.0, 2.0)
     assert lines(benchmarks) == {"run": [100, 0]}
     assert [(line.points, line.summary_value) for line in latency.lines] == [
         ([(1, 5000), (2, None)], None),

@@ -21,10 +21,10 @@ def test_a_clock_that_differs_from_pds(monkeypatch: pytest.MonkeyPatch, now_s: f
 
     monkeypatch.setattr(PdHttp, "healthy", healthy)
     monkeypatch.setattr(clock_check, "time", SimpleNamespace(time=lambda: now_s))
-    warnings = clock_check.clock_warnings(["127.0.0.1:1"], None)
+    warnings = clock_check.clock_skew_warnings(["127.0.0.1:1"], None)
     assert [words in warning for warning in warnings] == [True] * bool(words)
 
 
 def test_without_an_answer_there_is_no_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(PdHttp, "healthy", lambda _: False)
-    assert clock_check.clock_warnings(["127.0.0.1:1"], None) == []
+    assert clock_check.clock_skew_warnings(["127.0.0.1:1"], None) == []

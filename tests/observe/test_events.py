@@ -12,7 +12,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import NullObserver, Progress
 from ycsbpy.measure.summary import LostStore
-from ycsbpy.observe.events import MAX_TRACKED_REGIONS, ChangeDetector, EventLog, record_cluster_events
+from ycsbpy.observe.events import MAX_TRACKED_REGIONS, ClusterChangeDetector, EventLog, record_cluster_events
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, StoreFacts, stores_of
 from ycsbpy.ops import Phase
@@ -25,9 +25,9 @@ def region(region_id: int, leader: int = 1, on: tuple[int, ...] = (1, 4, 5)) -> 
     return RegionFacts(region_id, peers=peers, leader=leader)
 
 
-def watched() -> ChangeDetector:
+def watched() -> ClusterChangeDetector:
     """Changes after the first answers of PD."""
-    changes = ChangeDetector()
+    changes = ClusterChangeDetector()
     changes.max_replicas = 3
     assert changes.store_events(STORES, 0) == []
     assert changes.region_events([region(10), region(11), region(12, 4)], 0) == []
@@ -90,18 +90,20 @@ def test_a_replica_that_is_replaced_is_not_missing() -> None:
 
 
 def test_single_regions_of_a_large_cluster_are_not_read() -> None:
-    changes = ChangeDetector()
+    changes = ClusterChangeDetector()
     [event] = changes.store_events([replace(STORES[0], leaders=MAX_TRACKED_REGIONS + 1)], 0)
     assert changes.has_too_many_regions
     assert "too many" in event.text
 
 
 def test_pd_that_does_not_answer_is_told_once() -> None:
-    changes = ChangeDetector()
-    assert changes.pd_events("", 0) == []
-    assert texts(changes.pd_events("PD does not respond (refused)", 1)) == [("pd", "PD does not respond (refused)")]
-    assert changes.pd_events("PD does not respond (timed out)", 2) == []
-    assert texts(changes.pd_events("", 3)) == [("pd", "PD responds again")]
+    changes = ClusterChangeDetector()
+    assert changes.pd_availability_events("", 0) == []
+    assert texts(changes.pd_availability_events("PD does not respond (refused)", 1)) == [
+        ("pd", "PD does not respond (refused)")
+    ]
+    assert changes.pd_availability_events("PD does not respond (timed out)", 2) == []
+    assert texts(changes.pd_availability_events("", 3)) == [("pd", "PD responds again")]
 
 
 class Watching(NullObserver):
@@ -148,7 +150,7 @@ def test_an_address_that_does_not_speak_http_is_reported_as_pd_without_an_answer
 
 @pytest.mark.parametrize("never", [None, "1970-01-01T00:00:00Z", "1969-12-31T19:00:00-05:00"])
 def test_a_new_store_is_down_until_its_first_heartbeat_and_has_only_joined(never):
-    changes, texts, lately = ChangeDetector(), [], "2026-01-01T00:00:00Z"
+    changes, texts, lately = ClusterChangeDetector(), [], "2026-01-01T00:00:00Z"
     changes.store_events([], 0)
     for state, heartbeat in (("Down", never), ("Up", lately), ("Down", lately), ("Up", lately)):
         store = {"store": {"id": 4, "state_name": state}, "status": {"last_heartbeat_ts": heartbeat}}

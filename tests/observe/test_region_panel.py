@@ -8,7 +8,7 @@ from io import StringIO
 import pytest
 
 from ycsbpy.cli.terminal.cluster_view import SPARKLINE_WIDTH, live_cluster_view, sparkline
-from ycsbpy.observe.region_panel import region_panel
+from ycsbpy.observe.region_panel import render_region_overview
 from ycsbpy.observe.snapshot import StoreFacts
 from ycsbpy.observe.timeline import Sample, Timeline
 from ycsbpy.report.page.template import page, standalone_page
@@ -23,11 +23,11 @@ def timeline(*counts: tuple[int, ...], address: str = "h:1", state: str = "Up") 
 
 
 def test_without_a_sample_it_says_so() -> None:
-    assert "not responded yet" in region_panel(timeline())
+    assert "not responded yet" in render_region_overview(timeline())
 
 
 def test_the_numbers_are_the_last_samples() -> None:
-    html = region_panel(timeline((3, 3, 3), (9, 8, 7)))
+    html = render_region_overview(timeline((3, 3, 3), (9, 8, 7)))
     rows = re.findall(r'<tr data-store="(\d+)">.*?"number regions">(\d+)</td><td class="number leaders">(\d+)', html)
     assert rows == [("1", "9", "4"), ("2", "8", "4"), ("3", "7", "3")]
     assert dict(re.findall(r'<b class="(\w+)">(\w+)</b>', html)) == {
@@ -37,23 +37,23 @@ def test_the_numbers_are_the_last_samples() -> None:
 
 
 def test_a_chart_appears_when_something_has_changed() -> None:
-    assert "<figure" not in region_panel(timeline((1, 2), (1, 2)))
-    assert "<figure" in region_panel(timeline((1, 2), (2, 2)))
+    assert "<figure" not in render_region_overview(timeline((1, 2), (1, 2)))
+    assert "<figure" in render_region_overview(timeline((1, 2), (2, 2)))
 
 
 def test_a_store_that_has_left_has_no_line() -> None:
-    assert "<figure" not in region_panel(timeline((3,), (4,), state="Tombstone"))
+    assert "<figure" not in render_region_overview(timeline((3,), (4,), state="Tombstone"))
 
 
 def test_what_pd_says_is_no_markup() -> None:
-    html = region_panel(timeline((1,), (2,), address="<script>x</script>", state='"><b>'))
+    html = render_region_overview(timeline((1,), (2,), address="<script>x</script>", state='"><b>'))
     assert "<script>x" not in html
     assert "&lt;script&gt;" in html
     assert "<title>a &amp; b</title>" in page("a & b", "")
 
 
 def test_nothing_is_fetched_from_elsewhere() -> None:
-    whole = standalone_page("t", region_panel(timeline((1, 2), (2, 2))))
+    whole = standalone_page("t", render_region_overview(timeline((1, 2), (2, 2))))
     assert not re.search(r"https?://|url\(|@import|src=", whole)
 
 

@@ -321,7 +321,7 @@ class _TutorialRunner:
             step.saw = f"kept running; PD at {', '.join(self._playground.endpoints)}"
         else:
             tag = self.plan.spec.tag
-            self._sampling.end()
+            self._sampling.stop()
             self._playground.stop()
             step.saw = f"stopped; its data are kept (remove them with ycsbpy clean {tag})" if tag else "stopped"
 

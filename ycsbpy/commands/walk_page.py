@@ -9,7 +9,13 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.observe.region_panel import event_markers, leaders_panel, region_charts, regions_panel, render_events
+from ycsbpy.observe.region_panel import (
+    event_markers,
+    leaders_per_store_chart,
+    render_events,
+    render_region_charts,
+    replicas_per_store_chart,
+)
 from ycsbpy.report.chart import ChartLine, Panel, render_chart
 from ycsbpy.report.document import environment
 from ycsbpy.report.page.template import standalone_page
@@ -108,8 +114,8 @@ def _render_scale_out(metrics: dict[str, Any], timeline: Timeline) -> str:
         panels = [
             Panel("Operations per second", rate, filled=True),
             Panel("Latency", latency, unit="us", log=True),
-            regions_panel(timeline),
-            leaders_panel(timeline),
+            replicas_per_store_chart(timeline),
+            leaders_per_store_chart(timeline),
         ]
         begin, end = seconds[0]["at_s"], seconds[-1]["at_s"]
         title = "Throughput, latency and Regions while stores joined"
@@ -140,7 +146,7 @@ def _render_regions(result: Proof, *, with_chart: bool) -> str:
             cells += f'<td class="number" data-step="{name}">{count}</td>'
         rows.append(f'<tr data-store="{store}"><td>store {store}</td>{cells}</tr>')
     table = f'<div class="wide"><table>{"".join(rows)}</table></div>'
-    chart = region_charts(result.timeline) if with_chart else ""
+    chart = render_region_charts(result.timeline) if with_chart else ""
     return f"<section>\n<h2>Regions</h2>\n{table}\n{chart}\n{render_events(result.timeline)}\n</section>"
 
 

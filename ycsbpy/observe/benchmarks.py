@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 __all__ = ["BenchmarkMetrics"]
 
 MAX_SAMPLES = 3600
-INACTIVE_AFTER_S = 3.0
+BENCHMARK_IDLE_TIMEOUT_S = 3.0
 """A benchmark counts as finished if it has not reported for this long."""
 MAX_NAME_LENGTH = 40
 METRIC_NAMES = ("at", "rate", "p50_us", "p99_us")
@@ -64,9 +64,9 @@ class BenchmarkMetrics:
         name, benchmark = str(report.get("name", ""))[:MAX_NAME_LENGTH], str(report.get("id", ""))
         at, rate, p50, p99 = (float(value) for value in values if value is not None)
         with self._lock:
-            self._series_for(name, benchmark, at).samples.add((benchmark, (at, rate, p50 or None, p99 or None)))
+            self._chart_line_for(name, benchmark, at).samples.add((benchmark, (at, rate, p50 or None, p99 or None)))
 
-    def _series_for(self, name: str, benchmark: str, at: float) -> _BenchmarkSeries:
+    def _chart_line_for(self, name: str, benchmark: str, at: float) -> _BenchmarkSeries:
         """Return the chart line for a benchmark. Concurrent benchmarks get separate lines."""
         number = 1
         while True:
@@ -74,12 +74,12 @@ class BenchmarkMetrics:
             line = self._series.setdefault(title, _BenchmarkSeries(benchmark))
             if line.benchmark_id == benchmark:
                 return line
-            if at - line.last_report_time > INACTIVE_AFTER_S:
+            if at - line.last_report_time > BENCHMARK_IDLE_TIMEOUT_S:
                 line.benchmark_id = benchmark
                 return line
             number += 1
 
-    def panels(self, started_at: float, now_s: float) -> list[Panel]:
+    def chart_panels(self, started_at: float, now_s: float) -> list[Panel]:
         """Return the throughput and latency charts, whose time axis begins at ``started_at``. The list is empty until a
         benchmark has reported metrics."""
         with self._lock:
@@ -87,7 +87,7 @@ class BenchmarkMetrics:
         rates, latencies = [], []
         for colour, (name, samples) in enumerate(lines.items()):
             at = _sample_times(samples, started_at)
-            now = samples[-1] if now_s - at[-1] < INACTIVE_AFTER_S else None
+            now = samples[-1] if now_s - at[-1] < BENCHMARK_IDLE_TIMEOUT_S else None
             values = [[(time, second[place] if second else None) for time, second in zip(at, samples, strict=True)]
                       for place in (1, 2, 3)]  # fmt: skip
             rate, p50, p99 = now[1:] if now else (None, None, None)

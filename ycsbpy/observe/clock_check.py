@@ -13,12 +13,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["clock_warnings"]
+__all__ = ["clock_skew_warnings"]
 
 MAX_CLOCK_SKEW_S = 2.0
 
 
-def clock_warnings(endpoints: Sequence[str], tls: TlsFiles | None) -> list[str]:
+def clock_skew_warnings(endpoints: Sequence[str], tls: TlsFiles | None) -> list[str]:
     """Return a warning if the local clock differs from PD's by 2 s or more. Return none if PD does not respond."""
     pd = PdHttp(endpoints, timeout_s=2.0, tls=tls)
     if not pd.healthy() or pd.date is None:

@@ -12,7 +12,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.region_panel import region_panel
+from ycsbpy.observe.region_panel import render_region_overview
 from ycsbpy.observe.timeline import PdSampler, Timeline
 from ycsbpy.report.page.template import page, script, style
 from ycsbpy.webserver import Response, json_response
@@ -35,7 +35,7 @@ def dashboard(endpoints: Sequence[str], name: str, benchmarks: BenchmarkMetrics)
     timeline = Timeline()
 
     def picture() -> str:
-        return region_panel(timeline, benchmarks.panels(timeline.started_at, timeline.now_s()))
+        return render_region_overview(timeline, benchmarks.chart_panels(timeline.started_at, timeline.now_s()))
 
     sampling = PdSampler(PdHttp(endpoints, timeout_s=2.0), timeline, POLL_INTERVAL_S)
     sampling.start()
@@ -50,7 +50,7 @@ def dashboard(endpoints: Sequence[str], name: str, benchmarks: BenchmarkMetrics)
             "/dashboard/page.js": lambda _: _make_response(script(), "text/javascript"),
         }
     finally:
-        sampling.end(wait=False)  # do not wait for a request to a PD that has already stopped
+        sampling.stop(wait=False)  # do not wait for a request to a PD that has already stopped
 
 
 def _render_page(name: str, panel_html: str) -> str:

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.observe.snapshot import RegionFacts, StoreFacts
 
-__all__ = ["ChangeDetector", "EventLog", "record_cluster_events", "with_ddl_jobs", "with_recovery_stats"]
+__all__ = ["ClusterChangeDetector", "EventLog", "record_cluster_events", "with_ddl_jobs", "with_recovery_stats"]
 
 POLL_INTERVAL_S = 1.0
 PD_TIMEOUT_S = 2.0
@@ -135,7 +135,7 @@ def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ende
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import regions_of, stores_of, wanted_voters
 
-    changes, turn = ChangeDetector(), 0
+    changes, turn = ClusterChangeDetector(), 0
     try:
         pd = PdHttp(endpoints, PD_TIMEOUT_S, tls)
     except ClusterError as error:
@@ -150,13 +150,13 @@ def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ende
             else:
                 log.add(changes.region_events(regions_of(pd.get("/regions")), time.time_ns()))
             turn += 1
-            log.add(changes.pd_events("", time.time_ns()))
+            log.add(changes.pd_availability_events("", time.time_ns()))
         except ClusterError as error:
-            log.add(changes.pd_events(str(error), time.time_ns()))
+            log.add(changes.pd_availability_events(str(error), time.time_ns()))
         ended.wait(POLL_INTERVAL_S)
 
 
-class ChangeDetector:
+class ClusterChangeDetector:
     """Turns the differences between successive PD responses into cluster events."""
 
     def __init__(self) -> None:
@@ -171,7 +171,7 @@ class ChangeDetector:
         """Whether reading all Regions would cost PD too much."""
         return sum(store.leaders for store in (self._stores or {}).values()) > MAX_TRACKED_REGIONS
 
-    def pd_events(self, problem: str, now_ns: int) -> list[ClusterEvent]:
+    def pd_availability_events(self, problem: str, now_ns: int) -> list[ClusterEvent]:
         """Return an event if PD has stopped or resumed responding. ``problem`` is the last poll's error, or empty."""
         before, self._pd_problem = self._pd_problem, problem
         if bool(before) == bool(problem):
@@ -213,18 +213,22 @@ class ChangeDetector:
         new, gone = now.keys() - before.keys(), before.keys() - now.keys()
         if new:
             text = f"{format_count(len(before), 'Region')} split into {len(before) + len(new)}"
-            events.append(ClusterEvent(now_ns, "split", text, region_id=_single_id(new)))
+            events.append(ClusterEvent(now_ns, "split", text, region_id=_only_id_or_zero(new)))
         if gone:
             text = f"{format_count(len(gone), 'Region')} merged into others"
-            events.append(ClusterEvent(now_ns, "merge", text, region_id=_single_id(gone)))
+            events.append(ClusterEvent(now_ns, "merge", text, region_id=_only_id_or_zero(gone)))
         moves = {new.id: (old.leader, new.leader) for old, new in pairs if new.leader and old.leader != new.leader}
-        events += _leader_events(moves, now_ns)
+        events += _leader_change_events(moves, now_ns)
         held = [
             (new.id, {peer.store_id for peer in old.peers}, {peer.store_id for peer in new.peers}) for old, new in pairs
         ]
         added = [(region_id, store_id) for region_id, was, now_on in held for store_id in now_on - was]
         removed = [(region_id, store_id) for region_id, was, now_on in held for store_id in was - now_on]
-        return events + _peer_events(added, "added to", now_ns) + _peer_events(removed, "removed from", now_ns)
+        return (
+            events
+            + _replica_change_events(added, "added to", now_ns)
+            + _replica_change_events(removed, "removed from", now_ns)
+        )
 
     def _replication_events(self, regions: dict[int, RegionFacts], now_ns: int) -> list[ClusterEvent]:
         """Return an event when Regions become under-replicated, or fully replicated again."""
@@ -249,28 +253,28 @@ class ChangeDetector:
         return [ClusterEvent(now_ns, "replicas", text)]
 
 
-def _leader_events(moves: dict[int, tuple[int, int]], now_ns: int) -> list[ClusterEvent]:
+def _leader_change_events(moves: dict[int, tuple[int, int]], now_ns: int) -> list[ClusterEvent]:
     """Return leader transfer events, one for each pair of old and new store."""
     events = []
     for (old, new), count in Counter(moves.values()).items():
-        region_id = _single_id([region_id for region_id, move in moves.items() if move == (old, new)])
+        region_id = _only_id_or_zero([region_id for region_id, move in moves.items() if move == (old, new)])
         name = f"Region {region_id}" if region_id else f"{count} Regions"
         text = f"{name}: leader moved from store {old} to store {new}" if old else f"{name}: store {new} became leader"
         events.append(ClusterEvent(now_ns, "leader", text, new, region_id))
     return events
 
 
-def _peer_events(changed: Sequence[tuple[int, int]], action: str, now_ns: int) -> list[ClusterEvent]:
+def _replica_change_events(changed: Sequence[tuple[int, int]], action: str, now_ns: int) -> list[ClusterEvent]:
     """Return events for added or removed replicas, one for each store."""
     events = []
     for store_id, count in Counter(store_id for _, store_id in changed).items():
-        region_id = _single_id([region_id for region_id, store in changed if store == store_id])
+        region_id = _only_id_or_zero([region_id for region_id, store in changed if store == store_id])
         replicas = f"a replica of Region {region_id} was" if region_id else f"replicas of {count} Regions were"
         events.append(ClusterEvent(now_ns, "peer", f"{replicas} {action} store {store_id}", store_id, region_id))
     return events
 
 
-def _single_id(ids: Iterable[int]) -> int:
+def _only_id_or_zero(ids: Iterable[int]) -> int:
     """Return the id if there is exactly one, and otherwise 0."""
     ids = list(ids)
     return ids[0] if len(ids) == 1 else 0

@@ -16,7 +16,7 @@ from bisect import bisect_right
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.observe.packed import PackedSequence
+from ycsbpy.observe.packed import CompressedSequence
 from ycsbpy.observe.placement import rules_by_range
 from ycsbpy.wording import format_count
 
@@ -133,17 +133,17 @@ def replication(snapshot: Snapshot) -> Verdict:
     """Check that every Region is fully replicated."""
     region_findings, witnesses = _check_regions(snapshot)
     findings = [
-        *_stores_problems(snapshot),
+        *_find_store_problems(snapshot),
         *region_findings,
         *_placement_rule_problems(snapshot),
-        *_isolation_problems(snapshot),
+        *_replica_isolation_problems(snapshot),
     ]
     warnings = []
     if snapshot.max_replicas == 1 and len(snapshot.tikv_stores) > 1:
         warnings.append("max-replicas is 1, so each Region has only one replica")
     if witnesses:
-        warnings.append(f"{_format_regions(witnesses)}: one of the voters is a witness, which stores no data")
-    return Verdict(tuple(findings), tuple(_repair_hints(snapshot)) if findings else (), tuple(warnings))
+        warnings.append(f"{_format_region_ids(witnesses)}: one of the voters is a witness, which stores no data")
+    return Verdict(tuple(findings), tuple(_replication_failure_hints(snapshot)) if findings else (), tuple(warnings))
 
 
 def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verdict:
@@ -159,7 +159,7 @@ def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verd
     for region_id, problem in reads.refused.items():
         by_problem.setdefault(problem, []).append(region_id)
     findings += [
-        Finding("leader does not read", f"{_format_regions(ids)}: the leader rejects reads ({problem})", tuple(ids))
+        Finding("leader does not read", f"{_format_region_ids(ids)}: the leader rejects reads ({problem})", tuple(ids))
         for problem, ids in sorted(by_problem.items())
     ]
     warnings = verdict.warnings
@@ -179,7 +179,7 @@ def _stores_without_replicas(snapshot: Snapshot, store_ids: Collection[int]) -> 
     return remaining
 
 
-def _stores_problems(snapshot: Snapshot) -> Iterator[Finding]:
+def _find_store_problems(snapshot: Snapshot) -> Iterator[Finding]:
     if not snapshot.tikv_stores:
         yield Finding("no stores", "PD knows no TiKV store")
     for store in snapshot.tikv_stores:
@@ -208,7 +208,7 @@ def _placement_rule_problems(snapshot: Snapshot) -> Iterator[Finding]:
     yield Finding("placement rules", texts.get(state, "PD does not say whether the Regions fit its placement rules"))
 
 
-def _isolation_problems(snapshot: Snapshot) -> Iterator[Finding]:
+def _replica_isolation_problems(snapshot: Snapshot) -> Iterator[Finding]:
     if not any(rule.isolation for rule in snapshot.rules):
         return
     starts, rules = zip(*rules_by_range(snapshot.rules), strict=True)
@@ -220,7 +220,7 @@ def _isolation_problems(snapshot: Snapshot) -> Iterator[Finding]:
         for text in {rule.isolation_problem(replicas) for rule in applied if rule.isolation} - {""}:
             wrong.setdefault(text, []).append(region.id)
     for text, ids in sorted(wrong.items()):
-        yield Finding("not isolated", f"{_format_regions(ids)}: {text}", tuple(ids))
+        yield Finding("not isolated", f"{_format_region_ids(ids)}: {text}", tuple(ids))
 
 
 def _check_regions(snapshot: Snapshot) -> tuple[list[Finding], list[int]]:
@@ -232,7 +232,9 @@ def _check_regions(snapshot: Snapshot) -> tuple[list[Finding], list[int]]:
     regions, findings, witnesses = snapshot.regions, [], []
     wrong: dict[tuple[str, str], tuple[list[int], set[int]]] = {}
     reached: bytes | None = b""
-    for region in regions if isinstance(regions, PackedSequence) else sorted(regions, key=lambda region: region.start):
+    for region in (
+        regions if isinstance(regions, CompressedSequence) else sorted(regions, key=lambda region: region.start)
+    ):
         if reached is None or region.start < reached:
             findings.append(Finding("overlap", f"Region {region.id} holds keys of the Region before it", (region.id,)))
         elif region.start > reached:
@@ -249,11 +251,11 @@ def _check_regions(snapshot: Snapshot) -> tuple[list[Finding], list[int]]:
     if reached is not None:
         findings.append(Finding("hole", f"no Region holds the keys from {_format_key(reached)} on"))
     for (kind, text), (ids, stores) in sorted(wrong.items()):
-        findings.append(Finding(kind, f"{_format_regions(ids)}: {text}", tuple(ids), tuple(sorted(stores))))
+        findings.append(Finding(kind, f"{_format_region_ids(ids)}: {text}", tuple(ids), tuple(sorted(stores))))
     return findings, witnesses
 
 
-def _format_regions(ids: Sequence[int]) -> str:
+def _format_region_ids(ids: Sequence[int]) -> str:
     """Format Region ids as ``Region 7``, or ``12 Regions (7, 8, 9, 10, 11, …)``."""
     if len(ids) == 1:
         return f"Region {ids[0]}"
@@ -293,7 +295,7 @@ def _region_problems(region: RegionFacts, snapshot: Snapshot) -> Iterator[tuple[
         yield "down peer", "a peer that is down"
 
 
-def _repair_hints(snapshot: Snapshot) -> Iterator[str]:
+def _replication_failure_hints(snapshot: Snapshot) -> Iterator[str]:
     """Yield possible reasons why PD has not repaired the replication yet."""
     up = [store for store in snapshot.tikv_stores if store.up]
     if len(up) < snapshot.max_replicas:
@@ -302,7 +304,7 @@ def _repair_hints(snapshot: Snapshot) -> Iterator[str]:
     for store in snapshot.tikv_stores:
         if not store.up:
             yield f"store {store.id} at {store.address} is {store.state}"
-    yield from _operator_hints(snapshot)
+    yield from _running_operator_hints(snapshot)
     for name in ("enable-make-up-replica", "enable-replace-offline-replica", "enable-remove-extra-replica"):
         if str(snapshot.schedule.get(name, "true")).lower() == "false":
             yield f"{name} is false"
@@ -314,7 +316,7 @@ def _is_scheduling_halted(snapshot: Snapshot) -> bool:
     return str(snapshot.schedule.get("halt-scheduling", "false")).lower() == "true"
 
 
-def _operator_hints(snapshot: Snapshot) -> Iterator[str]:
+def _running_operator_hints(snapshot: Snapshot) -> Iterator[str]:
     if snapshot.operators:
         first = snapshot.operators[0].partition(" (")[0]
         yield f"PD is working on it: {format_count(len(snapshot.operators), 'operator')}, the first is {first}"
@@ -365,7 +367,7 @@ def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: 
     low_space = tuple(_low_space_hints(snapshot, stores))
     if not findings:
         return Verdict((), (), warnings + low_space, spreads)
-    hints = tuple(dict.fromkeys([*base.hints, *low_space, *_balance_hints(snapshot, stores, tolerance)]))
+    hints = tuple(dict.fromkeys([*base.hints, *low_space, *_imbalance_hints(snapshot, stores, tolerance)]))
     return Verdict(tuple(findings), hints, warnings, spreads)
 
 
@@ -413,8 +415,8 @@ def _low_space_hints(snapshot: Snapshot, stores: list[StoreFacts]) -> Iterator[s
         )
 
 
-def _balance_hints(snapshot: Snapshot, stores: list[StoreFacts], tolerance: float | None) -> Iterator[str]:
-    yield from _operator_hints(snapshot)
+def _imbalance_hints(snapshot: Snapshot, stores: list[StoreFacts], tolerance: float | None) -> Iterator[str]:
+    yield from _running_operator_hints(snapshot)
     limits = snapshot.schedule.get("store-limit") or {}
     slow = [f"{store}: {rate['add-peer']:g}" for store, rate in limits.items() if 0 < rate.get("add-peer", 0) <= 15]
     limits_apply = snapshot.schedule.get("store-limit-version", "v1") == "v1"

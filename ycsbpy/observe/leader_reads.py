@@ -39,11 +39,11 @@ if TYPE_CHECKING:
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.observe.snapshot import RegionFacts, Snapshot
 
-__all__ = ["read_regions"]
+__all__ = ["probe_region_leaders"]
 
 READ_TIMEOUT_S = 20.0
 """The timeout for reading one group of Regions."""
-REGIONS_PER_GROUP = 20_000
+REGIONS_PER_PROBE_GROUP = 20_000
 """The number of adjacent Regions that are read as a group. This bounds the memory and the cost of a retry."""
 RETRY_TIMEOUT_S = 5.0
 """How long Regions that split or change leaders are retried."""
@@ -54,7 +54,7 @@ KEY_SPACE_STARTS = (b"r\0\0\0", b"x\0\0\0", b"m", b"t")
 API_MISMATCH_PATTERN = re.compile(r"api version in request does not match|ApiVersionNotMatched", re.IGNORECASE)
 
 
-def read_regions(
+def probe_region_leaders(
     snapshot: Snapshot,
     fetch_snapshot: Callable[[bytes, bytes], Snapshot],
     tls: TlsFiles | None = None,
@@ -69,9 +69,9 @@ def read_regions(
     groups; if a store does not respond, the remaining groups are skipped. Raises ``ClusterError`` if PD does not
     respond.
     """
-    reader, regions = _RegionReader(tls), iter(snapshot.regions)
+    reader, regions = _RegionLeaderProber(tls), iter(snapshot.regions)
     read, without_key, seconds, refused = 0, 0, 0.0, dict[int, str]()
-    while not reader.store_errors and (group := tuple(islice(regions, REGIONS_PER_GROUP))):
+    while not reader.store_errors and (group := tuple(islice(regions, REGIONS_PER_PROBE_GROUP))):
         if read:
             notify(f"read a key from {read:,} of {len(snapshot.regions):,} Regions")
         refetch = partial(fetch_snapshot, group[0].start, group[-1].end)
@@ -82,7 +82,7 @@ def read_regions(
     return LeaderReads(read, without_key, seconds, reader.store_errors, refused)
 
 
-class _RegionReader:
+class _RegionLeaderProber:
     """Reads a key of each Region, and collects the errors by store (``store_errors``) and by Region
     (``region_errors``)."""
 
@@ -101,7 +101,7 @@ class _RegionReader:
         self.read_region_ids, seconds, deadline = set(), 0.0, math.inf
         while True:
             began = time.monotonic()
-            self.read(snapshot, timeout_s - seconds)
+            self.probe_remaining_regions(snapshot, timeout_s - seconds)
             now = time.monotonic()
             seconds, deadline = seconds + now - began, min(deadline, now + retry_s)
             if self.store_errors or not self.region_errors or now >= deadline or seconds >= timeout_s:
@@ -109,11 +109,11 @@ class _RegionReader:
             time.sleep(RETRY_PAUSE_S)
             snapshot = fetch_snapshot()
 
-    def read(self, snapshot: Snapshot, timeout_s: float) -> None:
+    def probe_remaining_regions(self, snapshot: Snapshot, timeout_s: float) -> None:
         """Read the Regions that have not been read yet, from all stores in parallel."""
         region_keys, api = self._group_by_leader(snapshot), self._api_version
         calls = [
-            _StoreReads(store_id, some or [(snapshot.regions[0], b"\0")], self._api_version)
+            _StoreReadStream(store_id, some or [(snapshot.regions[0], b"\0")], self._api_version)
             for store_id, some in region_keys.items()
         ]
         with ExitStack() as stack:
@@ -128,7 +128,7 @@ class _RegionReader:
             if region_keys[call.store_id]:
                 self._record_outcomes(call.outcomes)
         if self._api_version != api and not self.store_errors:
-            self.read(snapshot, timeout_s)
+            self.probe_remaining_regions(snapshot, timeout_s)
 
     def _group_by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:
         """Map each store id to the Regions that the store leads and that still need a test read, each with a key to
@@ -142,7 +142,7 @@ class _RegionReader:
         }
         self.region_errors, self.regions_without_key = {}, 0
         for region in snapshot.regions:
-            key = self._valid_key_in(region)
+            key = self._valid_key_in_region(region)
             if region.id in self.read_region_ids:
                 continue
             if key is None:
@@ -159,7 +159,7 @@ class _RegionReader:
         if any(API_MISMATCH_PATTERN.search(problem) for problem in self.region_errors.values()):
             self._api_version = kvrpcpb.V2
 
-    def _valid_key_in(self, region: RegionFacts) -> bytes | None:
+    def _valid_key_in_region(self, region: RegionFacts) -> bytes | None:
         """Return a key in the Region that is valid for TiKV's API version, or ``None`` if there is none."""
         if self._api_version == kvrpcpb.V1:
             return region.start or b"\0"
@@ -174,7 +174,7 @@ class _RegionReader:
         return None
 
 
-class _StoreReads:
+class _StoreReadStream:
     """Sends all reads for one store on one stream. ``outcomes`` maps each Region to its error, or an empty string."""
 
     def __init__(
@@ -196,9 +196,9 @@ class _StoreReads:
             response_deserializer=tikvpb.BatchCommandsResponse.FromString,
         )
         try:
-            for batch in method(self._batch_requests(), timeout=timeout_s):
+            for batch in method(self._generate_request_batches(), timeout=timeout_s):
                 for region_id, response in zip(batch.request_ids, batch.responses, strict=True):
-                    self.outcomes[region_id] = _read_error(getattr(response, response.WhichOneof("cmd")))
+                    self.outcomes[region_id] = _response_error_message(getattr(response, response.WhichOneof("cmd")))
                 if len(self.outcomes) == len(self._region_keys):
                     return
                 if self.outcomes and not self._first_read_done.is_set():
@@ -214,9 +214,9 @@ class _StoreReads:
             self._done.set()
             self._first_read_done.set()
 
-    def _batch_requests(self) -> Iterator[tikvpb.BatchCommandsRequest]:
+    def _generate_request_batches(self) -> Iterator[tikvpb.BatchCommandsRequest]:
         first, key = self._region_keys[0]
-        probe = self._read_request(first, key)
+        probe = self._build_get_request(first, key)
         getattr(probe, str(probe.WhichOneof("cmd"))).context.priority = kvrpcpb.High
         yield tikvpb.BatchCommandsRequest(requests=[probe], request_ids=[first.id])
         self._first_read_done.wait()
@@ -225,12 +225,12 @@ class _StoreReads:
         for at in range(1, len(self._region_keys), READS_PER_BATCH):
             group = self._region_keys[at : at + READS_PER_BATCH]
             yield tikvpb.BatchCommandsRequest(
-                requests=[self._read_request(region, key) for region, key in group],
+                requests=[self._build_get_request(region, key) for region, key in group],
                 request_ids=[region.id for region, _ in group],
             )
         self._done.wait()  # keep the request stream open: closing it would end the responses
 
-    def _read_request(self, region: RegionFacts, key: bytes) -> tikvpb.BatchCommandsRequest.Request:
+    def _build_get_request(self, region: RegionFacts, key: bytes) -> tikvpb.BatchCommandsRequest.Request:
         peer_id = next((peer.id for peer in region.peers if peer.store_id == self.store_id), 0)
         context = kvrpcpb.Context(
             region_id=region.id,
@@ -243,7 +243,7 @@ class _StoreReads:
         return tikvpb.BatchCommandsRequest.Request(get={"context": context, "key": key, "version": 1})
 
 
-def _read_error(response: kvrpcpb.RawGetResponse | kvrpcpb.GetResponse) -> str:
+def _response_error_message(response: kvrpcpb.RawGetResponse | kvrpcpb.GetResponse) -> str:
     """Return the error message of a read response, or an empty string on success."""
     if response.HasField("region_error"):
         kinds = [

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, NamedTuple, TypeVar
 
-__all__ = ["CompressedPage", "PackedSequence"]
+__all__ = ["CompressedPage", "CompressedSequence"]
 
 Item = TypeVar("Item")
 
@@ -17,7 +17,7 @@ Item = TypeVar("Item")
 class CompressedPage(NamedTuple):
     """A compressed list of rows. Rows may contain only built-in types."""
 
-    length: int
+    row_count: int
     data: bytes
 
     @classmethod
@@ -31,14 +31,14 @@ def _decompress(page: CompressedPage) -> Any:
 
 
 @dataclass(frozen=True)
-class PackedSequence(Sequence[Item]):
+class CompressedSequence(Sequence[Item]):
     """A read-only sequence that is stored as compressed pages, and builds each item on access."""
 
     pages: tuple[CompressedPage, ...] = field(repr=False)
     build_item: Callable[[Any], Item]
 
     def __len__(self) -> int:
-        return sum(page.length for page in self.pages)
+        return sum(page.row_count for page in self.pages)
 
     def __iter__(self) -> Iterator[Item]:
         for page in self.pages:
@@ -49,7 +49,7 @@ class PackedSequence(Sequence[Item]):
         if isinstance(offset, range):
             return tuple(self[each] for each in offset)
         for page in self.pages:
-            if offset < page.length:
+            if offset < page.row_count:
                 break
-            offset -= page.length
+            offset -= page.row_count
         return self.build_item(_decompress(page)[offset])

@@ -149,7 +149,7 @@ class PdHttp:
                         text = _parse_body(error.read())
                 except (OSError, HTTPException):  # the connection was lost during the response
                     text = ""
-                http_error = ClusterError(f"PD at {endpoint}: {_one_line(text) or f'status {error.code}'}")
+                http_error = ClusterError(f"PD at {endpoint}: {_collapse_to_one_line(text) or f'status {error.code}'}")
                 if method != "GET" or error.code < MIN_SERVER_ERROR_STATUS:
                     raise http_error from None
                 server_error = server_error or http_error
@@ -190,7 +190,7 @@ def _parse_body(data: bytes) -> Any:
         return text
 
 
-def _one_line(text: Any) -> str:
+def _collapse_to_one_line(text: Any) -> str:
     return " ".join(str(text).split())[:300]
 
 

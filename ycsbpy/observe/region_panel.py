@@ -18,15 +18,22 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = ["event_markers", "leaders_panel", "region_charts", "region_panel", "regions_panel", "render_events"]
+__all__ = [
+    "event_markers",
+    "leaders_per_store_chart",
+    "render_events",
+    "render_region_charts",
+    "render_region_overview",
+    "replicas_per_store_chart",
+]
 
 NORMAL_STORE_STATES = {"Up", "Tombstone"}
 STORE_JOINED_PATTERN = re.compile(r"store (\d+) joined")
-JOIN_GROUPING_S = 15.0
+STORE_JOIN_GROUPING_WINDOW_S = 15.0
 """Stores that join within this time are shown as one event."""
 
 
-def region_panel(timeline: Timeline, top_panels: Sequence[Panel] = ()) -> str:
+def render_region_overview(timeline: Timeline, top_panels: Sequence[Panel] = ()) -> str:
     """Render the Region panel as HTML: totals, charts, stores and events. The charts in ``top_panels`` come first."""
     samples = timeline.samples
     if not samples:
@@ -43,21 +50,25 @@ def region_panel(timeline: Timeline, top_panels: Sequence[Panel] = ()) -> str:
     listed = "".join(f'<li>{label} <b class="{name}">{value}</b></li>' for label, name, value in tiles)
     parts = [
         f'<ul class="tiles">{listed}</ul>',
-        region_charts(timeline, top_panels),
+        render_region_charts(timeline, top_panels),
         _render_store_table(timeline),
         render_events(timeline),
     ]
     return "\n".join(parts)
 
 
-def region_charts(timeline: Timeline, top_panels: Sequence[Panel] = ()) -> str:
+def render_region_charts(timeline: Timeline, top_panels: Sequence[Panel] = ()) -> str:
     """Render the charts of Regions and leaders per store as HTML; empty if nothing has changed yet."""
     samples = timeline.samples
     begin_s = samples[0].at_s if samples else 0.0  # PD was not running before the first sample
     end_s = max([samples[-1].at_s if samples else 0.0, *(event.at_s for event in timeline.events)])
     panels = [
         *top_panels,
-        *(panel for panel in (regions_panel(timeline), leaders_panel(timeline)) if panel.has_variation),
+        *(
+            panel
+            for panel in (replicas_per_store_chart(timeline), leaders_per_store_chart(timeline))
+            if panel.has_variation
+        ),
     ]
     if not panels:
         return ""
@@ -72,12 +83,12 @@ def region_charts(timeline: Timeline, top_panels: Sequence[Panel] = ()) -> str:
     )
 
 
-def regions_panel(timeline: Timeline) -> Panel:
+def replicas_per_store_chart(timeline: Timeline) -> Panel:
     """Return a chart of the Region replicas on each store over time."""
     return _per_store_panel(timeline, "Region replicas per store", lambda store: store.regions)
 
 
-def leaders_panel(timeline: Timeline) -> Panel:
+def leaders_per_store_chart(timeline: Timeline) -> Panel:
     """Return a chart of the Region leaders on each store over time."""
     return _per_store_panel(timeline, "Leaders per store", lambda store: store.leaders)
 
@@ -106,7 +117,7 @@ def event_markers(timeline: Timeline) -> list[EventMarker]:
         store = STORE_JOINED_PATTERN.match(event.text)
         if store is None:
             result.append(EventMarker(event.at_s, event.text))
-        elif joined and event.at_s - joined[-1][0] <= JOIN_GROUPING_S:
+        elif joined and event.at_s - joined[-1][0] <= STORE_JOIN_GROUPING_WINDOW_S:
             joined[-1] = (joined[-1][0], f"{joined[-1][1]}, {store[1]}")
         else:
             joined.append((event.at_s, store[1]))

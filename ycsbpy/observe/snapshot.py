@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.packed import CompressedPage, PackedSequence
+from ycsbpy.observe.packed import CompressedPage, CompressedSequence
 from ycsbpy.observe.placement import Rule, read_rules, uniform_voter_count
 
 if TYPE_CHECKING:
@@ -207,8 +207,8 @@ def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], 
     while raw_regions := pd.get(
         f"/regions/key?{urlencode({'key': start, 'end_key': end, 'limit': REGIONS_PER_PAGE})}"
     ).get("regions"):
-        rows = list(map(_region_row, raw_regions))
-        first, last = _region_from_row(rows[0]), _region_from_row(rows[-1])
+        rows = list(map(_region_json_to_tuple, raw_regions))
+        first, last = _region_from_tuple(rows[0]), _region_from_tuple(rows[-1])
         if pages and first.start < start and rereads < MAX_PAGE_REREADS:  # a merge has outdated the previous page
             start, _ = pages.popitem()
             rereads += 1
@@ -217,8 +217,8 @@ def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], 
         if last.end <= start or b"" < end <= last.end:
             break
         start = last.end
-        notify(f"read {sum(page.length for page in pages.values()):,} Regions from PD")
-    regions = PackedSequence(tuple(pages.values()), _region_from_row)
+        notify(f"read {sum(page.row_count for page in pages.values()):,} Regions from PD")
+    regions = CompressedSequence(tuple(pages.values()), _region_from_tuple)
     return regions if len(regions) > MAX_UNCOMPRESSED_REGIONS else tuple(regions)
 
 
@@ -253,7 +253,7 @@ def stores_of(answer: Any, asked_at: datetime | None = None) -> tuple[StoreFacts
 @_wrap_parse_errors()
 def regions_of(answer: Any) -> tuple[RegionFacts, ...]:
     """Parse PD's ``/regions`` response. Raises ``ClusterError`` if it is malformed."""
-    return tuple(_region_from_row(_region_row(data)) for data in answer.get("regions") or [])
+    return tuple(_region_from_tuple(_region_json_to_tuple(data)) for data in answer.get("regions") or [])
 
 
 def _parse_store(data: Any, response_time: datetime | None) -> StoreFacts:
@@ -277,7 +277,7 @@ def _parse_store(data: Any, response_time: datetime | None) -> StoreFacts:
     )
 
 
-def _region_row(data: Any) -> tuple[Any, ...]:
+def _region_json_to_tuple(data: Any) -> tuple[Any, ...]:
     """Convert a Region's JSON into a tuple of the ``RegionFacts`` fields, for compressed storage."""
     epoch = data.get("epoch") or {}
     return (
@@ -286,7 +286,7 @@ def _region_row(data: Any) -> tuple[Any, ...]:
         bytes.fromhex(data.get("end_key", "")),
         int(epoch.get("conf_ver", 0)),
         int(epoch.get("version", 0)),
-        tuple(map(_peer_row, data.get("peers") or [])),
+        tuple(map(_peer_json_to_tuple, data.get("peers") or [])),
         int((data.get("leader") or {}).get("store_id", 0)),
         tuple(int(peer["id"]) for peer in data.get("pending_peers") or []),
         tuple(int(item["peer"]["id"]) for item in data.get("down_peers") or []),
@@ -294,12 +294,12 @@ def _region_row(data: Any) -> tuple[Any, ...]:
     )
 
 
-def _peer_row(data: Any) -> tuple[int, int, str, bool]:
+def _peer_json_to_tuple(data: Any) -> tuple[int, int, str, bool]:
     role = data.get("role_name") or ("Learner" if data.get("is_learner") else "Voter")
     return int(data["id"]), int(data["store_id"]), str(role), bool(data.get("is_witness"))
 
 
-def _region_from_row(row: tuple[Any, ...]) -> RegionFacts:
+def _region_from_tuple(row: tuple[Any, ...]) -> RegionFacts:
     region_id, start, end, conf_ver, version, peers, leader, pending, down, size_mib = row
     peers = tuple(starmap(PeerFacts, peers))
     return RegionFacts(

@@ -26,16 +26,18 @@ if TYPE_CHECKING:
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import Snapshot
 
-__all__ = ["Event", "PdSampler", "Sample", "Timeline", "fetch_sample"]
+__all__ = ["Event", "PdSampler", "Sample", "Timeline", "fetch_cluster_counts"]
 
 MAX_SAMPLES = 1_800
 MAX_EVENTS = 200
 BALANCE_IDLE_S = 10.0
 """Balancing counts as finished once PD has moved nothing for this long."""
-SPLIT_GROUPING_S = 5.0
+SPLIT_GROUPING_WINDOW_S = 5.0
 """Splits that follow each other within this time are one event."""
 
-_now = partial(time.clock_gettime, time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic
+_monotonic_including_suspend = (
+    partial(time.clock_gettime, time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic
+)
 """A clock that also counts the time in which a laptop sleeps. On Linux, ``time.monotonic`` does not."""
 
 
@@ -74,7 +76,7 @@ class Event:
     text: str
 
 
-def fetch_sample(pd: PdHttp) -> Sample:
+def fetch_cluster_counts(pd: PdHttp) -> Sample:
     """Query PD for counts only, which is cheap even with many Regions. Raises ``ClusterError``.
 
     The total number of Regions comes from ``/stats/region?count``, the counts per store from ``/stores``.
@@ -90,7 +92,9 @@ def fetch_sample(pd: PdHttp) -> Sample:
 class Timeline:
     """The history of a cluster as samples and events. One thread may add to it while others read."""
 
-    def __init__(self, now: Callable[[], float] = _now, wall: Callable[[], float] = time.time) -> None:
+    def __init__(
+        self, now: Callable[[], float] = _monotonic_including_suspend, wall: Callable[[], float] = time.time
+    ) -> None:
         self._now = now
         self._began = now()
         self.started_at = wall()
@@ -170,7 +174,7 @@ class Timeline:
         """Add a Region split to the timeline. Splits in quick succession are combined into one event, which shows the
         final number of Regions."""
         last = next((event for event in reversed(self._events) if event.kind == "split"), None)
-        if last is not None and after.at_s - self._last_split_s <= SPLIT_GROUPING_S:
+        if last is not None and after.at_s - self._last_split_s <= SPLIT_GROUPING_WINDOW_S:
             text = _format_split_event(self._regions_before_splits, after.regions)
             self._events[self._events.index(last)] = replace(last, text=text)
         else:
@@ -225,12 +229,12 @@ class PdSampler:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        self.end()
+        self.stop()
 
     def start(self) -> None:
         self._thread.start()
 
-    def end(self, *, wait: bool = True) -> None:
+    def stop(self, *, wait: bool = True) -> None:
         """Stop after the current query. Can be called more than once."""
         self._ended.set()
         if wait:
@@ -239,7 +243,7 @@ class PdSampler:
     def _run(self) -> None:
         while not self._ended.is_set():
             with suppress(ClusterError):
-                self._timeline.add(fetch_sample(self._pd))
+                self._timeline.add(fetch_cluster_counts(self._pd))
             self._ended.wait(self._interval_s)
 
 

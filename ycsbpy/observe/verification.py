@@ -20,7 +20,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.observe.health import balance, replication, with_reads
-from ycsbpy.observe.leader_reads import read_regions
+from ycsbpy.observe.leader_reads import probe_region_leaders
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import snapshot_of_range, take_snapshot, with_current_stores
 from ycsbpy.observe.waiting import wait_for
@@ -103,7 +103,9 @@ def verify_balance(
 
 
 def _check_leader_reads(pd: PdHttp, snapshot: Snapshot, verdict: Verdict, notify: Callable[[str], None]) -> Verdict:
-    return with_reads(verdict, read_regions(snapshot, partial(snapshot_of_range, pd), pd.tls, notify=notify), snapshot)
+    return with_reads(
+        verdict, probe_region_leaders(snapshot, partial(snapshot_of_range, pd), pd.tls, notify=notify), snapshot
+    )
 
 
 def _pd_client(pd: PdHttp | Sequence[str]) -> PdHttp:

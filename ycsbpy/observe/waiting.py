@@ -98,7 +98,7 @@ def wait_for(
             problem, good_since = error, None
         else:
             verdict = judge(snapshot)
-            fingerprint = timeout_s > 0 and _fingerprint(snapshot)  # a single check compares nothing
+            fingerprint = timeout_s > 0 and _region_layout_fingerprint(snapshot)  # a single check compares nothing
             moved, last_fingerprint = fingerprint != last_fingerprint, fingerprint
             if moved or snapshot.operators:
                 moved_at = now()
@@ -128,7 +128,7 @@ def wait_for(
 class _SnapshotPoller:
     """Polls PD, choosing between a full snapshot and a cheap refresh of the stores and operators."""
 
-    fetch_full: Callable[[], Snapshot]
+    fetch_full_snapshot: Callable[[], Snapshot]
     refresh_stores: Callable[[Snapshot], Snapshot] | None
     now: Callable[[], float]
     fetched_at: float = 0.0
@@ -147,13 +147,13 @@ class _SnapshotPoller:
             is_outdated = not last.verdict.good or _store_region_counts(last.snapshot) != self.store_region_counts
             if not is_outdated or began - self.fetched_at < pause:
                 return self.refresh_stores(last.snapshot), False
-        snapshot = self.fetch_full()
+        snapshot = self.fetch_full_snapshot()
         self.fetched_at = self.now()
         self.fetch_duration_s, self.store_region_counts = self.fetched_at - began, _store_region_counts(snapshot)
         return snapshot, True
 
 
-def _fingerprint(snapshot: Snapshot) -> object:
+def _region_layout_fingerprint(snapshot: Snapshot) -> object:
     """Return a compact value that changes whenever a Region splits, moves or changes its leader."""
     hashes = array("q", (hash((each.id, each.conf_ver, each.version, each.leader)) for each in snapshot.regions))
     return hashes, _store_region_counts(snapshot)

@@ -10,7 +10,7 @@ from scripted_cluster import ScriptedCluster, run
 
 from ycsbpy.observe import leader_reads
 from ycsbpy.observe.health import LeaderReads, Verdict, with_reads
-from ycsbpy.observe.leader_reads import read_regions
+from ycsbpy.observe.leader_reads import probe_region_leaders
 from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, Snapshot, StoreFacts
 
 if TYPE_CHECKING:
@@ -27,7 +27,9 @@ def picture_of(cluster: ScriptedCluster) -> Snapshot:
 
 
 async def read(cluster: ScriptedCluster, seen: Snapshot | None = None, **limits: Any) -> LeaderReads:
-    return await asyncio.to_thread(read_regions, seen or picture_of(cluster), lambda *_: picture_of(cluster), **limits)
+    return await asyncio.to_thread(
+        probe_region_leaders, seen or picture_of(cluster), lambda *_: picture_of(cluster), **limits
+    )
 
 
 def test_every_region_is_read_and_every_store_asked() -> None:
@@ -57,7 +59,7 @@ def test_regions_that_have_moved_or_split_are_read_again() -> None:
 
 
 def test_only_the_group_of_a_moved_region_is_looked_up_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(leader_reads, "REGIONS_PER_GROUP", 2)
+    monkeypatch.setattr(leader_reads, "REGIONS_PER_PROBE_GROUP", 2)
 
     async def test() -> None:
         async with ScriptedCluster(stores=2, splits=(b"b", b"c", b"d", b"e")) as cluster:
@@ -68,7 +70,7 @@ def test_only_the_group_of_a_moved_region_is_looked_up_again(monkeypatch: pytest
                 ranges.append((start, end))
                 return Snapshot(before.stores, picture_of(cluster).regions[2:4])
 
-            reads = await asyncio.to_thread(read_regions, before, look)
+            reads = await asyncio.to_thread(probe_region_leaders, before, look)
             assert (reads.read, reads.refused, ranges) == (5, {}, [(b"c", b"e")])
             reads = await read(cluster, before, retry_s=0)
             assert (reads.read, list(reads.refused)) == (4, [before.regions[3].id])
@@ -99,8 +101,8 @@ def test_the_time_that_pd_needs_is_not_taken_from_the_reads(monkeypatch: pytest.
         return Snapshot({}, (RegionFacts(7),))
 
     monkeypatch.setattr(leader_reads, "time", SimpleNamespace(monotonic=lambda: now[0], sleep=lambda _: None))
-    monkeypatch.setattr(leader_reads._RegionReader, "read", refuse_once)
-    assert read_regions(look(), look).seconds == 2.0
+    monkeypatch.setattr(leader_reads._RegionLeaderProber, "probe_remaining_regions", refuse_once)
+    assert probe_region_leaders(look(), look).seconds == 2.0
     assert limits == [20.0, 19.0]
 
 

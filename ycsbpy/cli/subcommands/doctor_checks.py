@@ -320,7 +320,7 @@ async def check_pd(endpoints: tuple[str, ...], config: Config, tls: TlsFiles | N
     A missing cluster is a failure only if the user specified a PD. ``tls`` overrides the configured TLS settings.
     """
     from ycsbpy.cluster.locate import ClusterSource, locate
-    from ycsbpy.observe.clock_check import clock_warnings
+    from ycsbpy.observe.clock_check import clock_skew_warnings
 
     tikv = TikvSettings.from_config(config)
     tls = tikv.tls_files if tls is None else tls
@@ -332,7 +332,7 @@ async def check_pd(endpoints: tuple[str, ...], config: Config, tls: TlsFiles | N
         return [DoctorCheck("pd", CheckStatus.NOTE, f"{located.reason}: load and run would start an embedded cluster")]
     details = {"endpoints": list(located.endpoints), **located.info}
     checks = [DoctorCheck("pd", CheckStatus.OK, located.reason, details, needed=True)]
-    checks += [DoctorCheck("pd", CheckStatus.WARN, warning) for warning in clock_warnings(located.endpoints, tls)]
+    checks += [DoctorCheck("pd", CheckStatus.WARN, warning) for warning in clock_skew_warnings(located.endpoints, tls)]
     return [*checks, _check_stores(located.endpoints, tls)]
 
 

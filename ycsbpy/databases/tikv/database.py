@@ -21,7 +21,7 @@ from ycsbpy.drivers.registry import DriverChoice
 from ycsbpy.jobs.database import Database
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.progress import ObserverGroup
-from ycsbpy.observe.clock_check import clock_warnings
+from ycsbpy.observe.clock_check import clock_skew_warnings
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_attribute_of_type
 from ycsbpy.workload.legacy import settings_of
@@ -211,7 +211,7 @@ class TikvDatabase(Database):
             running.job = replace(job, phase_runner=partial(run_phase_with_diagnosis, job.phase_runner, pd, tls))
         async with super().recording_cluster_events(running):
             if job.outputs.write_log or job.settings.start_at_ns is not None:
-                running.warnings += await asyncio.to_thread(clock_warnings, pd, tls)
+                running.warnings += await asyncio.to_thread(clock_skew_warnings, pd, tls)
             yield
 
     def _tikv_cluster_settings(self) -> TikvSettings:
