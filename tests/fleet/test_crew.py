@@ -279,7 +279,7 @@ def test_workers_share_the_logins_and_the_cpu_quota(count, threads, monkeypatch)
 
     async def expect_clients(_driver, _count):
         assert shared_limits.max_engine_threads() == threads
-        logins.append(shared_limits.max_logins())
+        logins.append(shared_limits.max_concurrent_logins())
         for _ in range(100):
             await asyncio.sleep(0)
         seen[sum(logins)] += 1

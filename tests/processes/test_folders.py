@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.processes.folders import make_writable
+from ycsbpy.processes.folders import ensure_writable_folder
 
 
 def test_a_full_disk_is_noticed_before_a_process_starts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -19,5 +19,5 @@ def test_a_full_disk_is_noticed_before_a_process_starts(tmp_path: Path, monkeypa
 
     monkeypatch.setattr(Path, "write_bytes", full)
     with pytest.raises(ClusterError, match=r"cannot write in .*: No space left on device"):
-        make_writable(tmp_path)
+        ensure_writable_folder(tmp_path)
     assert list(tmp_path.iterdir()) == []

@@ -38,7 +38,7 @@ from ycsbpy.errors import ClusterError, Interrupted, UsageError, YcsbpyError
 from ycsbpy.observe.benchmarks import BenchmarkMetrics
 from ycsbpy.observe.pd_http import PdHttp, StoreView
 from ycsbpy.processes.child import ProcessSupervisor
-from ycsbpy.processes.folders import make_writable
+from ycsbpy.processes.folders import ensure_writable_folder
 from ycsbpy.processes.open_files import raise_file_limit
 from ycsbpy.wording import format_count
 
@@ -160,7 +160,7 @@ class Host:
         data_dir = (self._spec.data_dir or elsewhere).absolute()
         previous_topology = read_data_dir_topology(data_dir)
         new = not data_dir.exists()
-        make_writable(data_dir)
+        ensure_writable_folder(data_dir)
         if (
             previous_topology is None
             and data_dir == self._home.data_dir

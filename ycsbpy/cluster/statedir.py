@@ -33,7 +33,7 @@ from ycsbpy.config.user_folders import state_folder
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.formats import Format
 from ycsbpy.processes import reaper
-from ycsbpy.processes.folders import make_writable
+from ycsbpy.processes.folders import ensure_writable_folder
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -240,7 +240,7 @@ def create_playground_dir(spec: Spec) -> PlaygroundDir:
     tag = validate_tag(spec.tag) if spec.tag else _random_playground_name()
     home = PlaygroundDir(playgrounds_root() / tag)
     home.reject_newer_format()
-    make_writable(home.path)
+    ensure_writable_folder(home.path)
     if home.is_running():
         with home.lock():  # raises an error that names the owner
             pass

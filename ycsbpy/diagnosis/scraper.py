@@ -25,7 +25,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.store_info import Store, host_of, is_on_this_machine, stores_to_json
 from ycsbpy.observe.pd_http import PdHttp, ssl_context
 from ycsbpy.observe.snapshot import wanted_voters
-from ycsbpy.processes.cpus import machine_ticks
+from ycsbpy.processes.cpus import read_host_cpu_ticks
 
 if TYPE_CHECKING:
     import ssl
@@ -151,7 +151,7 @@ class _StoreStatusClient:
             self._problem = f"{self._address}: {reason}" if self._address else "PD knows no status address"
             return
         if metrics and is_on_this_machine(self.store.address):
-            metrics |= machine_ticks()
+            metrics |= read_host_cpu_ticks()
         with self._lock:
             half_s = (time.time() - began_s) / 2
             self._deltas.add(began_s + half_s, metrics, half_s)

@@ -31,7 +31,7 @@ _memory_guard = MemoryGuard("the database memory")
 
 def track_memory_use(key_bytes: int, values: Collection[bytes]) -> None:
     """Account for values that are about to be stored, and abort the job if memory is nearly full."""
-    _memory_guard.add(key_bytes + sum(map(len, values)) + _VALUE_OVERHEAD_BYTES * (1 + len(values)))
+    _memory_guard.track_allocation(key_bytes + sum(map(len, values)) + _VALUE_OVERHEAD_BYTES * (1 + len(values)))
 
 
 class MemoryKeyValueStore:
@@ -55,7 +55,7 @@ class MemoryKeyValueStore:
 
     def write(self, key: bytes, value: bytes | None, ttl: int | None = None) -> None:
         """Store a value, or delete the key if the value is ``None``."""
-        _memory_guard.add(len(key) + len(value or b"") + _VALUE_OVERHEAD_BYTES)
+        _memory_guard.track_allocation(len(key) + len(value or b"") + _VALUE_OVERHEAD_BYTES)
         for transaction in self.open_transactions:
             transaction.save_snapshot_value(key, self.get(key))
         if value is not None:

@@ -23,7 +23,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.measure.progress import NullObserver, Progress
 from ycsbpy.measure.summary import Accounting, counts_of
-from ycsbpy.processes.shared_limits import WORKERS, WORKERS_ON_HOST
+from ycsbpy.processes.shared_limits import WORKER_COUNT, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.phase_runner import run_in_process
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
@@ -111,7 +111,7 @@ class Worker:
             await asyncio.sleep(_HEARTBEAT_INTERVAL_S)
 
     async def _run_job(self, assignment: messages.AssignShard) -> Document:
-        WORKERS.set(assignment.shard.count)
+        WORKER_COUNT.set(assignment.shard.count)
         WORKERS_ON_HOST.set(assignment.workers_on_host)
         spec = _unpack_job(assignment)
         config = spec.config.with_value("shard", str(assignment.shard), Origin.WORKERS_FLAG)

@@ -24,8 +24,14 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.readiness import wait_replicated
 from ycsbpy.minicluster.store.engine_choice import check_data_folder
-from ycsbpy.processes.child import OWNER_FD, READY_FD, Child, ProcessSupervisor, python_environment
-from ycsbpy.processes.folders import make_writable
+from ycsbpy.processes.child import (
+    OWNER_FD_PLACEHOLDER,
+    READY_FD_PLACEHOLDER,
+    Child,
+    ProcessSupervisor,
+    python_environment,
+)
+from ycsbpy.processes.folders import ensure_writable_folder
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -251,13 +257,13 @@ class MiniCluster:
     def _command(self, role: str, name: str, *more: str) -> list[str]:
         folder = self.folder / name
         folder.mkdir(exist_ok=True, mode=0o700)
-        pipes = ["--owner-fd", OWNER_FD, "--ready-fd", READY_FD]
+        pipes = ["--owner-fd", OWNER_FD_PLACEHOLDER, "--ready-fd", READY_FD_PLACEHOLDER]
         return [sys.executable, "-P", "-m", "ycsbpy.minicluster", role, "--dir", str(folder), *pipes, *more]
 
     def _make_folder(self, supervisor: ProcessSupervisor) -> Path:
         if self._data_dir is None:
             return supervisor.folder()
-        make_writable(self._data_dir)
+        ensure_writable_folder(self._data_dir)
         return self._data_dir.resolve()
 
     def _free_port(self) -> int:

@@ -33,8 +33,8 @@ if TYPE_CHECKING:
 __all__ = ["Child", "ProcessSupervisor", "log_tail", "python_environment"]
 
 LOG_TAIL_LINES = 10
-OWNER_FD = "{owner_fd}"
-READY_FD = "{ready_fd}"
+OWNER_FD_PLACEHOLDER = "{owner_fd}"
+READY_FD_PLACEHOLDER = "{ready_fd}"
 KEEP_RUNNING_MESSAGE = b"k"
 """The byte that a parent sends to detach a child process. Without it, the child exits when the pipe from its parent
 closes."""
@@ -68,7 +68,7 @@ class ProcessSupervisor:
     exit by themselves, then kills them.
     """
 
-    def __init__(self, *, reaper_grace_s: float = reaper.GRACE_S) -> None:
+    def __init__(self, *, reaper_grace_s: float = reaper.EXIT_GRACE_PERIOD_S) -> None:
         self._grace_s = reaper_grace_s
         self._marker = secrets.token_hex(16)
         self._closed = False
@@ -176,7 +176,7 @@ class ProcessSupervisor:
         if self._reaper is not None:
             reaper.kill_marked_processes(self._marker)  # processes that children have left behind
         for path, identity in self._folders.items():
-            reaper.remove(path, identity)
+            reaper.remove_if_same_inode(path, identity)
         self._folders.clear()
         self._notify_reaper({"done": True})
         process, self._reaper = self._reaper, None
@@ -255,7 +255,7 @@ class Child:
             owner_read, self._owner_fd = os.pipe()
             self._ready_fd, ready_write = os.pipe()
             pipes = [owner_read, ready_write]
-            numbers = {OWNER_FD: str(owner_read), READY_FD: str(ready_write)}
+            numbers = {OWNER_FD_PLACEHOLDER: str(owner_read), READY_FD_PLACEHOLDER: str(ready_write)}
             command = [numbers.get(arg, arg) for arg in command]
         try:
             with log.open("ab") as output:
@@ -325,7 +325,7 @@ class Child:
                 self._owner_fd = -1
             if self._stop_signal and not self._stop_sent and self._process.poll() is None:
                 self._stop_sent = True
-                self._signal(self._stop_signal)
+                self._send_signal(self._stop_signal)
 
     def detach(self) -> None:
         """Let the child keep running after this process has ended."""
@@ -363,7 +363,7 @@ class Child:
         self._close_ready_pipe()
         return status
 
-    def _signal(self, signum: int) -> None:
+    def _send_signal(self, signum: int) -> None:
         with contextlib.suppress(OSError):  # the child may have ended
             if self._group:
                 os.killpg(self._process.pid, signum)

@@ -6,7 +6,7 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-__all__ = ["cpu_quota", "machine_ticks", "usable_cores", "usable_cpus"]
+__all__ = ["cpu_quota", "read_host_cpu_ticks", "usable_cores", "usable_cpus"]
 
 
 def usable_cpus() -> int:
@@ -41,7 +41,7 @@ def cpu_quota(cgroups: Path = Path("/sys/fs/cgroup"), cgroup_file: Path = Path("
     return min(quotas, default=None)
 
 
-def machine_ticks() -> dict[str, float]:
+def read_host_cpu_ticks() -> dict[str, float]:
     """Return this machine's total and busy CPU time from ``/proc/stat``, in clock ticks; empty if unavailable. A
     database server does not report the CPU use of its whole machine."""
     try:

@@ -10,14 +10,14 @@ from ycsbpy.errors import ClusterError
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["make_writable"]
+__all__ = ["ensure_writable_folder"]
 
 
 _MIN_FREE_BYTES = 64 * 1024
 """The free space that a folder must have. Logs and state files soon need more than this."""
 
 
-def make_writable(folder: Path) -> None:
+def ensure_writable_folder(folder: Path) -> None:
     """Create the folder if necessary, with access for its owner only, and write a test file in it. Raises
     ``ClusterError`` if that fails, for example because the disk is full."""
     probe = folder / f".writable.{os.getpid()}"

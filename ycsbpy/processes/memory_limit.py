@@ -28,7 +28,7 @@ RECORD_COPIES_PER_WRITE = 4
 row, the request and the send buffer."""
 
 _CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
-_RESERVE_BYTES = 256 * 2**20
+_RESERVED_MEMORY_BYTES = 256 * 2**20
 """Memory kept free for threads, operations in flight and the report. Libraries crash when memory is exhausted."""
 _CHECK_INTERVAL_BYTES = 8 * 2**20
 
@@ -57,7 +57,7 @@ def free_memory() -> int:
         for kind, used in ((resource.RLIMIT_AS, mapped), (resource.RLIMIT_DATA, data)):
             if (rlimit := resource.getrlimit(kind)[0]) > 0:
                 free_bytes.append(rlimit - used)
-    return min(free_bytes) - min(_RESERVE_BYTES, limit // 8)
+    return min(free_bytes) - min(_RESERVED_MEMORY_BYTES, limit // 8)
 
 
 def _system_available_bytes() -> Iterator[int]:
@@ -79,7 +79,7 @@ class MemoryGuard:
         self._label = label
         self._unchecked_bytes = 0
 
-    def add(self, size: int) -> None:
+    def track_allocation(self, size: int) -> None:
         """Account for about ``size`` more bytes, and periodically check the free memory."""
         self._unchecked_bytes += size
         if self._unchecked_bytes >= _CHECK_INTERVAL_BYTES:

@@ -46,7 +46,7 @@ __all__ = [
     "find_marked_processes",
     "kill_marked_processes",
     "main",
-    "remove",
+    "remove_if_same_inode",
     "session_processes",
     "signal_process",
     "start_time",
@@ -54,8 +54,8 @@ __all__ = [
 
 MARKER_ENV_VAR = "YCSBPY_SUPERVISOR"
 PROC = Path("/proc")
-GRACE_S = 3.0
-POLL_S = 0.02
+EXIT_GRACE_PERIOD_S = 3.0
+POLL_INTERVAL_S = 0.02
 
 
 def start_time(pid: int) -> str:
@@ -65,14 +65,14 @@ def start_time(pid: int) -> str:
     except FileNotFoundError:
         if (PROC / "self").is_dir():
             return ""
-        state, _, start = _ps("-o", "state=,lstart=", "-p", str(pid)).partition(" ")
+        state, _, start = _run_ps("-o", "state=,lstart=", "-p", str(pid)).partition(" ")
         return "" if state.startswith("Z") else start.strip()
     except OSError:
         return ""
     return "" if fields[0] in (b"Z", b"X") else fields[19].decode()
 
 
-def _ps(*arguments: str) -> str:
+def _run_ps(*arguments: str) -> str:
     """Run ps(1) and return its output. Used on systems without ``/proc``."""
     return subprocess.run(["ps", *arguments], capture_output=True, text=True, check=False).stdout.strip()
 
@@ -84,7 +84,7 @@ def session_processes(leader: int) -> list[tuple[int, str]]:
     """
     members = []
     if not (PROC / "self").is_dir():
-        for pid in map(int, _ps("-axo", "pid=").split()):
+        for pid in map(int, _run_ps("-axo", "pid=").split()):
             with contextlib.suppress(OSError):
                 if os.getsid(pid) == leader and (start := start_time(pid)):
                     members.append((pid, start))
@@ -137,7 +137,7 @@ def signal_process(pid: int, start: str, signum: int = signal.SIGKILL, *, group:
             os.close(handle)
 
 
-def kill_marked_processes(marker: str, wait_s: float = GRACE_S, *, wait_for_first: bool = False) -> None:
+def kill_marked_processes(marker: str, wait_s: float = EXIT_GRACE_PERIOD_S, *, wait_for_first: bool = False) -> None:
     """Kill all processes whose environment sets ``MARKER_ENV_VAR`` to ``marker``, including any that they start
     meanwhile.
 
@@ -151,10 +151,10 @@ def kill_marked_processes(marker: str, wait_s: float = GRACE_S, *, wait_for_firs
         wait_for_first = wait_for_first and not found
         if time.monotonic() > deadline:
             return
-        time.sleep(POLL_S)
+        time.sleep(POLL_INTERVAL_S)
 
 
-def remove(path: str, identity: list[int]) -> None:
+def remove_if_same_inode(path: str, identity: list[int]) -> None:
     """Remove a folder or file if it still has this device and inode."""
     try:
         info = os.lstat(path)
@@ -200,21 +200,21 @@ class Reaper:
         elif "done" in message:
             self.is_owner_done = True
 
-    def clean_up(self, grace_s: float = GRACE_S) -> None:
+    def clean_up(self, grace_s: float = EXIT_GRACE_PERIOD_S) -> None:
         """Kill the children and remove the folders."""
         self._send_stop_signals()
         deadline = time.monotonic() + grace_s
         while self._live_children() and time.monotonic() < deadline:
-            time.sleep(POLL_S)
+            time.sleep(POLL_INTERVAL_S)
         for pid, start in self._live_children():
             signal_process(pid, start)
         if self.marker:
             kill_marked_processes(self.marker, grace_s, wait_for_first=self.is_child_starting)
         deadline = time.monotonic() + grace_s
         while self._live_children() and time.monotonic() < deadline:
-            time.sleep(POLL_S)
+            time.sleep(POLL_INTERVAL_S)
         for path, identity in self.folders.items():
-            remove(path, identity)
+            remove_if_same_inode(path, identity)
 
     def _send_stop_signals(self) -> None:
         """Ask each child process to exit, with the signal that was registered for it.
@@ -258,7 +258,7 @@ def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument("--owner", type=int, required=True)
     parser.add_argument("--owner-start", required=True)
-    parser.add_argument("--grace", type=float, default=GRACE_S)
+    parser.add_argument("--grace", type=float, default=EXIT_GRACE_PERIOD_S)
     parser.add_argument("--mark", default="")
     arguments = parser.parse_args()
     for signum in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):

@@ -7,19 +7,26 @@ from contextvars import ContextVar
 
 from ycsbpy.processes.cpus import usable_cores
 
-__all__ = ["MAX_LOGINS", "WORKERS", "WORKERS_ON_HOST", "can_use_all_cores", "max_engine_threads", "max_logins"]
+__all__ = [
+    "MAX_LOGINS",
+    "WORKERS_ON_HOST",
+    "WORKER_COUNT",
+    "can_use_all_cores",
+    "max_concurrent_logins",
+    "max_engine_threads",
+]
 
 MAX_LOGINS = 16
 """The limit on concurrent logins. More would overflow the server's listen backlog."""
 
-WORKERS = ContextVar("workers", default=1)
+WORKER_COUNT = ContextVar("workers", default=1)
 WORKERS_ON_HOST = ContextVar("workers on this host", default=1)
 
 
-def max_logins() -> int:
+def max_concurrent_logins() -> int:
     """Return how many database logins this worker may run at once. With more than ``MAX_LOGINS`` workers, the parent
     process lets the workers log in one after another."""
-    return max(1, MAX_LOGINS // WORKERS.get())
+    return max(1, MAX_LOGINS // WORKER_COUNT.get())
 
 
 def can_use_all_cores() -> bool:

@@ -18,7 +18,13 @@ from ycsbpy.minicluster.pd.pdservice import PdService
 from ycsbpy.minicluster.pd.state import ClusterState
 from ycsbpy.minicluster.pd.streams import HeartbeatStreams
 from ycsbpy.minicluster.rpc import Router, server_options
-from ycsbpy.processes.child import OWNER_FD, READY_FD, Child, ProcessSupervisor, python_environment
+from ycsbpy.processes.child import (
+    OWNER_FD_PLACEHOLDER,
+    READY_FD_PLACEHOLDER,
+    Child,
+    ProcessSupervisor,
+    python_environment,
+)
 from ycsbpy.proto import metapb_pb2 as metapb
 from ycsbpy.proto import pdpb_pb2 as pdpb
 from ycsbpy.testing import VirtualClock
@@ -68,7 +74,15 @@ async def held_pd() -> AsyncIterator[HeldPd]:
 def start_store(supervisor: ProcessSupervisor, pd: HeldPd, folder: Path, *more: str) -> Child:
     folder.mkdir(exist_ok=True)
     command = [sys.executable, "-m", "ycsbpy.minicluster", "store", "--dir", str(folder), "--pd", pd.address]
-    command += ["--owner-fd", OWNER_FD, "--ready-fd", READY_FD, "--region-heartbeat", "0.1", *more]
+    command += [
+        "--owner-fd",
+        OWNER_FD_PLACEHOLDER,
+        "--ready-fd",
+        READY_FD_PLACEHOLDER,
+        "--region-heartbeat",
+        "0.1",
+        *more,
+    ]
     return supervisor.start("store", command, folder / "log", environment=python_environment())
 
 

@@ -16,7 +16,14 @@ from processes import Script, until
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes import reaper
-from ycsbpy.processes.child import OWNER_FD, READY_FD, Child, ProcessSupervisor, log_tail, python_environment
+from ycsbpy.processes.child import (
+    OWNER_FD_PLACEHOLDER,
+    READY_FD_PLACEHOLDER,
+    Child,
+    ProcessSupervisor,
+    log_tail,
+    python_environment,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -36,7 +43,7 @@ time.sleep(1000)
 
 
 def start(supervisor: ProcessSupervisor, source: str, folder: Path, name: str = "child") -> Child:
-    command = [sys.executable, "-c", source, OWNER_FD, READY_FD]
+    command = [sys.executable, "-c", source, OWNER_FD_PLACEHOLDER, READY_FD_PLACEHOLDER]
     return supervisor.start(name, command, folder / f"{name}.log", environment=dict(os.environ))
 
 

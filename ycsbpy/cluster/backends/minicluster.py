@@ -14,7 +14,7 @@ from ycsbpy.cluster.server_config import parse_region_size, read_toml
 from ycsbpy.cluster.topology import Role
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.minicluster import check_data_folder
-from ycsbpy.processes.child import OWNER_FD, READY_FD, python_environment
+from ycsbpy.processes.child import OWNER_FD_PLACEHOLDER, READY_FD_PLACEHOLDER, python_environment
 
 if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import BackendContext
@@ -50,7 +50,15 @@ class MiniClusterBackend(ProcessBackend):
     def _launch_spec(self, role: str, layout: ServerLayout, extra_args: list[str]) -> LaunchSpec:
         command = [
             *[sys.executable, "-P", "-m", "ycsbpy.minicluster", role, "--dir", str(layout.folder)],
-            *["--addr", layout.address, "--owner-fd", OWNER_FD, "--ready-fd", READY_FD, *extra_args],
+            *[
+                "--addr",
+                layout.address,
+                "--owner-fd",
+                OWNER_FD_PLACEHOLDER,
+                "--ready-fd",
+                READY_FD_PLACEHOLDER,
+                *extra_args,
+            ],
         ]
         return LaunchSpec(command, str(layout.folder / "output.log"), python_environment())
 

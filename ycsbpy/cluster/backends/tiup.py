@@ -43,7 +43,7 @@ from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import log_tail
-from ycsbpy.processes.folders import make_writable
+from ycsbpy.processes.folders import ensure_writable_folder
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -169,7 +169,7 @@ class TiupBackend:
                     f"TiUP already has a playground {self._tag} ({self._folder}); "
                     f"remove it with: tiup clean {self._tag}"
                 )
-            make_writable(self._folder)
+            ensure_writable_folder(self._folder)
             self._context.supervisor.remove_on_exit(self._folder)
         (self._folder / "port").unlink(missing_ok=True)  # from the last run
         folder = self._context.create_folder("tiup")

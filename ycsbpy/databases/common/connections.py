@@ -12,7 +12,7 @@ from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.engine_adapter import NeedsPythonError
 from ycsbpy.errors import ClusterError
-from ycsbpy.processes.shared_limits import max_logins
+from ycsbpy.processes.shared_limits import max_concurrent_logins
 
 __all__ = ["ConnectionSource", "Connector", "Pool", "SharedConnection", "one_line_message"]
 
@@ -151,7 +151,7 @@ class Pool(ConnectionSource[C]):
         self._unreplaced_losses: list[str] = []
         """The server label of each lost connection that has not been replaced yet."""
         self._connecting = 0
-        self._login_semaphore = asyncio.Semaphore(max_logins())
+        self._login_semaphore = asyncio.Semaphore(max_concurrent_logins())
         self._waiting: deque[asyncio.Future[C | None]] = deque()
         """The queue of waiting calls. Each receives a connection, or ``None`` with a slot reserved in ``_connecting``,
         so later calls cannot overtake it."""
@@ -167,7 +167,7 @@ class Pool(ConnectionSource[C]):
         size, before = self.size, len(self)
         self.size = max(size, count)
         while (missing := count - len(self) - self._connecting) > 0:
-            some = min(missing, max_logins())
+            some = min(missing, max_concurrent_logins())
             errors = await asyncio.gather(*(self._add_connection() for _ in range(some)), return_exceptions=True)
             if error := next(filter(None, errors), None):
                 reason = str(error)

@@ -14,7 +14,7 @@ from ycsbpy.databases.common.wire import Wire
 from ycsbpy.drivers.connection_log import connection_log, use_connection_log
 from ycsbpy.drivers.engine_adapter import NativeEngine, NeedsPythonError
 from ycsbpy.errors import ClusterError
-from ycsbpy.processes.shared_limits import max_logins
+from ycsbpy.processes.shared_limits import max_concurrent_logins
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -79,7 +79,7 @@ class EngineConnections(NativeEngine):
         self._slots: list[_ConnectionSlot] = []
         self._pools: set[int] = set()
         """The active pools, whose lost connections are replaced."""
-        self._max_logins = max_logins()
+        self._max_logins = max_concurrent_logins()
         self._login_semaphore = asyncio.Semaphore(self._max_logins)
         self._opening: asyncio.Task[None] | None = None
         self._is_cancelled = False

@@ -45,7 +45,7 @@ from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.server_info import ServerCounters, Setup
 from ycsbpy.measure.store_info import is_on_this_machine
-from ycsbpy.processes.cpus import machine_ticks
+from ycsbpy.processes.cpus import read_host_cpu_ticks
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
@@ -257,7 +257,7 @@ class ServerWatcher:
             reading or ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} ({why_not})"),
             requested_s,
             monotonic(),
-            machine_ticks(),
+            read_host_cpu_ticks(),
         )
 
     async def _try_request(self, request: Awaitable[ResultT], seconds: float) -> tuple[ResultT | None, str]:
