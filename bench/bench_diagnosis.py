@@ -33,7 +33,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.measure.store_info import StorePoint
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.report.document import write_document
-from ycsbpy.report.page.run_report import write_page
+from ycsbpy.report.page.run_report import write_html_report
 from ycsbpy.runner.phase_runner import run_in_process
 
 STORES, ROUNDS, SECONDS = 100, 3, 4
@@ -81,7 +81,7 @@ def _sizes() -> None:
     stores = tuple(replace(store, points=points) for store in diagnosis.stores)
     diagnosis = replace(diagnosis, rate=plain.phases[0].throughput, stores=stores, keys=keys.build_heatmap())
     with TemporaryDirectory() as folder:
-        for name, write in (("HTML", write_page), ("JSON", write_document)):
+        for name, write in (("HTML", write_html_report), ("JSON", write_document)):
             sizes: list[float] = []
             for document in (plain, replace(plain, phases=(replace(plain.phases[0], diagnosis=diagnosis),))):
                 write(document, str(file := Path(folder) / f"{name}{len(sizes)}"))

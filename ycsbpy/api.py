@@ -43,7 +43,7 @@ from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_report_fil
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.report.document import non_problem_warnings
-from ycsbpy.report.storage.file_messages import extension_warning
+from ycsbpy.report.storage.file_messages import wrong_extension_warning
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.definition import Scenario
@@ -430,7 +430,7 @@ def _has_event_loop() -> bool:
 
 def _finalize_report(job: Job, document: Document) -> Document:
     own = {**document.environment, "arguments": []}  # sys.argv belongs to the program that uses the library
-    if warning := extension_warning(job.json_file, "JSON"):
+    if warning := wrong_extension_warning(job.json_file, "JSON"):
         document = replace(document, warnings=(*document.warnings, f"save={warning}"))
     return finalize_report(job, replace(document, environment=own))[0]
 

@@ -19,7 +19,7 @@ from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.report.formatting.capacity_curve import capacity_lines, describe_capacity
+from ycsbpy.report.formatting.capacity_curve import describe_capacity, format_capacity_result
 from ycsbpy.runner.phase_runner import PhaseRequest, run_in_process
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -106,7 +106,7 @@ def test_finds_the_highest_rate_of_a_database() -> None:
     assert summary.target == capacity.rate
     assert [point.met for point in capacity.points] == sorted((point.met for point in capacity.points), reverse=True)
     assert Capacity.from_json(json.loads(json.dumps(capacity.to_json()))) == capacity
-    lines = capacity_lines(capacity)
+    lines = format_capacity_result(capacity)
     assert max(map(len, lines)) <= 80
     assert "operations per second meet READ.p99 < 100ms" in lines[0]
 
@@ -123,8 +123,8 @@ def test_says_why_a_higher_rate_that_was_met_is_not_the_answer(missed: int, reas
     rates = ((77, True), (88, True), (missed, False))
     points = tuple(CapacityPoint(rate, 10, met, 0.0, {50.0: 1000, 99.0: 2000}) for rate, met in rates)
     capacity = Capacity(77, 70, 90, Limit.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", "TOTAL", points, held=True)
-    assert reason in " ".join(line.strip() for line in capacity_lines(capacity))
-    assert "met the SLOs for" not in " ".join(capacity_lines(replace(capacity, rate=88)))
+    assert reason in " ".join(line.strip() for line in format_capacity_result(capacity))
+    assert "met the SLOs for" not in " ".join(format_capacity_result(replace(capacity, rate=88)))
 
 
 def test_the_run_of_the_result_has_the_figures_that_were_judged() -> None:
@@ -276,7 +276,7 @@ def test_no_step_is_above_the_highest_allowed_rate(most: float, limit: Limit) ->
 @pytest.mark.parametrize(("more", "reason"), [([], "failed or took over 100 ms"), (["errors<1%"], "operations failed")])
 def test_a_step_within_the_limit_says_why_it_missed(more: list[str], reason: str) -> None:
     capacity = search("p99 < 100ms", *more, failing=lambda number: number % 5 == 0)[0].capacity
-    assert capacity_lines(capacity)[-1].endswith(reason)
+    assert format_capacity_result(capacity)[-1].endswith(reason)
 
 
 def test_a_search_stays_within_the_connections_of_the_server():

@@ -14,7 +14,7 @@ from ycsbpy.measure.diagnosis import Diagnosis, get_server_counters
 from ycsbpy.measure.server_info import ServerCounters, Setup
 from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.report.formatting.diagnosis import describe_measurement_gap
+from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
 from ycsbpy.report.formatting.durability import describe_durability
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
@@ -166,7 +166,9 @@ def test_counters_of_time_divide_it_without_samples():
     ("write_ms", "facts", "is_shown"), [(20, {}, True), (0.3, {}, False), (20, {"round_trip_s": 0.019}, False)]
 )
 def test_a_gap_is_shown_only_if_it_could_explain_the_time(write_ms, facts, is_shown):
-    assert bool(describe_measurement_gap(diagnosed(run_of(0, write_ms), gap="the counters", **facts))) == is_shown
+    assert (
+        bool(describe_missing_diagnosis_data(diagnosed(run_of(0, write_ms), gap="the counters", **facts))) == is_shown
+    )
 
 
 def test_a_run_without_a_success_gets_no_advice():

@@ -13,10 +13,10 @@ from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
 from ycsbpy.measure.problems import ProblemCause
-from ycsbpy.report.comparison.statement_changes import RunGroupCalls, describe_largest_change
+from ycsbpy.report.comparison.statement_changes import CallTotals, describe_largest_change
 from ycsbpy.report.document import Document
-from ycsbpy.report.formatting.diagnosis import describe_latency_breakdown, diagnosis_lines
-from ycsbpy.report.page.diagnosis_sections import diagnosis_section, sessions_section
+from ycsbpy.report.formatting.diagnosis import describe_latency_breakdown, format_diagnosis
+from ycsbpy.report.page.diagnosis_sections import render_diagnosis_section, render_session_activity_section
 from ycsbpy.report.page.run_report import run_report
 from ycsbpy.runner.client_estimate import _may_have_other_bottleneck
 from ycsbpy.runner.run_problems import _find_missed_target
@@ -35,7 +35,7 @@ def diagnosed(name, *, is_whole=True, **changed_waits):
 
 @pytest.mark.parametrize("name", [ONE_BRANCH, "one_branch_with_workers-postgresql-untimed"])
 def test_why_begins_with_the_statement_and_its_line(name):
-    lead, statement, finding = (text for _, text in diagnosis_lines(diagnosed(name)))
+    lead, statement, finding = (text for _, text in format_diagnosis(diagnosed(name)))
     assert re.fullmatch(
         r"pay takes \d+ ms on average: \d+ ms waiting in the server for locks.* is this statement \(tpcb.py:\d+\):",
         lead,
@@ -49,7 +49,7 @@ def test_on_redis_the_cause_is_named_and_not_its_victim():
     times = {name: counts.statements for name, counts in summary.calls.items()}
     assert times["get"]["GET"].sum_ns > times["find"]["KEYS"].sum_ns
     assert dominant_call_of(summary.diagnosis).operation == "find"
-    assert diagnosis_lines(summary)[0][1].startswith("find takes")
+    assert format_diagnosis(summary)[0][1].startswith("find takes")
 
 
 @pytest.mark.parametrize("name", ["no_index_with_a_target", "one_branch_with_a_target"])
@@ -94,9 +94,9 @@ def test_the_time_in_a_pooler_is_not_the_servers():
 def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
     summary = diagnosed(ONE_BRANCH)
     subject = replace(dominant_call_of(summary.diagnosis), text="SELECT '<b>'")
-    page = diagnosis_section(replace(summary, diagnosis=replace(summary.diagnosis, _subject=subject)))
+    page = render_diagnosis_section(replace(summary, diagnosis=replace(summary.diagnosis, _subject=subject)))
     assert "<code>SELECT &#x27;&lt;b&gt;&#x27;</code>" in page
-    (panel,) = json.loads(re.search(r'json">(.*?)</script>', sessions_section(summary))[1])["panels"]
+    (panel,) = json.loads(re.search(r'json">(.*?)</script>', render_session_activity_section(summary))[1])["panels"]
     assert panel["stacked"]
     assert max(panel["lines"], key=lambda line: line["whole"])["name"] == "locks on rows"
 
@@ -113,7 +113,7 @@ def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
 )
 def test_the_statement_whose_time_differs_most(old, new, ending):
     text = describe_largest_change(
-        [RunGroupCalls.of("before", [recorded(old)]), RunGroupCalls.of("now", [recorded(new)])], min_factor=1.5
+        [CallTotals.from_runs("before", [recorded(old)]), CallTotals.from_runs("now", [recorded(new)])], min_factor=1.5
     )
     assert text.endswith(ending)
     assert bool(text) == bool(ending)

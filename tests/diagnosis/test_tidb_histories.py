@@ -18,7 +18,7 @@ from ycsbpy.measure.statement_names import normalize_statement, statement_name
 from ycsbpy.observe.events import with_ddl_jobs
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.formatting.details import phase_details
-from ycsbpy.report.page.diagnosis_sections import diagnosis_section
+from ycsbpy.report.page.diagnosis_sections import render_diagnosis_section
 
 SCAN, DIGEST = "SELECT id FROM item WHERE code = $1", "select `id` from `item` where `code` = ?"
 
@@ -134,6 +134,8 @@ def test_only_a_low_hit_rate_of_the_plan_cache_is_shown(executions, misses, unca
     (stored,) = from_json(json.loads(json.dumps(to_json(replace(recorded("full_scan"), phases=(summary,)))))).phases
     assert [(low.hit_rate, low.reason) for low in get_server_counters(stored.diagnosis).low_plan_cache] == expected
     assert (
-        ("Plan cache" in dict(phase_details(stored))) == ("Plan cache" in diagnosis_section(stored)) == bool(expected)
+        ("Plan cache" in dict(phase_details(stored)))
+        == ("Plan cache" in render_diagnosis_section(stored))
+        == bool(expected)
     )
-    assert "<why>" not in diagnosis_section(stored)
+    assert "<why>" not in render_diagnosis_section(stored)

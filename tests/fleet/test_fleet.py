@@ -29,7 +29,7 @@ from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.summary import TOTAL, Accounting, Series
 from ycsbpy.ops import Phase
-from ycsbpy.report.export.go_ycsb_output import interval_lines
+from ycsbpy.report.export.go_ycsb_output import format_interval_metrics
 from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import MISSED_OBJECTIVE, StopSignal
@@ -144,7 +144,11 @@ def test_each_second_of_a_load_shows_the_records_that_the_workers_have_written_i
     windows, intervals = order.observer[::2], order.observer[1::2]
     assert [each.window.glance(block_sizes=each.block_sizes).count for each in windows] == [0, 200, 60]
     assert [each.glance().count for each in intervals] == [0, 200, 60]
-    assert [re.search(r"Count: (\d+)", interval_lines(each)[0])[1] for each in intervals] == ["0", "200", "260"]
+    assert [re.search(r"Count: (\d+)", format_interval_metrics(each)[0])[1] for each in intervals] == [
+        "0",
+        "200",
+        "260",
+    ]
 
 
 def test_a_load_before_the_run_shows_the_records_of_all_workers():

@@ -6,7 +6,7 @@ from phasekit import MS, OK, SECOND, go
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.measure.stage_metrics import compute_stage_metrics, mean_target_rate
 from ycsbpy.ops import Phase
-from ycsbpy.report.formatting.stages import stage_lines
+from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
 
@@ -30,4 +30,4 @@ def test_each_stage_has_its_own_rate_and_latency() -> None:
     figures = [each for stage in stages for each in (stage.target, stage.total.rate, stage.total.p50_ns / MS)]
     assert figures == pytest.approx([100, 100, 2, 50, 50, 10], rel=0.03)
     assert sum(stage.total.count for stage in stages) == summary.accounting.ok
-    assert stage_lines(summary)[1].split()[:3] == ["1", "0:04", "100"]
+    assert format_rate_stage_table(summary)[1].split()[:3] == ["1", "0:04", "100"]

@@ -36,7 +36,7 @@ def test_a_second_without_a_success_has_no_latency() -> None:
         benchmarks.add(each)
     _rate, latency = benchmarks.chart_panels(1000.0, 2.0)
     assert lines(benchmarks) == {"run": [100, 0]}
-    assert [(line.points, line.summary_value) for line in latency.lines] == [
+    assert [(line.points, line.legend_value) for line in latency.lines] == [
         ([(1, 5000), (2, None)], None),
         ([(1, 1000), (2, None)], None),
     ]

@@ -11,7 +11,7 @@ from ycsbpy.cli.terminal.cluster_view import SPARKLINE_WIDTH, live_cluster_view,
 from ycsbpy.observe.region_panel import render_region_overview
 from ycsbpy.observe.snapshot import StoreFacts
 from ycsbpy.observe.timeline import Sample, Timeline
-from ycsbpy.report.page.template import page, standalone_page
+from ycsbpy.report.page.template import page, render_standalone_page
 
 
 def timeline(*counts: tuple[int, ...], address: str = "h:1", state: str = "Up") -> Timeline:
@@ -53,7 +53,7 @@ def test_what_pd_says_is_no_markup() -> None:
 
 
 def test_nothing_is_fetched_from_elsewhere() -> None:
-    whole = standalone_page("t", render_region_overview(timeline((1, 2), (2, 2))))
+    whole = render_standalone_page("t", render_region_overview(timeline((1, 2), (2, 2))))
     assert not re.search(r"https?://|url\(|@import|src=", whole)
 
 

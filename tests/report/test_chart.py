@@ -26,7 +26,7 @@ def test_latencies_have_three_digits_and_counts_all() -> None:
     points = [(0.123, 123_456.7)]
     panels = [
         Panel("P", [ChartLine("a", points)]),
-        Panel("Q", [ChartLine("a", points, summary_value=9.87654)], unit="us"),
+        Panel("Q", [ChartLine("a", points, legend_value=9.87654)], unit="us"),
     ]
     counts, latencies = data_of(render_chart("f", "F", panels, begin=0, end=10))["panels"]
     assert counts["lines"][0]["y"] == [123_456.7]
@@ -50,7 +50,7 @@ def test_marks_are_in_order_and_within_the_chart() -> None:
 
 
 def test_intervals_limits_and_estimates() -> None:
-    line = ChartLine("a", [(1, 2), (2, 3)], intervals=[(1, 3), (2, 4)], hollow=[False, True])
+    line = ChartLine("a", [(1, 2), (2, 3)], error_bars=[(1, 3), (2, 4)], is_point_hollow=[False, True])
     panel = Panel("P", [line], dots=True, reference_lines=[ReferenceLine(5, "limit")])
     data = data_of(render_chart("f", "F", [panel], begin=0, end=3, axis="rate", bands=[AxisBand(1, 2, "answer")]))
     assert data["bands"] == [[1, 2, "answer"]]
@@ -67,8 +67,8 @@ def test_names_cannot_end_the_data() -> None:
 
 
 def test_a_constant_line_says_nothing() -> None:
-    assert not Panel("", [ChartLine("a", [(0, 1), (9, 1)]), ChartLine("b", [])]).has_variation
-    assert Panel("", [ChartLine("a", [(0, 1), (9, 2)])]).has_variation
+    assert not Panel("", [ChartLine("a", [(0, 1), (9, 1)]), ChartLine("b", [])]).has_changing_values
+    assert Panel("", [ChartLine("a", [(0, 1), (9, 2)])]).has_changing_values
 
 
 def test_bars_are_as_high_as_their_values() -> None:

@@ -22,9 +22,9 @@ from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.compare_documents import NamedDocument, compare_documents
-from ycsbpy.report.comparison.rows import change_text, interval_text
+from ycsbpy.report.comparison.rows import format_confidence_interval, format_percent_change
 from ycsbpy.report.document import Document, read_document, write_document
-from ycsbpy.report.export.comparison_formats import comparison_json, comparison_lines, comparison_markdown
+from ycsbpy.report.export.comparison_formats import comparison_json, comparison_markdown, format_comparison_text
 from ycsbpy.report.export.junit import comparison_junit, write_junit
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.statistics.comparison import Change, Speed
@@ -87,7 +87,7 @@ def test_every_figure_has_the_right_direction(folder: Path, old: str, new: str, 
 
 def test_no_difference_has_its_bound() -> None:
     found = compare_documents(*[[NamedDocument("a", run(6, 1.0, 1))] * 30] * 2)
-    text = "\n".join([*comparison_lines(found), comparison_markdown(found), comparison_junit(found)])
+    text = "\n".join([*format_comparison_text(found), comparison_markdown(found), comparison_junit(found)])
     assert text.count("no difference") == text.count("no difference above ") == 2
     assert comparison_json(found)["verdict"] == "no difference"
 
@@ -100,9 +100,9 @@ def test_one_bad_run_fails_the_gate(folder: Path, old: list[str]) -> None:
 
 
 def test_all_changes_are_percentages() -> None:
-    texts = [change_text(each) for each in (-0.001, 0.5, 1.5, 620.2, -0.996, -0.99999)]
+    texts = [format_percent_change(each) for each in (-0.001, 0.5, 1.5, 620.2, -0.996, -0.99999)]
     assert texts == ["+0%", "+50%", "+150%", "+62,020%", "-99.6%", "-99.9%"]
-    assert interval_text(Change(27, 4, 1 / 27 - 1, -0.24, 0.5, Speed.FASTER)) == "-96% to -24%"
+    assert format_confidence_interval(Change(27, 4, 1 / 27 - 1, -0.24, 0.5, Speed.FASTER)) == "-96% to -24%"
 
 
 def test_labels_stay_text_and_fit(tmp_path: Path) -> None:

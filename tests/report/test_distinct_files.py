@@ -23,7 +23,7 @@ from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.drivers.server_names import SERVER_DRIVERS, aliases
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job_files import input_files
-from ycsbpy.report.storage.overwrite_checks import check_distinct, files_with_role
+from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, files_with_role
 
 SCENARIO = """
 import ycsbpy
@@ -203,7 +203,7 @@ def test_the_library_refuses_too(folder):
 
 def test_the_message_names_both_files(folder):
     with pytest.raises(UsageError) as caught:
-        check_distinct(files_with_role("the trace", "w"), files_with_role("the page", "soft"))
+        check_no_overwrites(files_with_role("the trace", "w"), files_with_role("the page", "soft"))
     assert str(caught.value) == "soft: this would replace the trace (w); write another name"
 
 

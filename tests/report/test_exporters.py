@@ -12,7 +12,7 @@ import pytest
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, Accounting, Series, Summary
-from ycsbpy.report.export.java_ycsb import ExportEntry, export_summary, format_entries, ordinal
+from ycsbpy.report.export.java_ycsb import ExportEntry, export_summary, format_entries, format_percentile_ordinal
 
 SAMPLES = Path(__file__).parents[1] / "samples"
 RANKS = (50.0, 95.0, 99.0)
@@ -156,4 +156,4 @@ def test_intended_latencies_alone_have_the_names_of_the_operations() -> None:
      (50, "50th"), (99.9, "99.9"), (99.999, "99.999"), (100, "100th")],
 )  # fmt: skip
 def test_ordinals(rank: float, written: str) -> None:
-    assert ordinal(rank) == written
+    assert format_percentile_ordinal(rank) == written

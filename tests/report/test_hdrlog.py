@@ -18,7 +18,7 @@ from ycsbpy._native.recording import MAX_TRACKABLE_NS, MIN_TRACKABLE_NS, SIGNIFI
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.summary import TOTAL, Series
-from ycsbpy.report.export.hdrlog import IntervalLog, SeriesLogs
+from ycsbpy.report.export.hdrlog import CombinedHdrLog, PerSeriesHdrLogs
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -64,7 +64,7 @@ def expected() -> dict[str, list[LatencyCounts]]:
 
 
 def written(path: Path) -> Path:
-    log = IntervalLog(str(path))
+    log = CombinedHdrLog(str(path))
     log.begin(STARTED)
     for window in windows():
         log.window(*window)
@@ -132,7 +132,7 @@ def test_the_head_says_what_javas_reader_asks_for(tmp_path: Path) -> None:
 
 
 def test_a_log_for_each_operation(tmp_path: Path) -> None:
-    logs = SeriesLogs(f"{tmp_path}/x-")
+    logs = PerSeriesHdrLogs(f"{tmp_path}/x-")
     logs.begin(STARTED)
     for window in windows():
         logs.window(*window)
@@ -145,7 +145,7 @@ def test_a_log_for_each_operation(tmp_path: Path) -> None:
 
 
 def test_the_log_of_read_modify_writes_has_javas_name(tmp_path: Path) -> None:
-    logs = SeriesLogs(f"{tmp_path}/")
+    logs = PerSeriesHdrLogs(f"{tmp_path}/")
     logs.begin(STARTED)
     logs.window(0, SECOND, {"READ_MODIFY_WRITE": Series(counted(1000))})
     logs.close()
@@ -154,19 +154,19 @@ def test_the_log_of_read_modify_writes_has_javas_name(tmp_path: Path) -> None:
 
 def test_files_that_cannot_be(tmp_path: Path) -> None:
     with pytest.raises(UsageError, match="cannot be written: No such file"):
-        IntervalLog(f"{tmp_path}/none/run.hlog")
+        CombinedHdrLog(f"{tmp_path}/none/run.hlog")
     with pytest.raises(UsageError, match="there is no folder"):
-        SeriesLogs(f"{tmp_path}/none/x")
+        PerSeriesHdrLogs(f"{tmp_path}/none/x")
 
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="there is no device that is always full")
 def test_a_full_disk_is_told_at_the_end() -> None:
-    log = IntervalLog("/dev/full")
+    log = CombinedHdrLog("/dev/full")
     with pytest.raises(RunError, match="/dev/full: could not be written: No space left"):
         _feed(log)
 
 
-def _feed(log: IntervalLog) -> None:
+def _feed(log: CombinedHdrLog) -> None:
     log.begin(STARTED)
     for window in windows():
         log.window(*window)

@@ -15,7 +15,7 @@ from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.summary import LostStore
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.ops import Phase
-from ycsbpy.report.terminal.live_progress import LiveProgress, format_progress, make_live_progress, stores_line
+from ycsbpy.report.terminal.live_progress import LiveProgress, format_progress, format_store_metrics, make_live_progress
 
 if TYPE_CHECKING:
     import pytest
@@ -56,9 +56,9 @@ def test_stores_are_shown_with_the_slowest_first() -> None:
     stores = {1: StoreWindow(fast.coarse()), 4: StoreWindow(slow.coarse(), 3), 5: StoreWindow(CoarseCounts(), 7)}
     window = Window(0, SECOND, {}, stores)
     lost = LostStore(5, "10.0.0.5:20160", 0, 7)
-    line = stores_line(replace(progress(), window=window, lost_stores=(lost,)))
+    line = format_store_metrics(replace(progress(), window=window, lost_stores=(lost,)))
     assert line == "store 5: no response   store 4: 10/s p99 20 ms 3 retried or failed   store 1: 1,340/s p99 1.2 ms"
-    assert stores_line(progress()) == ""
+    assert format_store_metrics(progress()) == ""
 
 
 def test_a_time_limit_may_come_first() -> None:

@@ -17,10 +17,10 @@ from ycsbpy.measure.summary import Accounting, ClientLoad
 from ycsbpy.report.compare_documents import FailOn, compare_documents
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.document import Document, from_json, to_json
-from ycsbpy.report.export.comparison_formats import comparison_json, comparison_lines
+from ycsbpy.report.export.comparison_formats import comparison_json, format_comparison_text
 from ycsbpy.report.named_document import NamedDocument
 from ycsbpy.report.page.sweep_report import sweep_report
-from ycsbpy.report.sweep.server_comparison import server_changes, server_comparison_table
+from ycsbpy.report.sweep.server_comparison import compare_servers, server_comparison_table
 from ycsbpy.report.sweep.variants import Point, Variant
 from ycsbpy.report.sweep_result import SweepResult, with_server_names
 from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
@@ -66,7 +66,7 @@ def test_an_earlier_report_has_no_qps_and_is_compared_without_it():
     assert phase["qps"] == pytest.approx(20 * phase["tps"])
     del phase["sql_scenario"]
     earlier = NamedDocument("old.json", from_json(data))
-    assert earlier.run.qps is None
+    assert earlier.measured_phase.qps is None
     comparison = compare_documents([earlier], [report()])
     assert [row.name for row in comparison.overall] == ["mean", "p95"]
     assert [row.name for row in comparison.rows if row.rank is None] == ["rate"]
@@ -75,11 +75,14 @@ def test_an_earlier_report_has_no_qps_and_is_compared_without_it():
 def test_a_comparison_has_the_overall_figures_but_does_not_gate_them():
     comparison = compare_documents([report()], [report(0.5)], [FailOn.parse("rate -5%")])
     figures = {each["name"]: each for each in comparison_json(comparison)["overall"]}
-    assert (figures["qps"]["new"], figures["qps"]["verdict"]) == (pytest.approx(report(0.5).run.qps), "slower")
+    assert (figures["qps"]["new"], figures["qps"]["verdict"]) == (
+        pytest.approx(report(0.5).measured_phase.qps),
+        "slower",
+    )
     assert (figures["mean"]["unit"], figures["mean"]["old"]) == ("ns", pytest.approx(1e6 * RUN.mean()))
     assert figures["p95"]["old"] == pytest.approx(1e6 * RUN.p95())
     assert [check.row.name for check in comparison.checks] == ["rate"]
-    assert max(map(len, comparison_lines(comparison))) <= 80
+    assert max(map(len, format_comparison_text(comparison))) <= 80
 
 
 def test_new_is_compared_with_old_for_each_test_and_thread_count():
@@ -124,12 +127,12 @@ def test_more_throughput_is_faster_and_more_latency_is_slower(figure, verdicts):
 def test_a_sweep_of_one_row_and_a_comparison_have_the_same_interval():
     old, new = ([report(speed) for speed in speeds] for speeds in ((1, 1.02, 0.99), (0.95, 0.96, 0.93)))
     variants = [Variant({"database": url}, tuple(map(Point.of, runs))) for url, runs in ((OLD, old), (NEW, new))]
-    assert server_changes(variants)[0].change == compare_documents(old, new).rows[0].change
+    assert compare_servers(variants)[0].change == compare_documents(old, new).rows[0].change
 
 
 def test_tpcc_is_compared_by_tpmc_and_its_csv_by_the_rate():
     result = one_row(*(scaled(Point.of(report()), tpmc=factor, rate=factor / 27) for factor in (1, 0.5)))
-    _, tpmc, p95 = server_comparison_table(server_changes(result.variants))
+    _, tpmc, p95 = server_comparison_table(compare_servers(result.variants))
     assert ([*tpmc[:4], tpmc[-1]], p95[0]) == (["tpmC (unofficial)", "1,000,000", "500,000", "-50%", "slower"], "p95")
     assert [name for name in records(result)[1] if name.endswith("_verdict")] == ["rate_verdict", "p95_verdict"]
     assert result.best == [result.variants[0]]

@@ -11,7 +11,7 @@ import pytest
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import LatencyStats, Series
-from ycsbpy.report.export.go_ycsb_styles import SeriesRow, as_go_ycsb_names, format_rows, series_rows
+from ycsbpy.report.export.go_ycsb_styles import OperationStatsRow, as_go_ycsb_names, build_stats_rows, format_rows
 
 SAMPLES = Path(__file__).parents[1] / "samples"
 RANKS = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
@@ -22,12 +22,12 @@ def sample(name: str) -> list[str]:
     return (SAMPLES / f"{name}.txt").read_text().splitlines()
 
 
-def row(fields: dict[str, str]) -> SeriesRow:
+def row(fields: dict[str, str]) -> OperationStatsRow:
     """The row for a line that go-ycsb printed. The seconds are calculated from its rate."""
     count, rate = int(fields["Count"]), float(fields["OPS"])
     mean, lowest, highest = (int(fields[name]) * US for name in ("Avg(us)", "Min(us)", "Max(us)"))
     ranks = {rank: int(fields[f"{rank:g}th(us)"]) * US for rank in RANKS}
-    return SeriesRow(fields["Operation"], count / rate, LatencyStats(count, mean, lowest, highest, ranks))
+    return OperationStatsRow(fields["Operation"], count / rate, LatencyStats(count, mean, lowest, highest, ranks))
 
 
 def json_samples() -> list[str]:
@@ -92,7 +92,7 @@ def counted(*values: int) -> LatencyCounts:
 
 
 def test_json_keeps_nanoseconds() -> None:
-    [text] = format_rows("json", series_rows({"READ": Series(counted(1234))}, 2.0, Latency.OP, (50.0,)), (50.0,))
+    [text] = format_rows("json", build_stats_rows({"READ": Series(counted(1234))}, 2.0, Latency.OP, (50.0,)), (50.0,))
     assert json.loads(text) == [
         {
             "Operation": "READ", "Takes(s)": 2.0, "Count": 1, "OPS": 0.5, "Avg(us)": 1.234, "Min(us)": 1.234,
@@ -118,7 +118,7 @@ def test_what_went_wrong_is_one_series_to_go_ycsb() -> None:
 @pytest.mark.parametrize("style", ["plain", "table", "json"])
 def test_each_percentile_that_is_asked_for_is_shown(style: str) -> None:
     ranks = (1.0, 99.999, 100.0)
-    found = series_rows({"READ": Series(counted(*range(1000, 9000)))}, 1.0, Latency.OP, ranks)
+    found = build_stats_rows({"READ": Series(counted(*range(1000, 9000)))}, 1.0, Latency.OP, ranks)
     text = "\n".join(format_rows(style, found, ranks))
     assert re.findall(r"[\d.]+th(?=\(us\))", text, re.IGNORECASE)[0].lower() == "1th"
     for title in ("99.999th(us)", "100th(us)"):
@@ -133,7 +133,7 @@ def test_a_table_without_rows() -> None:
 
 
 def test_a_table_that_is_wider_than_the_terminal_is_turned() -> None:
-    found = series_rows({"READ": Series(counted(1000, 2000))}, 1.0, Latency.OP, RANKS)
+    found = build_stats_rows({"READ": Series(counted(1000, 2000))}, 1.0, Latency.OP, RANKS)
     wide, turned = format_rows("table", found, RANKS, width=200), format_rows("table", found, RANKS, width=80)
     assert format_rows("table", found, RANKS) == wide
     assert max(map(len, turned)) <= 80

@@ -7,7 +7,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy.report.document import read_document
-from ycsbpy.report.formatting.report_title import Subject, subject_text
+from ycsbpy.report.formatting.report_title import ReportTitle, format_report_title
 
 SMALL = {"database": "memory", "recordcount": 10, "operationcount": 50, "threads": 2, "seed": 1}
 
@@ -47,11 +47,13 @@ def test_a_replay_is_not_named_after_its_property_file(tmp_path) -> None:
 def test_an_older_replay_is_known_by_its_command_line(tmp_path) -> None:
     ycsbpy.run("workloada", save=tmp_path / "run.json", **SMALL)
     document = replace(read_document(str(tmp_path / "run.json")), environment={"arguments": ["replay", "a.trace"]})
-    assert Subject.of(document).work == "a trace"
+    assert ReportTitle.from_document(document).work == "a trace"
 
 
 def test_several_subjects_are_listed() -> None:
-    first, second = Subject("workload A", "TiKV", "8 clients"), Subject("workload B", "Redis 8.0", "8 clients")
-    assert subject_text([first, second]) == "Workloads A and B on TiKV and Redis 8.0, 8 clients"
-    assert subject_text([first, first._replace(clients="1 client")]) == "Workload A on TiKV"
-    assert subject_text(first._replace(work=f"scenario {number}") for number in range(7)).startswith("7 workloads on")
+    first, second = ReportTitle("workload A", "TiKV", "8 clients"), ReportTitle("workload B", "Redis 8.0", "8 clients")
+    assert format_report_title([first, second]) == "Workloads A and B on TiKV and Redis 8.0, 8 clients"
+    assert format_report_title([first, first._replace(clients="1 client")]) == "Workload A on TiKV"
+    assert format_report_title(first._replace(work=f"scenario {number}") for number in range(7)).startswith(
+        "7 workloads on"
+    )

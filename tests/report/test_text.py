@@ -11,7 +11,12 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, Accounting, Attempts, ClientLoad, ErrorCount, Interval, Series, Summary
-from ycsbpy.report.export.go_ycsb_output import finished_banner, interval_lines, properties_lines, summary_table
+from ycsbpy.report.export.go_ycsb_output import (
+    finished_banner,
+    format_interval_metrics,
+    format_properties,
+    summary_table,
+)
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.wording import format_go_duration
 
@@ -50,7 +55,7 @@ def summary(**changes: object) -> Summary:
 
 
 def test_properties_stand_between_go_ycsbs_rules() -> None:
-    lines = properties_lines({"threadcount": "4", "recordcount": "1000"})
+    lines = format_properties({"threadcount": "4", "recordcount": "1000"})
     assert lines == [
         "***************** properties *****************",
         '"recordcount"="1000"',
@@ -108,14 +113,14 @@ def test_service_and_response_time_have_their_own_lines() -> None:
 def test_an_interval_in_plain_lines_has_the_figures_since_the_start_and_elsewhere_its_own() -> None:
     total, window = counts(100, 100, 100, 5000), counts(5000)
     interval = Interval(SECOND, 2 * SECOND, {"READ": Series(window)}, {"READ": Series(total)})
-    [line] = interval_lines(interval)
+    [line] = format_interval_metrics(interval)
     match = GO_YCSB_LINE.fullmatch(line)
     assert match is not None
     assert match["p50"] == "100"
-    [line] = interval_lines(interval, settings=OutputSettings(style="json"))
+    [line] = format_interval_metrics(interval, settings=OutputSettings(style="json"))
     [row] = json.loads(line)
     assert (row["Takes(s)"], row["Count"], row["OPS"], row["50th(us)"]) == (1.0, 1, 1.0, 5000)
-    [line] = interval_lines(interval, settings=OutputSettings(style="json", as_go_ycsb=True))
+    [line] = format_interval_metrics(interval, settings=OutputSettings(style="json", as_go_ycsb=True))
     assert json.loads(line)[0]["Count"] == "4"
 
 

@@ -226,7 +226,7 @@ def test_the_hit_ratio_and_the_megabytes_of_a_scenario_are_shown() -> None:
     calls = {"get": CallCounts(keys_found=9999, keys_absent=1, bytes_read=75_000_000, bytes_written=9_000_000)}
     report = measured(1, calls=calls, elapsed_ns=6 * 10**9)
     text = "hit ratio 99.9%, 12.5 MB/s read, 1.5 MB/s written"
-    assert ("Data", f"get: {text}") in phase_details(report.run)
+    assert ("Data", f"get: {text}") in phase_details(report.measured_phase)
     assert all(cell in run_report(report.document) for cell in (">hit ratio<", ">99.9%<", ">MB/s read<", ">12.5<"))
     sweep = swept(report, report, measured(1, value=9))
     assert f"threadcount=8: {text}" in words(sweep)
@@ -253,7 +253,7 @@ def test_only_keys_have_a_hit_ratio_and_few_megabytes_are_left_out(statement, ke
         key_calls=dict.fromkeys(key_calls, sent),
     )
     report = measured(1, calls={"get": counts})
-    assert dict(phase_details(report.run)).get("Data") == ("get: hit ratio 75.0%" if has_keys else None)
+    assert dict(phase_details(report.measured_phase)).get("Data") == ("get: hit ratio 75.0%" if has_keys else None)
     page = run_report(report.document)
     assert (">keys found<" in page) == (">hit ratio<" in page) == (">rows returned<" not in page) == has_keys
     assert "MB/s" not in page

@@ -15,7 +15,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.summary import TOTAL, Interval, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
-from ycsbpy.report.export.go_ycsb_styles import series_rows
+from ycsbpy.report.export.go_ycsb_styles import build_stats_rows
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
@@ -258,7 +258,7 @@ def test_a_stall_at_the_end_is_in_the_response_times() -> None:
     reads = summary.series["READ"].response
     assert reads is not None
     assert reads.total == pytest.approx(3750, abs=5)
-    [row] = [row for row in series_rows(summary.series, 5, Latency.INTENDED, (50,)) if TOTAL in row.name]
+    [row] = [row for row in build_stats_rows(summary.series, 5, Latency.INTENDED, (50,)) if TOTAL in row.name]
     assert row.rate == summary.accounting.ok / 5
 
 

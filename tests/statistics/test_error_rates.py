@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import pytest
 
-from ycsbpy.report.sweep.server_comparison import server_changes
+from ycsbpy.report.sweep.server_comparison import compare_servers
 from ycsbpy.report.sweep.variants import Point, Variant
 from ycsbpy.statistics.comparison import RATE, SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
 
@@ -52,7 +52,7 @@ def report(rng, rows, noise=STEADY, drop=0.0, repeat=3):
         planted = math.log1p(-drop) if (row, server) == (0, "new") else 0
         p95 = run(rng, 3 * spreads[row], -level)._replace(spread=0.11)
         points[row, server].append(Point("", figures={RATE: run(rng, spreads[row], level + planted), "p95": p95}))
-    return server_changes([Variant({"database": db, "test": str(row)}, tuple(points[row, db])) for row, db in points])
+    return compare_servers([Variant({"database": db, "test": str(row)}, tuple(points[row, db])) for row, db in points])
 
 
 def share_found(reports, rows, **settings):

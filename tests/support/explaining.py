@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.report.formatting.diagnosis import diagnosis_lines
+from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.runner.run_problems import with_diagnosis
 
 
@@ -14,4 +14,4 @@ def explained(summary, *objectives):
 
 
 def why(summary):
-    return " ".join(text for _, text in diagnosis_lines(summary))
+    return " ".join(text for _, text in format_diagnosis(summary))

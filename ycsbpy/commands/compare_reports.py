@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import UsageError
 from ycsbpy.report.compare_documents import Comparison, compare_documents
-from ycsbpy.report.comparison.run_selection import distinct_runs, parse_conditions, select_baseline_runs
-from ycsbpy.report.export.comparison_formats import comparison_json, comparison_lines, comparison_markdown
+from ycsbpy.report.comparison.run_selection import distinct_runs, parse_fail_on_conditions, select_baseline_runs
+from ycsbpy.report.export.comparison_formats import comparison_json, comparison_markdown, format_comparison_text
 from ycsbpy.report.export.junit import comparison_junit
 from ycsbpy.report.files import write_whole
 from ycsbpy.report.page.comparison_report import comparison_report
-from ycsbpy.report.storage.overwrite_checks import check_files, files_with_role, report_files
+from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, files_with_role, report_files
 from ycsbpy.report.storage.report_sources import read_reports
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ class ComparisonResult(Comparison):
     """The result of ``compare``. Print it, or read ``rows``, ``problems`` and ``exit_code``."""
 
     def __repr__(self) -> str:
-        return "\n".join(comparison_lines(self))
+        return "\n".join(format_comparison_text(self))
 
     def to_markdown(self) -> str:
         """Format the comparison as Markdown, for example for a pull request."""
@@ -64,10 +64,10 @@ def compare(
 
     Raises ``UsageError`` if the runs cannot be compared.
     """
-    conditions = parse_conditions(fail_on)
+    conditions = parse_fail_on_conditions(fail_on)
     old_reports, new_reports = list(read_reports(old, "old")), list(read_reports(new, "new"))
     documents = files_with_role("the JSON report", *(each.name for each in (*old_reports, *new_reports)))
-    check_files(documents, report_files(json_file, html_file, junit_file))
+    check_outputs_safe_to_write(documents, report_files(json_file, html_file, junit_file))
     if not old_reports or not new_reports:
         raise UsageError("a comparison needs an old run and a new one")
     old_reports, new_reports = select_baseline_runs(old_reports, new_reports, last), distinct_runs(new_reports)

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.report.document import read_document
 from ycsbpy.report.files import write_file
-from ycsbpy.report.page.run_report import write_page
+from ycsbpy.report.page.run_report import write_html_report
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.storage.journal_folder import recover_report
-from ycsbpy.report.storage.overwrite_checks import check_distinct, files_with_role
+from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, files_with_role
 from ycsbpy.report.storage.report_sources import read_reports
-from ycsbpy.report.sweep.state import PAGE_FILE, STATE_FILE, SweepState
+from ycsbpy.report.sweep.state import HTML_REPORT_FILE, STATE_FILE, SweepState
 from ycsbpy.report.sweep.variants import Point, group_into_variants
 from ycsbpy.report.sweep_result import SweepResult
 
@@ -38,17 +38,19 @@ def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: N
     if len(names) == 1 and folder is None and not csv_file:
         document = read_document(names[0])
         output = output or str(Path(names[0]).with_suffix(".html"))
-        check_distinct(files_with_role("the JSON report", *names), files_with_role("the HTML report", output))
-        write_page(document, output)
+        check_no_overwrites(files_with_role("the JSON report", *names), files_with_role("the HTML report", output))
+        write_html_report(document, output)
         return output
     if folder is not None and (folder / STATE_FILE).exists():
-        result, output = SweepResult.read(folder, SweepState.read(folder)), output or str(folder / PAGE_FILE)
+        result, output = SweepResult.read(folder, SweepState.read(folder)), output or str(folder / HTML_REPORT_FILE)
     else:
         result, output = _collect_reports(names, notify), output or str((folder or Path()) / "report.html")
     documents = files_with_role(
         "the JSON report", *names, *(point.file for point in result.points), folder and folder / STATE_FILE
     )
-    check_distinct(documents, [*files_with_role("the HTML report", output), *files_with_role("the CSV file", csv_file)])
+    check_no_overwrites(
+        documents, [*files_with_role("the HTML report", output), *files_with_role("the CSV file", csv_file)]
+    )
     notify(str(result))
     write_sweep_reports(result, output, csv_file)
     return output

@@ -18,7 +18,7 @@ from ycsbpy.observe.region_panel import (
 )
 from ycsbpy.report.chart import ChartLine, Panel, render_chart
 from ycsbpy.report.document import environment
-from ycsbpy.report.page.template import standalone_page
+from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ def render_walk_html(result: Proof) -> str:
         _render_regions(result, with_chart=not (during and during["seconds"])),
         _render_footer(),
     ]
-    return standalone_page(_page_title(result), "\n".join(parts))
+    return render_standalone_page(_page_title(result), "\n".join(parts))
 
 
 def _page_title(result: Proof) -> str:

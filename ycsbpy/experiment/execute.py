@@ -26,7 +26,7 @@ from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import write_with_fallback
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
-from ycsbpy.report.sweep.state import CSV_FILE, PAGE_FILE
+from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.wording import format_seconds
@@ -70,7 +70,7 @@ async def run_sweep(
         for table in map(folder.state.table_name, folder.state.tables.values()):
             notify(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
         result = SweepResult.read(path, folder.state)
-        write_sweep_reports(result, str(path / PAGE_FILE), str(path / CSV_FILE))
+        write_sweep_reports(result, str(path / HTML_REPORT_FILE), str(path / CSV_FILE))
     return result
 
 

@@ -15,8 +15,8 @@ from ycsbpy.experiment.legacy import legacy_checksums
 from ycsbpy.experiment.plan import SweepRun
 from ycsbpy.jobs.job_files import input_files, measurement_files
 from ycsbpy.report.files import check_writable
-from ycsbpy.report.storage.overwrite_checks import SWEEP_STATE_ROLE, check_distinct, files_with_role
-from ycsbpy.report.sweep.state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
+from ycsbpy.report.storage.overwrite_checks import SWEEP_STATE_ROLE, check_no_overwrites, files_with_role
+from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE, STATE_FILE, PlannedVariant, SweepState
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 
 if TYPE_CHECKING:
@@ -69,7 +69,7 @@ class SweepFolder:
                     describe_changed_settings(path / run.report_file_name, stored, run.case, plan),
                     advice,
                 )
-        if STATE_FILE not in files and (found := sorted(files & {CSV_FILE, PAGE_FILE})):
+        if STATE_FILE not in files and (found := sorted(files & {CSV_FILE, HTML_REPORT_FILE})):
             raise _settings_changed_error(path / found[0], f"the folder has no {STATE_FILE}", advice)
         numbers = range(1, plan.options.repeat + 1)
         state.variants = tuple(
@@ -103,13 +103,13 @@ def _settings_changed_error(file: Path, difference: str, advice: str) -> UsageEr
 
 def _check_no_file_collisions(path: Path, plan: SweepPlan) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in input_files(case.config)))
-    names = (CSV_FILE, PAGE_FILE, *(run.report_file_name for run in plan.runs))
+    names = (CSV_FILE, HTML_REPORT_FILE, *(run.report_file_name for run in plan.runs))
     outputs = [
         *files_with_role(SWEEP_STATE_ROLE, path / STATE_FILE),
         *files_with_role("a result of the sweep", *(path / name for name in names)),
     ]
     for measurements in dict.fromkeys(tuple(measurement_files(case.job)) for case in plan.cases):
-        check_distinct(inputs, [*outputs, *measurements])
+        check_no_overwrites(inputs, [*outputs, *measurements])
 
 
 @contextmanager

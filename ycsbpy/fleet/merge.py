@@ -26,7 +26,7 @@ from ycsbpy.measure.summary import LoadGenerator, counts_of, summary_of
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import Phase
-from ycsbpy.report.document import non_problem_warnings, revise_document
+from ycsbpy.report.document import non_problem_warnings, replace_document_fields
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, find_problems
 from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
@@ -85,7 +85,7 @@ def merge_shards(documents: Mapping[Shard, Document], timeline: WindowLog | None
         {event for document in documents.values() for event in document.events}, key=lambda event: event.wall_ns
     )
     phases = tuple(_merge_phase(title, documents, timeline if title == first.command else None) for title in titles)
-    return revise_document(
+    return replace_document_fields(
         first,
         config={name: value for name, value in first.config.items() if name != "shard"},
         everything={**first.everything, "shard": ""},

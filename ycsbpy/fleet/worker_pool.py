@@ -21,7 +21,7 @@ from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.fleet.worker_state import WorkerMetrics, WorkerState
 from ycsbpy.ops import Phase
 from ycsbpy.processes.shared_limits import MAX_LOGINS
-from ycsbpy.report.document import revise_document
+from ycsbpy.report.document import replace_document_fields
 from ycsbpy.runner.stop import INTERRUPT
 
 if TYPE_CHECKING:
@@ -124,7 +124,7 @@ class WorkerPool:
                 self._running.problems.append(worker.lost_worker_problem())
         empty = self._running.job.build_report(())
         return merge_shards(
-            {one.shard: revise_document(one.result_document or empty, phases=()) for one in self._workers}
+            {one.shard: replace_document_fields(one.result_document or empty, phases=()) for one in self._workers}
         )
 
     async def close(self) -> None:

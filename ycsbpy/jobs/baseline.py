@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, condition_problems
-from ycsbpy.report.comparison.run_selection import failed_report_path, parse_conditions, select_baseline_runs
-from ycsbpy.report.document import revise_document
-from ycsbpy.report.export.comparison_formats import comparison_lines
-from ycsbpy.report.storage.overwrite_checks import NamedFile, files_with_role, is_same_file
-from ycsbpy.report.storage.report_sources import folders_in, read_reports
+from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, evaluate_fail_on_conditions
+from ycsbpy.report.comparison.run_selection import failed_report_path, parse_fail_on_conditions, select_baseline_runs
+from ycsbpy.report.document import replace_document_fields
+from ycsbpy.report.export.comparison_formats import format_comparison_text
+from ycsbpy.report.storage.overwrite_checks import FileWithRole, files_with_role, is_same_file
+from ycsbpy.report.storage.report_sources import read_reports, select_folder_sources
 from ycsbpy.runner.run_problems import drop_more_clients_advice
 from ycsbpy.statistics.comparison import Speed
 
@@ -34,7 +34,7 @@ class Baseline:
     runs: tuple[NamedDocument, ...]
     fail_conditions: tuple[FailOn, ...] = ()
     fail_inconclusive: bool = False
-    report_files: tuple[NamedFile, ...] = ()
+    report_files: tuple[FileWithRole, ...] = ()
     """All report files that were read, including those excluded from the comparison."""
     report_folders: tuple[str, ...] = ()
 
@@ -43,12 +43,12 @@ class Baseline:
         """Read the earlier reports. Raises ``UsageError`` if they have no results to compare with, or if a condition in
         ``fail_on`` is invalid."""
         reports = list(read_reports(paths, "baseline"))
-        old, conditions = select_baseline_runs(reports), parse_conditions(fail_on)
+        old, conditions = select_baseline_runs(reports), parse_fail_on_conditions(fail_on)
         compare_documents(
             old, old[-1:], conditions, fail_inconclusive=fail_inconclusive
         )  # validate the conditions before the run
         files = files_with_role("the baseline", *(report.name for report in reports))
-        return cls(tuple(old), conditions, fail_inconclusive, tuple(files), folders_in(paths))
+        return cls(tuple(old), conditions, fail_inconclusive, tuple(files), select_folder_sources(paths))
 
     def compare(self, document: Document) -> tuple[Document, list[str]]:
         """Compare a run's report with the baseline.
@@ -66,7 +66,10 @@ class Baseline:
             exit_code = ObjectiveMissed.exit_code if self.fail_conditions else 0
             problems, lines = [make_problem(ProblemKind.NOT_COMPARED, str(error), exit_code)], []
         else:
-            problems, lines = condition_problems(comparison, self.fail_conditions), comparison_lines(comparison)
+            problems, lines = (
+                evaluate_fail_on_conditions(comparison, self.fail_conditions),
+                format_comparison_text(comparison),
+            )
             document = self._without_more_clients_advice(document, comparison)
         return replace(document, problems=(*document.problems, *problems)), lines
 
@@ -88,11 +91,11 @@ class Baseline:
         """Remove the "use more clients" advice from a report if the baseline disproves it, by having been faster
         without more clients."""
         is_slower = comparison.behind or any(row.change.speed is Speed.SLOWER for row in comparison.rows)
-        if not is_slower or any(each.run.clients > document.phases[-1].clients for each in self.runs):
+        if not is_slower or any(each.measured_phase.clients > document.phases[-1].clients for each in self.runs):
             return document
         *earlier, run = document.phases
         run = drop_more_clients_advice(run, "the baseline was faster without more clients")
-        return revise_document(document, phases=(*earlier, run))
+        return replace_document_fields(document, phases=(*earlier, run))
 
     def _is_baseline_path(self, path: str) -> bool:
         if any(is_same_file(file.path, path) for file in self.report_files):

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
-from ycsbpy.report.document import revise_document
+from ycsbpy.report.document import replace_document_fields
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
@@ -41,4 +41,4 @@ def with_conflicts_allowed(job: Job, document: Document) -> Document:
     problems = worst_first(
         (warning, *(problem for problem in run.problems if problem.kind != ProblemKind.OPERATIONS_FAILED))
     )
-    return revise_document(document, phases=(*earlier, replace(run, problems=problems)))
+    return replace_document_fields(document, phases=(*earlier, replace(run, problems=problems)))

@@ -14,9 +14,9 @@ from ycsbpy.jobs.table_queries import uses_table_metadata
 from ycsbpy.jobs.workload_checks import with_hint_for_checks
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.document import write_document
-from ycsbpy.report.export.measurement_writers import check_outputs
+from ycsbpy.report.export.measurement_writers import check_outputs_writable
 from ycsbpy.report.files import SavedElsewhereError, check_writable, write_with_fallback
-from ycsbpy.report.storage.overwrite_checks import check_distinct, report_files
+from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, report_files
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 
 if TYPE_CHECKING:
@@ -66,12 +66,14 @@ def check_output_paths(job: Job) -> None:
     As an exception, the JSON report may overwrite the baseline report that it is compared with.
     """
     reports, measurements = report_files(job.json_file, job.html_file, job.junit_file), measurement_files(job)
-    check_distinct([*input_files(job.config), *job.extra_input_files], [*reports, *measurements])
+    check_no_overwrites([*input_files(job.config), *job.extra_input_files], [*reports, *measurements])
     if job.baseline is not None:
-        check_distinct(job.baseline.report_files, [*report_files(None, job.html_file, job.junit_file), *measurements])
+        check_no_overwrites(
+            job.baseline.report_files, [*report_files(None, job.html_file, job.junit_file), *measurements]
+        )
     for report in reports:
         check_writable(report.path)
-    check_outputs(job.outputs)
+    check_outputs_writable(job.outputs)
 
 
 def finalize_report(
@@ -132,9 +134,9 @@ def _save_reports(job: Job, document: Document, *, is_delivered: bool) -> Docume
 
 
 def _write_html(document: Document, path: str) -> None:
-    from ycsbpy.report.page.run_report import write_page
+    from ycsbpy.report.page.run_report import write_html_report
 
-    write_page(document, path)
+    write_html_report(document, path)
 
 
 def _save_with_fallback(document: Document, path: str, write: Callable[[Document, str], None]) -> tuple[Document, bool]:

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.report.storage.overwrite_checks import NamedFile
+    from ycsbpy.report.storage.overwrite_checks import FileWithRole
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
@@ -107,7 +107,7 @@ class Job:
     preload_record_count: int | None = None
     """The number of records to load, unmeasured, before a run. With ``None``, a newly started database gets all
     records, and an existing database gets no load."""
-    extra_input_files: tuple[NamedFile, ...] = ()
+    extra_input_files: tuple[FileWithRole, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
     deferred_config: DeferredConfig | None = None
     skipped_records: RecordGaps = field(default_factory=RecordGaps)

@@ -12,8 +12,8 @@ from ycsbpy.config.values import Kind
 from ycsbpy.drivers.registry import login_files
 from ycsbpy.measure.summary import INTENDED
 from ycsbpy.ops import TOTAL, Outcome
-from ycsbpy.report.export.go_ycsb_styles import go_ycsb_name, java_name
-from ycsbpy.report.storage.overwrite_checks import NamedFile, files_with_role
+from ycsbpy.report.export.go_ycsb_styles import go_ycsb_name, to_java_ycsb_series_name
+from ycsbpy.report.storage.overwrite_checks import FileWithRole, files_with_role
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -34,7 +34,7 @@ _CREDENTIAL_FILE_VARIABLES = (
 """Environment variables that name files which drivers or client libraries read to authenticate."""
 
 
-def input_files(config: Config) -> list[NamedFile]:
+def input_files(config: Config) -> list[FileWithRole]:
     """Return a job's input files: its property files, and the files named by properties or environment variables."""
     files = files_with_role("the file of the settings", *config.files)
     for role, path in login_files():
@@ -51,7 +51,7 @@ def input_files(config: Config) -> list[NamedFile]:
     return files
 
 
-def _possible_files_in_property(name: str, text: str) -> list[NamedFile]:
+def _possible_files_in_property(name: str, text: str) -> list[FileWithRole]:
     """Return the possible file paths in a free-text property, including those in the options of a URL."""
     values = [(name, text), *((option, unquote(value)) for option, value in _URL_OPTION_PATTERN.findall(text))]
     paths = [value for key, value in values if _FILE_OPTION_PATTERN.search(key) or "." in value or "/" in value]
@@ -64,7 +64,7 @@ def _is_path_used(config: Config, name: str) -> bool:
     return bool(config.value(name))
 
 
-def playground_files(spec: Spec) -> list[NamedFile]:
+def playground_files(spec: Spec) -> list[FileWithRole]:
     """Return the programs, configuration files and state file of a playground that the command starts."""
     from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME
 
@@ -75,7 +75,7 @@ def playground_files(spec: Spec) -> list[NamedFile]:
     return [*files_with_role("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
 
 
-def measurement_files(job: Job) -> list[NamedFile]:
+def measurement_files(job: Job) -> list[FileWithRole]:
     """Return the files to which a job may write measurements, such as latency logs. If an option gives only a file name
     prefix, list every file that could be created with that prefix."""
     outputs = job.outputs
@@ -101,5 +101,5 @@ def measurement_files(job: Job) -> list[NamedFile]:
 def _latency_series_names(kinds: Sequence[str]) -> list[str]:
     ours = [TOTAL, *kinds]
     ours += [f"{kind}-{outcome.name}" for kind in kinds for outcome in Outcome if outcome is not Outcome.OK]
-    names = {*ours, *map(java_name, ours), *map(go_ycsb_name, ours)}
+    names = {*ours, *map(to_java_ycsb_series_name, ours), *map(go_ycsb_name, ours)}
     return sorted({*names, *(INTENDED + name for name in names)})

@@ -12,7 +12,7 @@ from ycsbpy.errors import RunError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.windows import added
-from ycsbpy.report.files import is_stream
+from ycsbpy.report.files import is_pipe_or_device
 from ycsbpy.report.storage.journal_folder import JournalFolder, journal_path_prefixes
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, find_problems
@@ -49,7 +49,7 @@ class RecoveryJournal(NullObserver):
     """
 
     def __init__(self, report: str | None = None) -> None:
-        file = report if report and not is_stream(report) else ""
+        file = report if report and not is_pipe_or_device(report) else ""
         self._candidate_paths = [] if report is None else journal_path_prefixes(file)
         self._folders: list[JournalFolder] = []
         self._is_open = False
@@ -144,7 +144,7 @@ class RecoveryJournal(NullObserver):
             try:
                 if not self._is_open:
                     self._folders.append(JournalFolder(self._candidate_paths.pop(0)))
-                    self._folders[-1].copy_windows(self._folders[0])
+                    self._folders[-1].copy_time_series_from(self._folders[0])
                 self._folders[-1].save(document, counts.windows)
             except (OSError, RunError) as error:
                 self._is_open, reason = False, str(getattr(error, "strerror", error))

@@ -12,7 +12,7 @@ from ycsbpy.errors import (
 )
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.observe.events import with_ddl_jobs, with_recovery_stats
-from ycsbpy.report.document import revise_document
+from ycsbpy.report.document import replace_document_fields
 from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
 
@@ -115,4 +115,4 @@ class RunningJob:
             problems=problems,
             events=with_ddl_jobs(self.events, phases),
         )
-        return revise_document(document, proofs=tuple(self.passed_checks))
+        return replace_document_fields(document, proofs=tuple(self.passed_checks))

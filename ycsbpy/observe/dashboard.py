@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.region_panel import render_region_overview
 from ycsbpy.observe.timeline import PdSampler, Timeline
-from ycsbpy.report.page.template import page, script, style
+from ycsbpy.report.page.template import page, read_page_css, read_page_javascript
 from ycsbpy.webserver import Response, json_response
 
 if TYPE_CHECKING:
@@ -45,9 +45,11 @@ def dashboard(endpoints: Sequence[str], name: str, benchmarks: BenchmarkMetrics)
             "/dashboard": lambda _: _make_response(_render_page(name, picture()), "text/html"),
             "/dashboard/picture": lambda _: _make_response(picture(), "text/html"),
             "/dashboard/timeline.json": lambda _: json_response(timeline.to_json()),
-            "/dashboard/page.css": lambda _: _make_response(style(), "text/css"),
-            "/dashboard/style.css": lambda _: _make_response(style(), "text/css"),  # the path in earlier releases
-            "/dashboard/page.js": lambda _: _make_response(script(), "text/javascript"),
+            "/dashboard/page.css": lambda _: _make_response(read_page_css(), "text/css"),
+            "/dashboard/style.css": lambda _: _make_response(
+                read_page_css(), "text/css"
+            ),  # the path in earlier releases
+            "/dashboard/page.js": lambda _: _make_response(read_page_javascript(), "text/javascript"),
         }
     finally:
         sampling.stop(wait=False)  # do not wait for a request to a PD that has already stopped

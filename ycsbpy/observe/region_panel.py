@@ -67,7 +67,7 @@ def render_region_charts(timeline: Timeline, top_panels: Sequence[Panel] = ()) -
         *(
             panel
             for panel in (replicas_per_store_chart(timeline), leaders_per_store_chart(timeline))
-            if panel.has_variation
+            if panel.has_changing_values
         ),
     ]
     if not panels:

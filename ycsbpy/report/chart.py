@@ -38,20 +38,20 @@ class ChartLine:
     """One data series in a chart. ``points`` are (position, value) pairs in ascending order; ``None`` is a gap.
 
     ``colour`` is a number, or the name of a CSS class. Use the same colour for the same subject in every chart.
-    ``summary_value`` is the summary value that the legend shows until the reader points at a position; for a stepped
-    line, it defaults to the last value. ``intervals`` has each point's lower and upper bound. ``hollow`` selects the
+    ``legend_value`` is the summary value that the legend shows until the reader points at a position; for a stepped
+    line, it defaults to the last value. ``error_bars`` has each point's lower and upper bound. ``is_point_hollow`` selects the
     points that are drawn as circles instead of dots.
     """
 
     name: str
     points: Sequence[tuple[float, float | None]]
     colour: int | str = 0
-    summary_value: float | None = None
-    intervals: Sequence[tuple[float, float]] = ()
-    hollow: Sequence[bool] = ()
+    legend_value: float | None = None
+    error_bars: Sequence[tuple[float, float]] = ()
+    is_point_hollow: Sequence[bool] = ()
 
     @property
-    def style(self) -> str:
+    def css_class(self) -> str:
         return self.colour if isinstance(self.colour, str) else f"c{self.colour % COLOUR_COUNT}"
 
     @property
@@ -59,7 +59,7 @@ class ChartLine:
         return [value for _, value in self.points]
 
     @property
-    def end(self) -> float:
+    def last_x(self) -> float:
         """The position of the last point."""
         position, _ = self.points[-1]
         return position
@@ -97,7 +97,7 @@ class Panel:
     stacked: bool = False
 
     @property
-    def has_variation(self) -> bool:
+    def has_changing_values(self) -> bool:
         """Whether any line changes. Constant values do not need a chart."""
         return any(len(set(line.values)) > 1 for line in self.lines)
 
@@ -124,11 +124,13 @@ class AxisBand:
 class _SharedXCoordinates:
     """Deduplicates the lists of x positions in a chart, because many lines share the same list."""
 
-    digits: int
-    lists: dict[tuple[float, ...], int] = field(default_factory=dict)
+    decimal_places: int
+    index_by_x_values: dict[tuple[float, ...], int] = field(default_factory=dict)
 
     def index(self, positions: Iterable[float]) -> int:
-        return self.lists.setdefault(tuple(_short_number(at, self.digits) for at in positions), len(self.lists))
+        return self.index_by_x_values.setdefault(
+            tuple(_round_for_compact_json(at, self.decimal_places) for at in positions), len(self.index_by_x_values)
+        )
 
 
 def render_chart(
@@ -157,13 +159,13 @@ def render_chart(
         "range": [begin, max(end, begin + 1.0) if axis == "time" else end],
         "panels": [_panel_to_json(panel, axes) for panel in panels],
         "marks": [
-            [_short_number(marker.at_s, digits), marker.text, marker.label]
+            [_round_for_compact_json(marker.at_s, digits), marker.text, marker.label]
             for marker in sorted(markers, key=lambda marker: marker.at_s)
             if begin <= marker.at_s <= end
         ],
         "bands": [[band.begin, band.end, band.text] for band in bands],
         "wall": wall_s,
-        "axes": [list(positions) for positions in axes.lists],
+        "axes": [list(positions) for positions in axes.index_by_x_values],
     }
     if names:
         data["names"] = list(names)
@@ -188,19 +190,19 @@ def _line_to_json(line: ChartLine, panel: Panel, axes: _SharedXCoordinates) -> d
     exact = panel.unit == "count"
     data: dict[str, Any] = {
         "name": line.name,
-        "colour": line.style,
+        "colour": line.css_class,
         "x": axes.index(at for at, _ in line.points),
         "y": [_rounded_value(value, exact=exact) for value in line.values],
     }
-    whole = line.values[-1] if panel.stepped and line.summary_value is None else line.summary_value
+    whole = line.values[-1] if panel.stepped and line.legend_value is None else line.legend_value
     if whole is not None:
         data["whole"] = round(whole, _SIGNIFICANT_DIGITS)
-    if line.intervals:
+    if line.error_bars:
         data["low"], data["high"] = (
-            [_rounded_value(end) for end in ends] for ends in zip(*line.intervals, strict=True)
+            [_rounded_value(end) for end in ends] for ends in zip(*line.error_bars, strict=True)
         )
-    if any(line.hollow):
-        data["hollow"] = [int(each) for each in line.hollow]
+    if any(line.is_point_hollow):
+        data["hollow"] = [int(each) for each in line.is_point_hollow]
     return data
 
 
@@ -209,11 +211,11 @@ def _rounded_value(value: float | None, *, exact: bool = False) -> float | None:
     if value is None:
         return None
     if exact:
-        return _short_number(value, 1)
-    return _short_number(float(f"{value:.{_SIGNIFICANT_DIGITS}g}"), _SIGNIFICANT_DIGITS)
+        return _round_for_compact_json(value, 1)
+    return _round_for_compact_json(float(f"{value:.{_SIGNIFICANT_DIGITS}g}"), _SIGNIFICANT_DIGITS)
 
 
-def _short_number(value: float, digits: int) -> float:
+def _round_for_compact_json(value: float, digits: int) -> float:
     rounded = round(value, digits)
     return int(rounded) if rounded == int(rounded) else rounded
 

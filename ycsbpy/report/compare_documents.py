@@ -12,20 +12,27 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_fi
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.ops import TOTAL
-from ycsbpy.report.comparison.rows import CAPACITY, OVERALL_METRICS, Check, ComparisonRow, FailOn, change_text
+from ycsbpy.report.comparison.rows import (
+    CAPACITY,
+    OVERALL_METRICS,
+    ComparisonRow,
+    FailOn,
+    RegressionCheck,
+    format_percent_change,
+)
 from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
-from ycsbpy.report.comparison.statement_changes import RunGroupCalls, describe_largest_change
+from ycsbpy.report.comparison.statement_changes import CallTotals, describe_largest_change
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.formatting.caveats import (
     ClientEngine,
     HitRatio,
-    assumed_variance_warning,
     describe_detectable_change,
     engine_mismatch_warning,
-    engine_threads_warning,
     format_truncated_list,
     hit_ratio_warning,
     is_limited_by_client,
+    thread_count_mismatch_warning,
+    too_few_runs_warning,
 )
 from ycsbpy.report.formatting.durability import (
     differing_server_settings,
@@ -41,10 +48,10 @@ from ycsbpy.wording import format_rate, format_seconds
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["Comparison", "ComparisonRow", "FailOn", "NamedDocument", "compare_documents", "condition_problems"]
+__all__ = ["Comparison", "ComparisonRow", "FailOn", "NamedDocument", "compare_documents", "evaluate_fail_on_conditions"]
 
 COMPARED_PERCENTILES = (50.0, 99.0, 99.9)
-_LATENCY_SIGNIFICANCE = 0.02
+_LATENCY_SIGNIFICANCE_LEVEL = 0.02
 """The accepted probability of falsely reporting a latency change. It is divided among the compared metrics.
 
 Metrics with a ``--fail-on`` condition use a separate significance level.
@@ -83,15 +90,17 @@ class Comparison:
     them."""
 
     @property
-    def checks(self) -> list[Check]:
+    def checks(self) -> list[RegressionCheck]:
         """Each ``--fail-on`` condition, paired with every metric that it applies to."""
-        return _match_conditions(self.conditions, self.rows)
+        return _pair_conditions_with_metrics(self.conditions, self.rows)
 
     @property
     def problems(self) -> tuple[Problem, ...]:
         """The regressions and failures that ``--fail-on`` found, worst first. Empty without ``--fail-on``
         conditions."""
-        return worst_first([*self.failed, *condition_problems(self, self.conditions)]) if self.conditions else ()
+        return (
+            worst_first([*self.failed, *evaluate_fail_on_conditions(self, self.conditions)]) if self.conditions else ()
+        )
 
     @property
     def exit_code(self) -> int:
@@ -117,24 +126,26 @@ def compare_documents(
     is_service = not is_search and not all(each.has_valid_response_times for each in runs)
     overall: list[ComparisonRow] = []
     if is_search:
-        rows = _capacity_rows(old, new, conditions)
+        rows = _compare_capacities(old, new, conditions)
     else:
         rows, overall = _compare_metrics(old, new, conditions, service=is_service)
     for condition in conditions:
-        if rows and not _match_conditions([condition], rows):
+        if rows and not _pair_conditions_with_metrics([condition], rows):
             raise UsageError(f"--fail-on '{condition}': the runs have only {', '.join(row.name for row in rows)}")
     before, now = ([failure for each in side if (failure := _worst_problem_of_run(each))] for side in (old, new))
     failed = tuple(failure for failure in now if failure.exit_code)
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _capacity_search_warnings(runs) if is_search else _comparability_warnings(runs)
     warnings += changed_statement_warnings([each.settings for each in runs])
-    if text := hit_ratio_warning([HitRatio.of(each.run) for each in side if each.has_metrics] for side in (old, new)):
+    if text := hit_ratio_warning(
+        [HitRatio.from_summary(each.measured_phase) for each in side if each.has_metrics] for side in (old, new)
+    ):
         warnings.append(text)
-    warnings += _client_warnings(runs)
+    warnings += _load_generator_warnings(runs)
     warnings += _server_differences(runs)
     warnings += _embedded_cluster_warnings(runs)
     warnings += legacy_redis_warnings({each.name: each.document.driver for each in runs})
-    old_label, new_label = _common_label(old), _common_label(new)
+    old_label, new_label = _label_shared_by_runs(old), _label_shared_by_runs(new)
     repetitions = min(len(old), len(new))
     notes = [_describe_most_changed_statement(old, new, rows)]
     if is_search or is_service:
@@ -143,7 +154,7 @@ def compare_documents(
         notes.append(
             describe_detectable_change([row.change for row in overall if row.name == "p95"], repetitions, "p95")
         )
-    notes += [*_advice_for_inconclusive(old, new, rows, conditions), assumed_variance_warning(repetitions)]
+    notes += [*_advice_for_inconclusive(old, new, rows, conditions), too_few_runs_warning(repetitions)]
     return Comparison(
         tuple(each.name for each in old),
         tuple(each.name for each in new),
@@ -160,16 +171,16 @@ def compare_documents(
     )
 
 
-def condition_problems(comparison: Comparison, conditions: Sequence[FailOn]) -> list[Problem]:
+def evaluate_fail_on_conditions(comparison: Comparison, conditions: Sequence[FailOn]) -> list[Problem]:
     """Return a problem for each ``--fail-on`` condition that the new runs violate, or that is inconclusive.
 
     A new run that missed a target rate which the old runs reached is a problem under any condition.
     """
     problems = list(comparison.behind) if conditions else []
     for condition in conditions:
-        checks = _match_conditions([condition], comparison.rows)
+        checks = _pair_conditions_with_metrics([condition], comparison.rows)
         if slower := [check.row for check in checks if check.result == "failed"]:
-            changes = ", ".join(f"{row.name} {change_text(row.change.change)}" for row in slower)
+            changes = ", ".join(f"{row.name} {format_percent_change(row.change.change)}" for row in slower)
             problems.append(
                 make_problem(ProblemKind.GOT_SLOWER, f"{changes} (--fail-on '{condition}')", ObjectiveMissed.exit_code)
             )
@@ -184,13 +195,15 @@ def condition_problems(comparison: Comparison, conditions: Sequence[FailOn]) -> 
 # ---- metrics
 
 
-def _match_conditions(conditions: Sequence[FailOn], rows: Sequence[ComparisonRow]) -> list[Check]:
-    return [Check(each, row) for each in conditions for row in rows if each.concerns(row.kind, row.rank)]
+def _pair_conditions_with_metrics(conditions: Sequence[FailOn], rows: Sequence[ComparisonRow]) -> list[RegressionCheck]:
+    return [
+        RegressionCheck(each, row) for each in conditions for row in rows if each.applies_to_metric(row.kind, row.rank)
+    ]
 
 
-def _smallest_relevant_change(conditions: Sequence[FailOn], kind: str, rank: float | None) -> float:
+def _smallest_relevant_change(conditions: Sequence[FailOn], kind: str, percentile: float | None) -> float:
     """Return the relative change below which a metric counts as unchanged: 10 %, or a stricter ``--fail-on`` limit."""
-    return min([EQUIVALENCE_MARGIN, *(each.share for each in conditions if each.concerns(kind, rank))])
+    return min([EQUIVALENCE_MARGIN, *(each.share for each in conditions if each.applies_to_metric(kind, percentile))])
 
 
 def _compare_metrics(
@@ -198,32 +211,35 @@ def _compare_metrics(
 ) -> tuple[list[ComparisonRow], list[ComparisonRow]]:
     """Compare all metrics. Return the rows by operation kind, and the rows for all operations together."""
     runs = [*old, *new]
-    kinds = sorted(set.intersection(*(each.kinds for each in runs)))
-    if len({each.run.phase for each in runs}) > 1 or not kinds:
+    kinds = sorted(set.intersection(*(each.successful_operation_names for each in runs)))
+    if len({each.measured_phase.phase for each in runs}) > 1 or not kinds:
         raise UsageError("these files have no operations in common; compare runs of the same workload")
-    ranks = sorted({*COMPARED_PERCENTILES, *(condition.rank for condition in conditions if condition.rank)})
-    metrics = [(TOTAL, None), *((kind, rank) for kind in kinds for rank in ranks)]
-    gated = [metric for metric in metrics if any(each.concerns(*metric) for each in conditions)]
+    percentiles = sorted({*COMPARED_PERCENTILES, *(condition.rank for condition in conditions if condition.rank)})
+    metrics = [(TOTAL, None), *((kind, percentile) for kind in kinds for percentile in percentiles)]
+    gated = [metric for metric in metrics if any(each.applies_to_metric(*metric) for each in conditions)]
     gate_level = rate_level = latency_level = significance_level(len(kinds), len(gated))
     if min(len(old), len(new)) > 1:  # for a single run, stricter levels would only magnify the assumed noise
         rate_level = gate_level if (TOTAL, None) in gated else THROUGHPUT_SIGNIFICANCE
-        latency_level = _LATENCY_SIGNIFICANCE / len(metrics)
-    rows = [_rate_row(TOTAL, old, new, rate_level, conditions)]
+        latency_level = _LATENCY_SIGNIFICANCE_LEVEL / len(metrics)
+    rows = [_compare_throughput(TOTAL, old, new, rate_level, conditions)]
     for kind in kinds:
-        sides = [[each.latencies(kind, ranks, gate_level, service=service) for each in side] for side in (old, new)]
-        for rank in ranks:
-            before, after = ([run[rank] for run in side] for side in sides)
-            level = gate_level if (kind, rank) in gated else latency_level
-            change = compare(before, after, level, margin=_smallest_relevant_change(conditions, kind, rank))
-            rows.append(ComparisonRow(kind, rank, change))
-    if any(each.kinds != set(kinds) for each in runs):
+        sides = [
+            [each.estimate_percentiles(kind, percentiles, gate_level, service=service) for each in side]
+            for side in (old, new)
+        ]
+        for percentile in percentiles:
+            before, after = ([run[percentile] for run in side] for side in sides)
+            level = gate_level if (kind, percentile) in gated else latency_level
+            change = compare(before, after, level, margin=_smallest_relevant_change(conditions, kind, percentile))
+            rows.append(ComparisonRow(kind, percentile, change))
+    if any(each.successful_operation_names != set(kinds) for each in runs):
         return rows, []
     narrow = _smallest_relevant_change(conditions, TOTAL, None)  # so that TPS has the verdict of the rate
     levels = {name: rate_level if name in THROUGHPUT_TITLES else latency_level for name in OVERALL_METRICS}
-    return rows, list(_overall_rows(old, new, levels, narrow, service=service))
+    return rows, list(_compare_overall_metrics(old, new, levels, narrow, service=service))
 
 
-def _overall_rows(
+def _compare_overall_metrics(
     old: Sequence[NamedDocument],
     new: Sequence[NamedDocument],
     levels: dict[str, float],
@@ -231,7 +247,7 @@ def _overall_rows(
     *,
     service: bool,
 ) -> Iterator[ComparisonRow]:
-    sides = [[each.overall_estimates(levels["p95"], service=service) for each in side] for side in (old, new)]
+    sides = [[each.estimate_overall_metrics(levels["p95"], service=service) for each in side] for side in (old, new)]
     for name, level in levels.items():
         if all(name in run for side in sides for run in side):
             before, after = ([run[name] for run in side] for side in sides)
@@ -240,7 +256,7 @@ def _overall_rows(
             )
 
 
-def _capacity_rows(
+def _compare_capacities(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument], conditions: Sequence[FailOn]
 ) -> list[ComparisonRow]:
     """Compare the maximum sustainable rates from old and new ``ycsbpy capacity`` reports.
@@ -253,13 +269,13 @@ def _capacity_rows(
     before, after = ([each for each in side if each.has_metrics] for side in (old, new))
     if not before:
         raise UsageError(f"{old[0].name}: this search found no rate, so there is nothing to compare with")
-    return [_rate_row(CAPACITY, before, after, significance_level(1), conditions)] if after else []
+    return [_compare_throughput(CAPACITY, before, after, significance_level(1), conditions)] if after else []
 
 
-def _rate_row(
+def _compare_throughput(
     kind: str, old: Sequence[NamedDocument], new: Sequence[NamedDocument], level: float, conditions: Sequence[FailOn]
 ) -> ComparisonRow:
-    before, after = ([each.rate() for each in side] for side in (old, new))
+    before, after = ([each.estimate_throughput() for each in side] for side in (old, new))
     change = compare(
         before, after, level, more_is_faster=True, margin=_smallest_relevant_change(conditions, kind, None)
     )
@@ -269,7 +285,7 @@ def _rate_row(
 # ---- warnings and notes
 
 
-def _common_label(side: Sequence[NamedDocument]) -> str:
+def _label_shared_by_runs(side: Sequence[NamedDocument]) -> str:
     labels = {each.label for each in side}
     return labels.pop() if len(labels) == 1 else ""
 
@@ -280,7 +296,7 @@ def _worst_problem_of_run(named: NamedDocument) -> Problem | None:
         return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
     if not named.has_metrics:
         return Problem(named.name, "no rate met the SLOs", ObjectiveMissed.exit_code, ProblemKind.OBJECTIVE_MISSED)
-    ended = named.run.accounting
+    ended = named.measured_phase.accounting
     failed = ended.failed + ended.unknown
     if not failed:
         return None
@@ -289,23 +305,23 @@ def _worst_problem_of_run(named: NamedDocument) -> Problem | None:
 
 def _missed_target_problems(old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> Iterator[Problem]:
     for each in new:
-        target = each.run.target
-        if target and each.missed_target and all(run.kept_up_with(target) for run in old):
-            rates = f"{format_rate(each.run.throughput)} of {format_rate(target)} per second"
+        target = each.measured_phase.target
+        if target and each.has_missed_target_rate and all(run.has_sustained_rate(target) for run in old):
+            rates = f"{format_rate(each.measured_phase.throughput)} of {format_rate(target)} per second"
             text = f"{each.name} did not keep up with the target ({rates})"
             yield make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
 
 
 def _comparability_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
     names = ", ".join(each.name for each in runs if not each.has_valid_response_times)
-    if names and any(each.run.target for each in runs):
+    if names and any(each.measured_phase.target for each in runs):
         yield f"latencies are not corrected for coordinated omission, because {names} had no target or missed it"
     if names := ", ".join(dict.fromkeys(each.name for each in runs if not each.has_window_histograms)):
         yield (
             f"{names}: no histograms for each second, so how steady the run was cannot be computed; "
             "it counts as unsteady, and only large changes show"
         )
-    kinds = [each.kinds for each in runs]
+    kinds = [each.successful_operation_names for each in runs]
     if names := ", ".join(sorted(set.union(*kinds) - set.intersection(*kinds))):
         yield f"not compared, because not in all runs: {names}"
 
@@ -316,16 +332,16 @@ def _capacity_search_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
             yield f"{each.name}: the search ended below the cluster's limit, so the capacity may be higher"
 
 
-def _client_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _load_generator_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
     if names := format_truncated_list(each.name for each in runs if each.has_metrics and is_limited_by_client(each)):
         yield f"the client limited {names}: the database may do better, so a change may be the client's"
-    if paths := engine_mismatch_warning((each.name, ClientEngine.of(each)) for each in runs):
+    if paths := engine_mismatch_warning((each.name, ClientEngine.from_report(each)) for each in runs):
         yield f"the runs took different paths: {paths}"
-    generators = dict.fromkeys(max(1, len(each.run.load_generators)) for each in runs if each.has_metrics)
+    generators = dict.fromkeys(max(1, len(each.measured_phase.load_generators)) for each in runs if each.has_metrics)
     if len(generators) > 1:
         counts = " and ".join(map(str, generators))
         yield f"the runs had {counts} processes (--workers), so a change may be the client's"
-    elif threads := engine_threads_warning(each.run for each in runs if each.has_metrics):
+    elif threads := thread_count_mismatch_warning(each.measured_phase for each in runs if each.has_metrics):
         yield threads
 
 
@@ -362,10 +378,10 @@ def _setting_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
 
 def _server_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
     if unequal := durability_mismatch_warning(
-        (each.name, get_server_settings(each.run)) for each in runs if has_writes(each.run)
+        (each.name, get_server_settings(each.measured_phase)) for each in runs if has_writes(each.measured_phase)
     ):
         yield unequal
-    diagnoses = [each.run.diagnosis for each in runs]  # TiKV's settings are compared separately
+    diagnoses = [each.measured_phase.diagnosis for each in runs]  # TiKV's settings are compared separately
     for name, values in differing_server_settings(
         [each.setup for each in diagnoses if each and (get_server_counters(each) or not each.stores)]
     ).items():
@@ -373,7 +389,7 @@ def _server_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
 
 
 def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str]:
-    old_diagnosis, new_diagnosis = old.run.diagnosis, new.run.diagnosis
+    old_diagnosis, new_diagnosis = old.measured_phase.diagnosis, new.measured_phase.diagnosis
     found = diff_stores(old_diagnosis.stores, new_diagnosis.stores) if old_diagnosis and new_diagnosis else []
     for name, before, after in found[:_MAX_DIFFERENCES_SHOWN]:
         yield f"the clusters differ in {name}: {before} → {after}"
@@ -389,8 +405,8 @@ def _describe_most_changed_statement(
     If no metric changed significantly, the statement is named only if its time has at least doubled or halved.
     """
     is_proven = any(row.change.speed in (Speed.SLOWER, Speed.FASTER) for row in rows)
-    before = RunGroupCalls.of("before", (each.run for each in old if each.has_metrics))
-    now = RunGroupCalls.of("now", (each.run for each in new if each.has_metrics))
+    before = CallTotals.from_runs("before", (each.measured_phase for each in old if each.has_metrics))
+    now = CallTotals.from_runs("now", (each.measured_phase for each in new if each.has_metrics))
     return describe_largest_change([before, now], min_factor=1.1 if is_proven else 2)
 
 
@@ -408,17 +424,17 @@ def _advice_for_inconclusive(
     if conditions:
         goals = [
             (each.row, each.condition.share)
-            for each in _match_conditions(conditions, rows)
+            for each in _pair_conditions_with_metrics(conditions, rows)
             if each.result == "inconclusive"
         ]
     else:
         goals = [(row, EQUIVALENCE_MARGIN) for row in rows if row.change.speed is Speed.UNKNOWN]
     if not goals:
         return
-    needed_runs = [row.change.runs_to_show(share) for row, share in goals]
+    needed_runs = [row.change.runs_to_show(fraction) for row, fraction in goals]
     runs = max(needed_runs) if conditions else min(needed_runs)
-    row, share = goals[needed_runs.index(runs)]
-    goal = f"to tell whether {row.name} changed by {100 * share:g}%"
+    row, fraction = goals[needed_runs.index(runs)]
+    goal = f"to tell whether {row.name} changed by {100 * fraction:g}%"
     if math.isinf(row.change.noise):
         yield f"{goal}, the runs need more operations"
     elif math.isinf(row.change.high) or row.change.low <= -1:
@@ -429,8 +445,8 @@ def _advice_for_inconclusive(
     else:
         yield f"{goal}, take longer runs on a quieter cluster"
         if row.change.noise < 1:
-            least = change_text(row.change.shown_by(5)).removeprefix("+")
+            least = format_percent_change(row.change.shown_by(5)).removeprefix("+")
             yield f"{row.name} varies so much that even 5 runs of each build could miss a change below {least}"
-    shortest = min(each.run.seconds for each in (*old, *new))
+    shortest = min(each.measured_phase.seconds for each in (*old, *new))
     if shortest < 0.9 * _RECOMMENDED_DURATION_S and row.name != CAPACITY:
         yield f"the shortest run took {format_seconds(shortest)}; runs of 2 minutes show more (--duration 2m)"

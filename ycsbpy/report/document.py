@@ -50,7 +50,7 @@ __all__ = ["SCHEMA", "Document", "check_writable", "environment", "read_document
 
 SCHEMA = 2
 
-_FORMAT = Format("report", SCHEMA, key="schema")
+_REPORT_FILE_FORMAT = Format("report", SCHEMA, key="schema")
 _MAX_REPORT_BYTES = 2048 * MIB
 _MAX_PHASES = 16
 _ENVIRONMENT_FIELD_TYPES = {
@@ -150,7 +150,7 @@ def non_problem_warnings(document: Document) -> tuple[str, ...]:
     return tuple(line for line in dict.fromkeys(document.warnings) if line not in repeated)
 
 
-def revise_document(document: Document, **changes: Any) -> Document:
+def replace_document_fields(document: Document, **changes: Any) -> Document:
     """Return a copy of a document with changed fields, keeping ``warnings`` in sync with its problems."""
     changed = replace(document, **{"warnings": non_problem_warnings(document), **changes})
     repeated = (str(problem) for problem in changed.headlines if not problem.exit_code)
@@ -197,12 +197,12 @@ def environment(secret: Collection[str] = ()) -> dict[str, Any]:
         "clock": time.get_clock_info("monotonic").implementation,
         "clock_resolution_ns": round(time.get_clock_info("monotonic").resolution * 1e9),
         "arguments": mask_command_line(sys.argv[1:], secret),
-        "versions": dict(_versions()),
+        "versions": dict(_installed_package_versions()),
     }
 
 
 @cache
-def _versions() -> dict[str, str]:
+def _installed_package_versions() -> dict[str, str]:
     """Return the installed versions of ycsbpy and its libraries. Cached, because the lookup takes as long as a small
     benchmark load."""
     versions = {"ycsbpy": __version__}
@@ -221,14 +221,14 @@ def write_document(document: Document, path: str) -> None:
     def text() -> Iterator[str]:
         yield beginning
         for phase, part in zip(document.phases, parts, strict=True):
-            yield from _windows_text(phase.windows)
+            yield from _stream_windows_as_json(phase.windows)
             yield part
         yield "\n"
 
     write_whole(path, text(), private=document.is_private)
 
 
-def _windows_text(windows: Sequence[Window]) -> Iterator[str]:
+def _stream_windows_as_json(windows: Sequence[Window]) -> Iterator[str]:
     """Yield a phase's time series as JSON text, one time window per line, so that a long run needs little memory."""
     gap = _WINDOWS_JSON_PREFIX
     for text in window_json_lines(windows):
@@ -244,13 +244,13 @@ def read_document(path: str) -> Document:
         for index, phase in enumerate(document.phases):
             from_json_value(validate_summary, phase, "phases", index)
         if document.capacity is not None:
-            from_json_value(_check_capacity, document.capacity, "capacity")
+            from_json_value(_validate_capacity_result, document.capacity, "capacity")
     except InvalidFieldError as error:
         raise UsageError(f"{file_name(path)}: not a report that ycsbpy can read: {printable(str(error))}") from error
     return replace(document, private=True) if is_private(path) else document
 
 
-def _check_capacity(capacity: Capacity) -> None:
+def _validate_capacity_result(capacity: Capacity) -> None:
     metrics = {Objective.parse(text).figure for text in (capacity.objective, *capacity.objectives)}
     if metrics == {"errors"} or min(capacity.rate, capacity.low, capacity.high or 0, capacity.client_rate) < 0:
         raise InvalidFieldError("has an impossible value")
@@ -265,7 +265,7 @@ def to_json(document: Document, *, windows: bool = True) -> dict[str, Any]:
         headlines=[str(problem) for problem in document.headlines],
     )
     del data["private"]
-    return {**_FORMAT.version_field, "tool": "ycsbpy", **data}
+    return {**_REPORT_FILE_FORMAT.version_field, "tool": "ycsbpy", **data}
 
 
 def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Document:
@@ -276,7 +276,7 @@ def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Docume
     """
     if from_json_value(dict, data).get("tool") != "ycsbpy":
         raise InvalidFieldError('lacks "tool": "ycsbpy"')
-    schema = _FORMAT.check_version(data, where)
+    schema = _REPORT_FILE_FORMAT.check_version(data, where)
     for name, value in from_json_value(dict, data.get("environment", {}), "environment").items():
         from_json_value(_ENVIRONMENT_FIELD_TYPES.get(name, Any), value, "environment", name)
     for name, text in from_json_value(dict[str, str], data.get("config"), "config").items():

@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 __all__ = [
     "SavedElsewhereError",
     "StreamedOutputFiles",
-    "check_file",
-    "check_prefix",
+    "check_prefix_folder_exists",
     "check_writable",
+    "check_write_permission",
+    "is_pipe_or_device",
     "is_private",
-    "is_stream",
     "open_for_writing",
     "replace_atomically",
     "write_file",
@@ -44,7 +44,7 @@ class SavedElsewhereError(RunError):
 
 
 class AtomicFile:
-    """Replaces a file atomically. Write to ``path``, then call ``complete`` or ``discard``. Raises ``OSError``.
+    """Replaces a file atomically. Write to ``path``, then call ``commit`` or ``discard``. Raises ``OSError``.
 
     ``path`` is normally a temporary file. It is the target itself if that cannot be replaced, such as a pipe. A
     ``growing`` file without earlier content is also written directly, so that other programs can follow it during a
@@ -53,7 +53,7 @@ class AtomicFile:
 
     def __init__(self, path: str, *, private: bool = False, growing: bool = False) -> None:
         self.path = self._target = _expand_home(path)
-        if is_stream(path):
+        if is_pipe_or_device(path):
             return
         target = Path(os.path.realpath(self.path))  # a link stays a link
         earlier = target.stat() if os.path.lexists(target) else None
@@ -74,7 +74,7 @@ class AtomicFile:
             with suppress(OSError):  # not all file systems have modes
                 self.path.chmod(mode)
 
-    def complete(self) -> None:
+    def commit(self) -> None:
         """Replace the target file with the new content."""
         if self.path == self._target:
             return
@@ -90,14 +90,14 @@ class AtomicFile:
         self.path = self._target
 
     def discard(self) -> None:
-        """Delete the new content and keep the existing file. Does nothing after ``complete``."""
+        """Delete the new content and keep the existing file. Does nothing after ``commit``."""
         if self.path != self._target:
             with suppress(OSError):
                 self.path.unlink()
 
 
 class StreamedOutputFiles:
-    """Output files that are written while a phase runs. Existing files are not replaced until ``complete``."""
+    """Output files that are written while a phase runs. Existing files are not replaced until ``commit``."""
 
     def __init__(self) -> None:
         self._files: dict[str, AtomicFile] = {}
@@ -108,11 +108,11 @@ class StreamedOutputFiles:
             self._files[path] = AtomicFile(path, growing=True)
         return str(self._files[path].path)
 
-    def complete(self) -> None:
+    def commit(self) -> None:
         """Move the new files over the existing ones. Raises ``RunError``."""
         for path, replacement in self._files.items():
             try:
-                replacement.complete()
+                replacement.commit()
             except OSError as error:
                 raise RunError(f"{replacement.path}: cannot replace {printable(path)}: {error.strerror}") from error
 
@@ -129,7 +129,7 @@ def replace_atomically(path: str, *, private: bool = False) -> Iterator[Path]:
         replacement = AtomicFile(path, private=private)
         try:
             yield replacement.path
-            replacement.complete()
+            replacement.commit()
         finally:
             replacement.discard()
     except OSError as error:
@@ -198,7 +198,7 @@ def _fallback_folders() -> Iterator[Path]:
             yield Path(tempfile.mkdtemp(prefix="ycsbpy.saved-", dir=parent))
 
 
-def is_stream(path: str) -> bool:
+def is_pipe_or_device(path: str) -> bool:
     """Whether a path must be written in place: a pipe, a device, or an open descriptor such as ``/dev/stdout``."""
     target = _expand_home(path)
     with suppress(OSError):  # the write will report the error
@@ -241,13 +241,13 @@ def _exists(path: Path) -> bool:
 def check_writable(path: str) -> None:
     """Check before a run that its report can be written. Raises ``UsageError`` if not."""
     with _translate_write_errors(path):
-        if is_stream(path):
-            check_file(path)
+        if is_pipe_or_device(path):
+            check_write_permission(path)
         _exists(_expand_home(path))  # raises if the name is too long
         AtomicFile(path).discard()
 
 
-def check_file(path: str) -> None:
+def check_write_permission(path: str) -> None:
     """Check that a file can be written, without changing it. Raises ``UsageError`` if not."""
     with _translate_write_errors(path):
         target = Path(path).expanduser()
@@ -274,7 +274,7 @@ def _translate_write_errors(path: str) -> Iterator[None]:
         ) from error
 
 
-def check_prefix(prefix: str) -> None:
+def check_prefix_folder_exists(prefix: str) -> None:
     """Check that files with this prefix can be created. Raises ``UsageError`` if not."""
     try:
         folder = Path(f"{prefix}x").expanduser().parent

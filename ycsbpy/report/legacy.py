@@ -48,12 +48,14 @@ def reconstruct_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> 
     if not phases:
         problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
     return {
-        "phases": tuple(replace(phase, problems=worst_first(_phase_problems(phase, allowed))) for phase in phases),
+        "phases": tuple(
+            replace(phase, problems=worst_first(_reconstruct_phase_problems(phase, allowed))) for phase in phases
+        ),
         "problems": (*problems, _OLD_REPORT_WARNING),
     }
 
 
-def _phase_problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
+def _reconstruct_phase_problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
     ended = phase.accounting
     if phase.integrity_violations:
         text = f"{phase.integrity_violations:,} reads returned wrong data; the first: {phase.integrity_example}"

@@ -40,7 +40,7 @@ __all__ = ["NamedDocument", "differing_settings", "fill_default_session_variable
 
 _MIN_FULL_WINDOW_S = 0.9
 """The minimum length of a complete window, in seconds. Only a run's last window is shorter."""
-_PACED_RATE_STDDEV = 0.002
+_RATE_LIMITED_THROUGHPUT_STDDEV = 0.002
 """The relative standard deviation of throughput between runs that reach their target rate."""
 _POST_RUN_PROBLEM_KINDS = (
     ProblemKind.GOT_SLOWER,
@@ -84,7 +84,9 @@ class NamedDocument:
     @property
     def has_window_histograms(self) -> bool:
         """Whether the report has histograms for each second. Reports of schema 1 do not."""
-        return bool(self.run.windows) and all(window.has_histograms for window in self.run.windows[:SEGMENTS_PER_RUN])
+        return bool(self.measured_phase.windows) and all(
+            window.has_histograms for window in self.measured_phase.windows[:SEGMENTS_PER_RUN]
+        )
 
     @property
     def has_metrics(self) -> bool:
@@ -94,7 +96,7 @@ class NamedDocument:
         return any(TOTAL in run.series and run.throughput > 0 for run in self.document.phases[-1:])
 
     @property
-    def run(self) -> Summary:
+    def measured_phase(self) -> Summary:
         """The measured (last) phase. Raises ``UsageError`` if no operation succeeded."""
         phases = self.document.phases
         if not phases or not (self.has_metrics or self.document.capacity):
@@ -102,9 +104,11 @@ class NamedDocument:
         return phases[-1]
 
     @property
-    def kinds(self) -> set[str]:
+    def successful_operation_names(self) -> set[str]:
         """The kinds of operation that succeeded."""
-        return {name for name, series in self.run.series.items() if is_successful(name) and series.count} - {TOTAL}
+        return {name for name, series in self.measured_phase.series.items() if is_successful(name) and series.count} - {
+            TOTAL
+        }
 
     @property
     def failure(self) -> Problem | None:
@@ -116,9 +120,9 @@ class NamedDocument:
         return next((each for each in problems if each.exit_code and each.kind not in _POST_RUN_PROBLEM_KINDS), None)
 
     @property
-    def missed_target(self) -> bool:
+    def has_missed_target_rate(self) -> bool:
         """Whether this run fell behind its target rate."""
-        return has_problem(self.run.problems, ProblemKind.TARGET_MISSED)
+        return has_problem(self.measured_phase.problems, ProblemKind.TARGET_MISSED)
 
     @property
     def has_valid_response_times(self) -> bool:
@@ -126,19 +130,19 @@ class NamedDocument:
 
         If a run misses its target rate, its response times keep growing, and reflect only its duration.
         """
-        return self.run.series[TOTAL].response is not None and not self.missed_target
+        return self.measured_phase.series[TOTAL].response is not None and not self.has_missed_target_rate
 
-    def kept_up_with(self, target: float) -> bool:
+    def has_sustained_rate(self, target: float) -> bool:
         """Whether this run had at least this target rate, and reached it."""
-        return (self.run.target or 0.0) >= target and not self.missed_target
+        return (self.measured_phase.target or 0.0) >= target and not self.has_missed_target_rate
 
     @cached_property
-    def segments(self) -> Sequence[Window]:
+    def time_segments(self) -> Sequence[Window]:
         """The run's time series, merged into up to 20 equal periods, whose variation gives the standard errors.
 
         Empty if the report has no per-second histograms.
         """
-        windows, segments = self.run.windows, []
+        windows, segments = self.measured_phase.windows, []
         if not self.has_window_histograms:
             return ()
         for _, group in groupby(range(len(windows)), lambda index: index * SEGMENTS_PER_RUN // len(windows)):
@@ -151,7 +155,7 @@ class NamedDocument:
                 segments.append(segment)
         return segments
 
-    def rate(self) -> Estimate:
+    def estimate_throughput(self) -> Estimate:
         """Estimate the run's throughput with its standard error. Operations that found no record count too.
 
         For a capacity search, the value is the highest rate that met the SLOs.
@@ -160,45 +164,47 @@ class NamedDocument:
             error = math.log(capacity.high / capacity.low) / 4 if capacity.high and capacity.low else 0.0
             found = Estimate(math.log(capacity.rate), error, at_least=capacity.high is None)
             return found._replace(spread=MAX_RUN_STDDEV / 2) if capacity.stalls else found
-        run = self.run
+        run = self.measured_phase
         responses = run.accounting.ok + run.accounting.not_found
         value = math.log(run.throughput * responses / run.accounting.ok)
         if run.target and (run.target_share or 0.0) > 0.98:
             is_random = self.document.everything.get("arrivals") == "poisson"
-            return Estimate(value, responses**-0.5 if is_random else 0.0, _PACED_RATE_STDDEV)
-        return self.latencies(TOTAL, (), 0.05)[RATE]._replace(value=value)
+            return Estimate(value, responses**-0.5 if is_random else 0.0, _RATE_LIMITED_THROUGHPUT_STDDEV)
+        return self.estimate_percentiles(TOTAL, (), 0.05)[RATE]._replace(value=value)
 
-    def overall_estimates(self, level: float, *, service: bool = False) -> dict[str, Estimate]:
+    def estimate_overall_metrics(self, level: float, *, service: bool = False) -> dict[str, Estimate]:
         """Estimate the sysbench-style totals: ``mean`` and ``p95``, plus ``tps``, ``qps`` and ``tpmc`` for SQL."""
-        metrics, rate = {}, self.rate()
+        metrics, rate = {}, self.estimate_throughput()
         if self.document.capacity is None:
-            error_of_mix = self.run.accounting.ok**-0.5 if len(self.kinds) > 1 else 0.0
-            for name, value in sql_throughputs(self.run).items():
+            error_of_mix = self.measured_phase.accounting.ok**-0.5 if len(self.successful_operation_names) > 1 else 0.0
+            for name, value in sql_throughputs(self.measured_phase).items():
                 if value > 0:
                     error = rate.error if name == "tps" else math.hypot(rate.error, error_of_mix)
                     metrics[name] = rate._replace(value=math.log(value), error=error)
-        p95 = self.latencies(TOTAL, [95.0], level, service=service)[95.0]
-        mean_ns = max(1, self.run.glance(service=service).mean_ns)
-        mean = estimate_mean([segment.glance(service=service).mean_ns for segment in self.segments] or [mean_ns])
+        p95 = self.estimate_percentiles(TOTAL, [95.0], level, service=service)[95.0]
+        mean_ns = max(1, self.measured_phase.glance(service=service).mean_ns)
+        mean = estimate_mean([segment.glance(service=service).mean_ns for segment in self.time_segments] or [mean_ns])
         if math.isinf(p95.error):  # the run has too few operations
             mean = mean._replace(error=math.inf)
         return {**metrics, "mean": mean._replace(value=math.log(mean_ns)), "p95": p95}
 
-    def latencies(
-        self, kind: str, ranks: Sequence[float], level: float, *, service: bool = False
+    def estimate_percentiles(
+        self, kind: str, percentiles: Sequence[float], level: float, *, service: bool = False
     ) -> dict[MetricKey, Estimate]:
         """Estimate the latency percentiles and the rate of one kind of operation."""
-        whole = self.run.series[kind].latencies(service=service)
+        whole = self.measured_phase.series[kind].latencies(service=service)
 
-        def percentile_ns(rank: float) -> int:
-            return min(whole.value_at_percentile(rank), whole.max_ns)
+        def percentile_ns(percentile: float) -> int:
+            return min(whole.value_at_percentile(percentile), whole.max_ns)
 
-        parts = [(segment.get(kind), segment.seconds) for segment in self.segments]
+        parts = [(segment.get(kind), segment.seconds) for segment in self.time_segments]
         if not any(part for part, _ in parts):
-            return estimate_run_metrics(RunWindows([whole], [self.run.throughput], percentile_ns), ranks, level)
+            return estimate_run_metrics(
+                RunWindows([whole], [self.measured_phase.throughput], percentile_ns), percentiles, level
+            )
         windows = [part.latencies(service=service) if part else CoarseCounts() for part, _ in parts]
         rates = [part.count / seconds if part else 0.0 for part, seconds in parts]
-        return estimate_run_metrics(RunWindows(windows, rates, percentile_ns), ranks, level)
+        return estimate_run_metrics(RunWindows(windows, rates, percentile_ns), percentiles, level)
 
 
 def fill_default_session_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str, str]]:

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.overview import downsample_max, headline_metrics, result_columns
 from ycsbpy.report.formatting.details import phase_details
-from ycsbpy.report.formatting.diagnosis import diagnosis_lines
-from ycsbpy.report.formatting.stages import stage_rows
+from ycsbpy.report.formatting.diagnosis import format_diagnosis
+from ycsbpy.report.formatting.stages import build_rate_stage_table
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence
@@ -29,18 +29,18 @@ def html(summary: Summary) -> str:
     for index, glance in enumerate(glances):
         rows.append([escape(glance.name), *(column.cells[index] for column in columns), _p99_sparkline(glance)])
     metrics = (f"{one.prefix}<b>{one.value}</b>{one.suffix}" for one in headline_metrics(summary.glance()))
-    stages = stage_rows(summary)
-    pairs = [(escape(title), escape(text)) for title, text in (*phase_details(summary), *diagnosis_lines(summary))]
+    stages = build_rate_stage_table(summary)
+    pairs = [(escape(title), escape(text)) for title, text in (*phase_details(summary), *format_diagnosis(summary))]
     return "".join([
         *(f'<div style="color:#d1242f"><b>{escape(str(problem))}</b></div>' for problem in summary.problems),
         f'<div style="margin:4px 0">{"&emsp;".join(metrics)}</div>',
-        _table(rows, numeric_columns=range(1, 1 + len(columns))),
-        _table(stages, numeric_columns=range(1, len(stages[0]))) if stages else "",
-        _table(pairs),
+        _render_html_table(rows, numeric_columns=range(1, 1 + len(columns))),
+        _render_html_table(stages, numeric_columns=range(1, len(stages[0]))) if stages else "",
+        _render_html_table(pairs),
     ])  # fmt: skip
 
 
-def _table(rows: Iterable[Sequence[str]], numeric_columns: Container[int] = ()) -> str:
+def _render_html_table(rows: Iterable[Sequence[str]], numeric_columns: Container[int] = ()) -> str:
     """Render a table from HTML cells. If ``numeric_columns`` lists any numeric columns, the first row is the header."""
     lines = []
     for number, row in enumerate(rows):

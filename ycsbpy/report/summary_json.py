@@ -31,7 +31,7 @@ __all__ = ["summary_from_json", "summary_to_json", "validate_summary"]
 
 register_field_types(Recovery, Verdict, Window)
 
-_MAX_SERIES = 2048
+_MAX_LATENCY_SERIES = 2048
 """The maximum number of latency series (``READ``, ``READ-FAILED``, …) accepted per phase when reading a report.
 
 This limits memory use: a few bytes of JSON can decode to a histogram of half a megabyte.
@@ -68,8 +68,8 @@ def summary_from_json(data: Mapping[str, Any]) -> Summary:
         data,
         series=from_json_value(_read_all_series, data.get("series"), "series"),
         inner=from_json_value(_read_all_series, data.get("inner", {}), "inner"),
-        objectives=from_json_value(_read_verdicts, data.get("objectives", []), "objectives"),
-        windows=from_json_value(_read_windows, data.get("windows", []), "windows"),
+        objectives=from_json_value(_parse_slo_verdicts, data.get("objectives", []), "objectives"),
+        windows=from_json_value(_parse_time_windows, data.get("windows", []), "windows"),
     )
     if any("is_mistake" not in error for error in data.get("errors", ())):
         return infer_legacy_script_errors(summary)
@@ -93,14 +93,14 @@ def validate_summary(summary: Summary) -> None:
             raise InvalidFieldError("has an impossible value", name)
 
 
-def _read_verdicts(data: object) -> tuple[Verdict, ...]:
+def _parse_slo_verdicts(data: object) -> tuple[Verdict, ...]:
     return tuple(
         dataclass_from_json(Verdict, one, objective=Objective.parse(one["objective"]))
         for one in from_json_value(list, data)
     )
 
 
-def _read_windows(data: list[Any]) -> Sequence[Window]:
+def _parse_time_windows(data: list[Any]) -> Sequence[Window]:
     """Parse a phase's per-second time series from JSON. A long series is kept in a temporary file if possible."""
     is_schema_1 = from_json_value(list, data) and len(data[0]) == 3
     kind = WindowStats if is_schema_1 else Window
@@ -128,16 +128,19 @@ def _series_to_json(series: Series) -> dict[str, Any]:
 
 
 def _read_all_series(data: dict[str, Any]) -> dict[str, Series]:
-    if len(from_json_value(dict, data)) > _MAX_SERIES:
-        raise InvalidFieldError(f"are too many; the limit is {_MAX_SERIES:,}")
-    return {from_json_value(str, name): from_json_value(_read_series, series, name) for name, series in data.items()}
+    if len(from_json_value(dict, data)) > _MAX_LATENCY_SERIES:
+        raise InvalidFieldError(f"are too many; the limit is {_MAX_LATENCY_SERIES:,}")
+    return {
+        from_json_value(str, name): from_json_value(_parse_latency_series, series, name)
+        for name, series in data.items()
+    }
 
 
-def _read_series(data: Mapping[str, Any]) -> Series:
-    response = from_json_value(_read_counts, data["response"], "response") if "response" in data else None
-    return Series(from_json_value(_read_counts, data["service"], "service"), response)
+def _parse_latency_series(data: Mapping[str, Any]) -> Series:
+    response = from_json_value(_parse_histogram, data["response"], "response") if "response" in data else None
+    return Series(from_json_value(_parse_histogram, data["service"], "service"), response)
 
 
-def _read_counts(data: Mapping[str, Any]) -> LatencyCounts:
+def _parse_histogram(data: Mapping[str, Any]) -> LatencyCounts:
     exact = {name: from_json_value(int, data[name], name) for name in ("sum_ns", "min_ns", "max_ns")}
     return decode(from_json_value(str, data["histogram"], "histogram"), **exact)

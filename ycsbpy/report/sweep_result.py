@@ -25,34 +25,34 @@ from ycsbpy.measure.problems import (
     worst_first,
 )
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.comparison.rows import OVERALL_METRICS, change_text
+from ycsbpy.report.comparison.rows import OVERALL_METRICS, format_percent_change
 from ycsbpy.report.comparison.scenario_changes import changed_load_warnings, changed_statement_warnings
-from ycsbpy.report.comparison.statement_changes import RunGroupCalls, describe_largest_change
+from ycsbpy.report.comparison.statement_changes import CallTotals, describe_largest_change
 from ycsbpy.report.document import read_document
-from ycsbpy.report.formatting.call_counts import format_traffic, traffic_metrics
+from ycsbpy.report.formatting.call_counts import compute_hit_ratio_and_data_rates, format_traffic
 from ycsbpy.report.formatting.caveats import (
-    assumed_variance_warning,
     describe_detectable_change,
     engine_mismatch_warning,
     format_truncated_list,
+    too_few_runs_warning,
 )
 from ycsbpy.report.formatting.durability import (
     describe_durability,
     differing_server_settings,
     durability_mismatch_warning,
 )
-from ycsbpy.report.formatting.text_table import table_lines, wrap_text
+from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.report.named_document import NamedDocument, differing_settings
-from ycsbpy.report.sweep.comparability import find_equivalent_variants, group_by_test
+from ycsbpy.report.sweep.comparability import find_equivalent_variants, group_by_workload_and_size
 from ycsbpy.report.sweep.server_comparison import (
-    ServerChange,
-    server_changes,
+    ServerComparison,
+    compare_servers,
     server_comparison_table,
     server_comparison_title,
     summarize_server_verdicts,
 )
 from ycsbpy.report.sweep.variants import SERVER_VARIABLE, Point, Variant, format_metric, run_info_of
-from ycsbpy.report.sweep.winner import WinnerDecision, limited_by_client, pick_winners, ranking_metric
+from ycsbpy.report.sweep.winner import WinnerDecision, pick_winners, ranking_metric, select_client_limited_variants
 from ycsbpy.statistics.comparison import RATE, Speed, compare
 from ycsbpy.wording import format_count, format_latency, format_rate
 
@@ -61,7 +61,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.sweep.state import SweepState
 
-__all__ = ["SweepResult", "overall_table", "traffic_by_variant", "with_server_names"]
+__all__ = ["SweepResult", "build_overall_metrics_table", "traffic_by_variant", "with_server_names"]
 
 _NUMBER_PATTERN = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
 _SPREADSHEET_UNSAFE_PATTERN = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
@@ -87,7 +87,9 @@ class SweepResult:
         """Read the reports of a sweep, which may be unfinished."""
         variants = []
         for planned in state.variants:
-            points = [point for file in planned.files if (point := _read_run(folder / file, state.failures.get(file)))]
+            points = [
+                point for file in planned.files if (point := _read_run_report(folder / file, state.failures.get(file)))
+            ]
             variants.append(Variant(planned.values, tuple(points), len(planned.files) - len(points)))
         return cls(tuple(variants))
 
@@ -109,7 +111,7 @@ class SweepResult:
     @cached_property
     def problems(self) -> tuple[Problem, ...]:
         """The missing or failed runs and the warnings about the metrics, the worst first."""
-        return worst_first(self._problems())
+        return worst_first(self._collect_problems())
 
     @property
     def exit_code(self) -> int:
@@ -124,7 +126,7 @@ class SweepResult:
         """
         if self.is_trend:
             return list(self._describe_trend())
-        counts = list(summarize_server_verdicts(self._server_changes))
+        counts = list(summarize_server_verdicts(self._server_comparisons))
         is_in_table = bool(counts) and len(self._winner_decisions) > 1  # the table already shows tests without a winner
         return [*counts, *(each.text for each in self._winner_decisions if each.best or not is_in_table)]
 
@@ -132,16 +134,16 @@ class SweepResult:
     def notes(self) -> list[str]:
         """Caveats and advice for reading the result, such as the smallest change that the runs could detect."""
         notes = list(dict.fromkeys(note for each in self._winner_decisions for note in each.notes))
-        if len(group_by_test([row for row in self.rows if row.figures])) == 1 and not find_equivalent_variants(
-            self.rows
-        ):
+        if len(
+            group_by_workload_and_size([row for row in self.rows if row.figures])
+        ) == 1 and not find_equivalent_variants(self.rows):
             notes += filter(
-                None, [describe_largest_change([_run_group_calls(row) for row in self.rows], min_factor=1.5)]
+                None, [describe_largest_change([_variant_call_totals(row) for row in self.rows], min_factor=1.5)]
             )
         runs = [count for row in self.rows if (count := len(row.estimates(RATE)))]
-        if runs and (detectable := self._detectable_change(min(runs))):
+        if runs and (detectable := self._describe_detectable_change(min(runs))):
             notes.append(detectable)
-        if runs and (assumed := assumed_variance_warning(min(runs))):
+        if runs and (assumed := too_few_runs_warning(min(runs))):
             notes.append(f"{assumed}; --repeat 3 measures that" if self.is_sweep else assumed)
         return notes
 
@@ -157,8 +159,8 @@ class SweepResult:
         )
 
     @cached_property
-    def _server_changes(self) -> list[ServerChange]:
-        return server_changes(self.variants)
+    def _server_comparisons(self) -> list[ServerComparison]:
+        return compare_servers(self.variants)
 
     @cached_property
     def _winner_decisions(self) -> list[WinnerDecision]:
@@ -184,43 +186,49 @@ class SweepResult:
         names = list(dict.fromkeys(name for record in records for name in record))
         rows: list[Sequence[object]] = [names, *([record.get(name) for name in names] for record in records)]
         csv.writer(file, quoting=csv.QUOTE_NONNUMERIC).writerows(
-            [_spreadsheet_cell(cell) for cell in row] for row in rows
+            [_escape_spreadsheet_cell(cell) for cell in row] for row in rows
         )
         text = file.getvalue()
         return text if text.isascii() else "\N{BYTE ORDER MARK}" + text
 
     def __repr__(self) -> str:
-        return with_server_names(self)._text()  # noqa: SLF001  of this class
+        return with_server_names(self)._format_as_text()  # noqa: SLF001  of this class
 
-    def _text(self) -> str:
+    def _format_as_text(self) -> str:
         texts = [*(f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems), *self.verdicts]
         texts += [f"note: {note}" for note in self.notes]
         parts = [[line for text in texts for line in wrap_text(text)]]
-        if changes := self._server_changes:
+        if changes := self._server_comparisons:
             parts.append(
                 [
                     *wrap_text(server_comparison_title(changes)),
-                    *table_lines(server_comparison_table(changes), numeric_columns=(1, 2, 3)),
+                    *format_text_table(server_comparison_table(changes), numeric_columns=(1, 2, 3)),
                 ]
             )
-            parts.append(wrap_text(_bottlenecks_text(self.rows)))
+            parts.append(wrap_text(_summarize_bottlenecks(self.rows)))
         else:
             rows = [[*row[:-1], printable(row[-1], 30)] for row in self.table()]
-            parts += [table_lines(cells, numeric_columns=range(1, 6)) for cells in (rows, overall_table(self)) if cells]
+            parts += [
+                format_text_table(cells, numeric_columns=range(1, 6))
+                for cells in (rows, build_overall_metrics_table(self))
+                if cells
+            ]
         parts.append([line for name, flow in traffic_by_variant(self.rows) for line in wrap_text(f"{name}: {flow}")])
         return "\n\n".join("\n".join(part) for part in parts if part)
 
-    def _detectable_change(self, runs: int) -> str:
+    def _describe_detectable_change(self, runs: int) -> str:
         is_paced = ranking_metric(self.rows) != RATE  # then the throughput is just the target
-        if not self._server_changes:
+        if not self._server_comparisons:
             changes = [change for each in self._winner_decisions for change in each.inconclusive_comparisons]
             return describe_detectable_change(changes, runs, "p99" if is_paced else "")
-        rows = [each for each in self._server_changes if each.is_shown and (each.metric == "p95") == is_paced]
+        rows = [
+            each for each in self._server_comparisons if each.is_shown_in_table and (each.metric == "p95") == is_paced
+        ]
         return describe_detectable_change(
             [each.change for each in rows if each.change], runs, "p95" if is_paced else ""
         )
 
-    def _problems(self) -> Iterator[Problem]:
+    def _collect_problems(self) -> Iterator[Problem]:
         if missing := sum(variant.missing for variant in self.variants):
             text = f"{len(self.points)} of {format_count(len(self.points) + missing, 'run')} ended"
             yield make_problem(ProblemKind.UNFINISHED, f"{text}; the same command continues", Interrupted.exit_code)
@@ -246,7 +254,7 @@ class SweepResult:
             yield make_problem(ProblemKind.UNEQUAL_RUNS, text)
         for reason in dict.fromkeys(find_equivalent_variants(self.rows).values()):
             yield make_problem(ProblemKind.SAME_WORK, f"{reason}, so the differences between its values are noise")
-        if limited := limited_by_client(self.rows):
+        if limited := select_client_limited_variants(self.rows):
             names = format_truncated_list(row.name for row in limited)
             text = "the database may do better; give the client more cores or a machine of its own"
             yield make_problem(ProblemKind.LIMITED_BY_THE_CLIENT, f"{names}: {text}")
@@ -279,7 +287,7 @@ class SweepResult:
 
     def _engine_mismatch_problems(self) -> Iterator[Problem]:
         """Yield a warning if some variants of a workload ran in the native engine and others in Python."""
-        for rivals in group_by_test([row for row in self.rows if row.figures]):
+        for rivals in group_by_workload_and_size([row for row in self.rows if row.figures]):
             if paths := engine_mismatch_warning(
                 (row.name, run_info_of(point).client_engine) for row in rivals for point in row.points
             ):
@@ -298,7 +306,7 @@ class SweepResult:
             *old, new = (point.figures[name] for point in points)
             change = compare(old, [new], 0.025, more_is_faster=name == RATE)
             if change.speed in (Speed.FASTER, Speed.SLOWER):
-                words.append(f"{change.speed.value} ({name} {change_text(change.change)})")
+                words.append(f"{change.speed.value} ({name} {format_percent_change(change.change)})")
         yield f"The last run against the {len(points) - 1} before it: {', '.join(words) or 'no change is proven'}"
 
     def _export_rows(self, *, runs: bool) -> list[dict[str, object]]:
@@ -319,11 +327,11 @@ class SweepResult:
                     "started": _run_start_time(point).isoformat("T", "seconds"),
                 }
             records.append(record | _variant_columns(row))
-        changes = [] if runs else [each for each in self._server_changes if each.metric != "tpmc"]
+        changes = [] if runs else [each for each in self._server_comparisons if each.metric != "tpmc"]
         reasons, scenario_changes = find_equivalent_variants(self.variants), self._scenario_change_warnings()
         empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
         for index, row in enumerate(rows):
-            added = _metric_columns(row, OVERALL_METRICS) | _change_columns(
+            added = _metric_columns(row, OVERALL_METRICS) | _server_comparison_columns(
                 [each for each in changes if each.new is row]
             )
             if reasons or scenario_changes:
@@ -332,7 +340,7 @@ class SweepResult:
         return records
 
 
-def overall_table(result: SweepResult, metrics: Sequence[str] = OVERALL_METRICS) -> list[list[str]]:
+def build_overall_metrics_table(result: SweepResult, metrics: Sequence[str] = OVERALL_METRICS) -> list[list[str]]:
     """Return the header and rows of a table with TPS, QPS, tpmC, mean and p95; empty if nothing was measured."""
     names = [name for name in metrics if any(name in row.figures for row in result.rows)]
     title, *labels = (cells[0] for cells in result.table())
@@ -382,30 +390,30 @@ def _short_server_names(urls: Collection[str]) -> dict[str, str]:
 
 def traffic_by_variant(rows: Sequence[Variant]) -> list[tuple[str, str]]:
     """Return the name of each variant that ran a scenario, with its hit ratio and data rates as text."""
-    return [(row.name, text) for row in rows if (text := format_traffic(*_total_calls(row)))]
+    return [(row.name, text) for row in rows if (text := format_traffic(*_sum_calls_and_duration(row)))]
 
 
-def _bottlenecks_text(rows: Sequence[Variant]) -> str:
+def _summarize_bottlenecks(rows: Sequence[Variant]) -> str:
     """Format a line such as ``Limited by: This client (2 variants)``; empty if nothing was measured."""
     counts = Counter(row.limit for row in rows if row.limit)
     text = "; ".join(f"{limit} ({format_count(count, 'variant')})" for limit, count in counts.most_common())
     return text and f"Limited by: {text}"
 
 
-def _run_group_calls(row: Variant) -> RunGroupCalls:
+def _variant_call_totals(row: Variant) -> CallTotals:
     runs = [run_info_of(point) for point in row.points if point.figures]
-    calls, _ = _total_calls(row)
+    calls, _ = _sum_calls_and_duration(row)
     blocking = max((run.blocking_command for run in runs), default="")
-    return RunGroupCalls(f"with {row.name}", calls, sum(run.operation_count for run in runs), blocking)
+    return CallTotals(f"with {row.name}", calls, sum(run.operation_count for run in runs), blocking)
 
 
-def _total_calls(row: Variant) -> tuple[CallCounts, float]:
+def _sum_calls_and_duration(row: Variant) -> tuple[CallCounts, float]:
     """Return the summed call statistics and total duration of a variant's measured runs."""
     runs = [run_info_of(point) for point in row.points if point.figures]
-    return sum((run.calls for run in runs if run.calls), CallCounts()), sum(run.seconds for run in runs)
+    return sum((run.calls for run in runs if run.calls), CallCounts()), sum(run.duration_s for run in runs)
 
 
-def _read_run(path: Path, failure: Problem | None) -> Point | None:
+def _read_run_report(path: Path, failure: Problem | None) -> Point | None:
     if not path.exists():
         return Point(str(path), failure) if failure else None
     try:
@@ -452,7 +460,10 @@ def _variant_columns(row: Variant) -> dict[str, object]:
         filter(None, dict.fromkeys(describe_durability(run_info_of(each).server_settings) for each in row.points))
     ):
         record["writes"] = writes
-    return record | {name: float(f"{value:.6g}") for name, value in traffic_metrics(*_total_calls(row)).items()}
+    return record | {
+        name: float(f"{value:.6g}")
+        for name, value in compute_hit_ratio_and_data_rates(*_sum_calls_and_duration(row)).items()
+    }
 
 
 def _metric_columns(row: Variant, names: Collection[str]) -> dict[str, object]:
@@ -468,10 +479,10 @@ def _metric_columns(row: Variant, names: Collection[str]) -> dict[str, object]:
     return record
 
 
-def _change_columns(changes: Sequence[ServerChange]) -> dict[str, object]:
+def _server_comparison_columns(changes: Sequence[ServerComparison]) -> dict[str, object]:
     record: dict[str, object] = {}
     for each in changes:
-        record["baseline"] = each.old.values[each.variable]
+        record["baseline"] = each.old.values[each.varied_setting]
         if change := each.change:
             for end, value in (("", change.change), ("_low", change.low), ("_high", change.high)):
                 record[f"{each.metric}_change{end}"] = round(value, 4) if -1 < value < math.inf else None
@@ -479,7 +490,7 @@ def _change_columns(changes: Sequence[ServerChange]) -> dict[str, object]:
     return record
 
 
-def _spreadsheet_cell(cell: object) -> object:
+def _escape_spreadsheet_cell(cell: object) -> object:
     if not isinstance(cell, str):
         return cell
     text = re.sub(r";(?=\s*[=+\-@])", ",", printable(cell, 1000))  # some spreadsheets divide rows at semicolons

@@ -45,13 +45,13 @@ class ConnectedClients:
     engine: ReadyEngine | None = None
     look_ahead: LookAhead | None = None
     """Generates operations in Python for the native engine; ``None`` if the engine generates them itself."""
-    why_python: str = ""
+    python_fallback_reason: str = ""
 
     async def connect_python_clients(self, reason: str) -> None:
         """Connect the clients through the Python driver, because the native engine cannot run them for ``reason``.
         Raises ``NotSupportedError`` if the settings require the native engine."""
         check_python_fallback_allowed(reason, self.workload, self.plan)
-        self.why_python = reason
+        self.python_fallback_reason = reason
         if self.look_ahead is not None:
             self.workload = self.look_ahead.remaining_workload()
         driver = unwrapped(self.driver)

@@ -373,7 +373,7 @@ class _PhaseRun:
             sql_scenario=state.workload._ycsbpy_sql_scenario,  # noqa: SLF001  ours
             tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
             engine=self._engine_name,
-            why_python=self._connected.why_python if self._connected.adapter else "",
+            why_python=self._connected.python_fallback_reason if self._connected.adapter else "",
         )
 
     def _snapshot_with_histograms(self) -> PhaseCounts:

@@ -188,7 +188,7 @@ def significance_level(kinds: int, gated: int = 0) -> float:
 # ---- one run
 
 
-def estimate_run_metrics(run: RunWindows, ranks: Sequence[float], level: float) -> dict[MetricKey, Estimate]:
+def estimate_run_metrics(run: RunWindows, percentiles: Sequence[float], level: float) -> dict[MetricKey, Estimate]:
     """Estimate a run's throughput and latency percentiles, each with its standard error.
 
     A percentile's standard error is derived from its confidence interval at the significance ``level``.
@@ -197,7 +197,7 @@ def estimate_run_metrics(run: RunWindows, ranks: Sequence[float], level: float) 
     parts = [slice(*ends) for ends in pairwise(len(run.windows) * segment // count for segment in range(count + 1))]
     segments = _RunSegments([run.windows[part] for part in parts], run.percentile_ns)
     metrics: dict[MetricKey, Estimate] = {RATE: estimate_mean([fmean(run.rates[part]) for part in parts])}
-    metrics.update({rank: segments.estimate(rank, level) for rank in ranks})
+    metrics.update({percentile: segments.estimate(percentile, level) for percentile in percentiles})
     if segments.total < _MIN_OPERATIONS:
         return {metric: estimate._replace(error=math.inf) for metric, estimate in metrics.items()}
     return metrics
@@ -226,7 +226,7 @@ class _RunSegments:
         self._has_enough_segments = len(self._segments) >= MIN_SEGMENTS
         self.total = sum(self._totals)
 
-    def estimate(self, rank: float, level: float) -> Estimate:
+    def estimate(self, percentile: float, level: float) -> Estimate:
         """Estimate a latency percentile and its standard error.
 
         Because of sampling noise, the true p99 could be as low as, say, the measured p98.5. The standard error is
@@ -235,23 +235,23 @@ class _RunSegments:
         """
         z = _critical_z(level)
         t = critical_value(level, len(self._segments) - 1) if self._has_enough_segments else z
-        lowest = rank
+        lowest = percentile
         for _ in range(2):  # the fraction above the lower rank varies more, especially with a single stall
-            lowest = max(0.0, min(lowest, rank - 100 * t * self._tail_fraction_error(lowest)))
-        value = self._log_percentile(rank)
+            lowest = max(0.0, min(lowest, percentile - 100 * t * self._tail_fraction_error(lowest)))
+        value = self._log_percentile(percentile)
         error = (value - self._log_percentile(lowest)) / z
-        if rank <= 50:
+        if percentile <= 50:
             return Estimate(value, error, math.hypot(_STEADY_RUN_STDDEV, self._median_stddev()))
         # An uncertain tail comes from disturbances, which differ from run to run.
         return Estimate(value, error, math.hypot(_STEADY_TAIL_STDDEV, 1.5 * self._median_stddev(), 3 * error))
 
-    def _tail_fraction_error(self, rank: float) -> float:
+    def _tail_fraction_error(self, percentile: float) -> float:
         """Return the standard error of the fraction of operations above a percentile."""
-        share = 1 - rank / 100
+        share = 1 - percentile / 100
         by_chance = math.sqrt(self.total * share * (1 - share) + 1) / max(self.total, 1)
         if not self._has_enough_segments:
             return max(math.sqrt(_ASSUMED_BURST_SIZE) * by_chance, min(share / 4, 0.02))
-        below = self._counts_below_percentile(rank)
+        below = self._counts_below_percentile(percentile)
         usual = sum(below) / self.total
         squares = sum((part - usual * total) ** 2 for part, total in zip(below, self._totals, strict=True))
         return max(by_chance, math.sqrt(squares * len(below) / (len(below) - 1)) / self.total)
@@ -266,12 +266,12 @@ class _RunSegments:
         shares = (part / total for part, total in zip(self._counts_below_percentile(50), self._totals, strict=True))
         return stdev(self._log_percentile(100 * min(max(share, 0.1), 0.9)) for share in shares)
 
-    def _counts_below_percentile(self, rank: float) -> list[int]:
-        value_ns = self._percentile_ns(rank)
+    def _counts_below_percentile(self, percentile: float) -> list[int]:
+        value_ns = self._percentile_ns(percentile)
         return [sum(window.at_or_below(value_ns) for window in segment) for segment in self._segments]
 
-    def _log_percentile(self, rank: float) -> float:
-        return math.log(max(self._percentile_ns(rank), 1))
+    def _log_percentile(self, percentile: float) -> float:
+        return math.log(max(self._percentile_ns(percentile), 1))
 
 
 # ---- several runs
@@ -361,7 +361,7 @@ class _GroupFit(NamedTuple):
     runs: int
 
     @classmethod
-    def of(cls, runs: Sequence[Estimate], spread: float) -> _GroupFit:
+    def from_runs(cls, runs: Sequence[Estimate], spread: float) -> _GroupFit:
         weighted = [(1 / (spread**2 + max(run.error, _MIN_STANDARD_ERROR) ** 2), run.value) for run in runs]
         total = sum(weight for weight, _ in weighted)
         mean = sum(weight * value for weight, value in weighted) / total
@@ -390,7 +390,9 @@ def _values(runs: Sequence[Estimate]) -> tuple[float, ...]:
 def _fit_candidate_stddevs(sides: Sequence[Sequence[Estimate]]) -> dict[float, list[_GroupFit]]:
     """Fit each group of runs at every candidate standard deviation."""
     expected = fmean(min(run.spread, MAX_RUN_STDDEV) for side in sides for run in side)
-    return {expected * factor: [_GroupFit.of(side, expected * factor) for side in sides] for factor in SPREAD_FACTORS}
+    return {
+        expected * factor: [_GroupFit.from_runs(side, expected * factor) for side in sides] for factor in SPREAD_FACTORS
+    }
 
 
 def _posterior_fits(

@@ -3,7 +3,7 @@
 import pytest
 
 from ycsbpy.databases.mysql.durability import DurabilitySettings
-from ycsbpy.report.formatting.durability import describe_acknowledgement
+from ycsbpy.report.formatting.durability import describe_write_acknowledgement
 
 FLUSH = "innodb_flush_log_at_trx_commit"
 USUAL = {FLUSH: "1", "log_bin": "OFF", "sql_log_bin": "ON", "sync_binlog": "1", "flush": "OFF"}
@@ -14,7 +14,7 @@ UNKNOWN = "before or after a sync"
 
 def line(engine="InnoDB", variables=(), status=(), **growth):
     writes = DurabilitySettings(engine, USUAL | dict(variables), dict(status))
-    return describe_acknowledgement(writes.confirm_durability(writes.configured_durability(), growth))
+    return describe_write_acknowledgement(writes.confirm_durability(writes.configured_durability(), growth))
 
 
 @pytest.mark.parametrize(

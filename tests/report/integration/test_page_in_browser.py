@@ -15,7 +15,7 @@ from devtools import Tab, opened
 from ycsbpy.experiment.library import sweep
 from ycsbpy.report.compare_documents import Comparison, ComparisonRow
 from ycsbpy.report.page.comparison_report import comparison_report
-from ycsbpy.report.page.run_report import write_page
+from ycsbpy.report.page.run_report import write_html_report
 from ycsbpy.statistics.comparison import Change, Speed
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ def document() -> Document:
 @pytest.fixture(scope="module")
 def address(document: Document, tmp_path_factory: pytest.TempPathFactory) -> str:
     path = tmp_path_factory.mktemp("report") / "report.html"
-    write_page(document, str(path))
+    write_html_report(document, str(path))
     return path.as_uri()
 
 
@@ -116,7 +116,7 @@ def test_reading_values_zooming_and_hiding(address: str) -> None:
 
 def test_the_highest_rate_is_written_on_the_side_of_the_lower_ones(document: Document, tmp_path: Path) -> None:
     path = tmp_path / "capacity.html"
-    write_page(replace(document, capacity=reportkit.capacity()), str(path))
+    write_html_report(replace(document, capacity=reportkit.capacity()), str(path))
 
     async def look() -> None:
         async with opened(path.as_uri()) as tab:

@@ -229,9 +229,9 @@ def warn_of_wrong_extension(
     file_format: str, ctx: click.Context, option: click.Parameter, file: str | None
 ) -> str | None:
     """Warn if an output file's extension does not match its ``file_format``. This is a click callback."""
-    from ycsbpy.report.storage.file_messages import extension_warning
+    from ycsbpy.report.storage.file_messages import wrong_extension_warning
 
-    if file and not ctx.resilient_parsing and (warning := extension_warning(file, file_format)):
+    if file and not ctx.resilient_parsing and (warning := wrong_extension_warning(file, file_format)):
         echo.notify(f"warning: {option.opts[0]} {warning}")
     return file
 

@@ -17,7 +17,7 @@ from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.chaos_plan import ChaosPlan
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job_files import playground_files
-from ycsbpy.report.storage.overwrite_checks import check_files, files_with_role, report_files
+from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, files_with_role, report_files
 
 __all__ = ["chaos"]
 
@@ -64,7 +64,7 @@ def chaos(
     The exit code is 3 if data were lost or responses contradict each other, and 4 if the cluster does not recover.
     """
     spec = Spec(**{field.name: flags.pop(field.name) for field in fields(Spec) if field.name in flags})
-    check_files(
+    check_outputs_safe_to_write(
         [*files_with_role("the scenario", scenario), *playground_files(spec)],
         [*report_files(json_file, html_file), *files_with_role("the history", history)],
     )

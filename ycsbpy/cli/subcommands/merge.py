@@ -26,17 +26,19 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     """
     from ycsbpy.fleet.merge_files import merge_files
     from ycsbpy.report.document import non_problem_warnings, write_document
-    from ycsbpy.report.formatting.details import document_details
-    from ycsbpy.report.storage.overwrite_checks import check_files, files_with_role
+    from ycsbpy.report.formatting.details import describe_checks_and_run_context
+    from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, files_with_role
     from ycsbpy.report.terminal.result_view import ResultView, render_notices, show
 
-    check_files(files_with_role("the JSON report", *files), files_with_role("the merged report", output))
+    check_outputs_safe_to_write(
+        files_with_role("the JSON report", *files), files_with_role("the merged report", output)
+    )
     document = merge_files(files)
     if output:
         write_document(document, output)
     problems, warnings = document.headlines, non_problem_warnings(document)
     for phase in document.phases:
-        show(ResultView(phase, problems, warnings, document_details(document)))
+        show(ResultView(phase, problems, warnings, describe_checks_and_run_context(document)))
     if not document.phases:
         show(render_notices(problems, warnings))
     raise click.exceptions.Exit(document.exit_code)

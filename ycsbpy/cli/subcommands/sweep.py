@@ -30,7 +30,7 @@ from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
-from ycsbpy.report.sweep.state import CSV_FILE, PAGE_FILE
+from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
 from ycsbpy.report.terminal.live_progress import make_live_progress
 from ycsbpy.runner.stop import StopSignal
 
@@ -155,7 +155,7 @@ def sweep(
     failures = [failure for variant in result.variants for failure in variant.failures]
     if result.points and len(filter_script_errors(failures)) == len(result.points):
         raise ScriptError(dict.fromkeys(failures), [file for case in plan.cases for file in case.config.files])
-    echo.notify(f"wrote {folder / PAGE_FILE} and {folder / CSV_FILE}\n")
+    echo.notify(f"wrote {folder / HTML_REPORT_FILE} and {folder / CSV_FILE}\n")
     click.echo(str(result))
     raise click.exceptions.Exit(result.exit_code)
 

@@ -19,12 +19,12 @@ from ycsbpy.measure.problems import (
     ProblemKind,
 )
 from ycsbpy.report.document import non_problem_warnings
-from ycsbpy.report.export.go_ycsb_output import finished_banner, interval_lines, properties_lines
+from ycsbpy.report.export.go_ycsb_output import finished_banner, format_interval_metrics, format_properties
 from ycsbpy.report.export.measurement_writers import format_final_metrics
 from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
-from ycsbpy.report.formatting.details import document_details, phase_details
-from ycsbpy.report.formatting.diagnosis import diagnosis_lines
-from ycsbpy.report.formatting.stages import stage_lines
+from ycsbpy.report.formatting.details import describe_checks_and_run_context, phase_details
+from ycsbpy.report.formatting.diagnosis import format_diagnosis
+from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.runner.run_problems import refer_to_few_clients_warning
 from ycsbpy.runner.stop import MISTAKE
 from ycsbpy.wording import format_rate
@@ -182,7 +182,7 @@ class HumanReadablePrinter(ResultPrinter):
         from ycsbpy.report.terminal.result_view import ResultView, render_notices, show
 
         if self._verbose:
-            properties = properties_lines(self._job.display_properties(include_defaults=True))
+            properties = format_properties(self._job.display_properties(include_defaults=True))
             click.echo("\n".join(properties))
         problems = [one for one in document.headlines if one.exit_code or not self._is_on_screen(one)]
         known = set(map(safe_text, self._job.warnings))
@@ -196,7 +196,15 @@ class HumanReadablePrinter(ResultPrinter):
             return
         click.echo()
         for phase in document.phases:
-            show(ResultView(phase, problems, warnings, document_details(document), self._job.settings.shown_latency))
+            show(
+                ResultView(
+                    phase,
+                    problems,
+                    warnings,
+                    describe_checks_and_run_context(document),
+                    self._job.settings.shown_latency,
+                )
+            )
         if not document.phases:
             show(render_notices(problems, warnings))
 
@@ -217,7 +225,7 @@ class MachineReadablePrinter(ResultPrinter):
     def _print_header_once(self) -> None:
         if not self._header_printed:
             self._header_printed = True
-            self._print_info_lines(properties_lines(self._job.display_properties(include_defaults=self._verbose)))
+            self._print_info_lines(format_properties(self._job.display_properties(include_defaults=self._verbose)))
 
     def progress(self, progress: Progress) -> None:
         # A script error may end the run before its first result.
@@ -243,7 +251,7 @@ class MachineReadablePrinter(ResultPrinter):
         outputs, show = self._outputs, self._job.settings.shown_latency
         self._print_header_once()
         if outputs.exporter == "none" and outputs.summary:  # other formats have no interval lines
-            self._print_stdout("\n".join(interval_lines(interval, show, outputs)))
+            self._print_stdout("\n".join(format_interval_metrics(interval, show, outputs)))
         if self._live_line is None:
             self.notify(self._format_interval(interval))
 
@@ -255,11 +263,11 @@ class MachineReadablePrinter(ResultPrinter):
             return
         for phase in document.phases:
             self._print_metrics(phase)
-            for line in stage_lines(phase, service=show is Latency.OP):
+            for line in format_rate_stage_table(phase, service=show is Latency.OP):
                 click.echo(line, err=True)
-            for title, text in [*phase_details(phase, show), *document_details(document)]:
+            for title, text in [*phase_details(phase, show), *describe_checks_and_run_context(document)]:
                 click.echo(wrap_for_terminal(f"{title}: {text}", sys.stderr), err=True)
-            for index, (title, text) in enumerate(diagnosis_lines(phase)):
+            for index, (title, text) in enumerate(format_diagnosis(phase)):
                 label = f"{title}:" if index == 0 else ""
                 click.echo(wrap_for_terminal(f"{label:{len(title) + 1}} {text}", sys.stderr), err=True)
 

@@ -17,23 +17,23 @@ if TYPE_CHECKING:
 __all__ = [
     "CAPACITY",
     "OVERALL_METRICS",
-    "Check",
     "ComparisonRow",
     "FailOn",
-    "change_text",
+    "RegressionCheck",
+    "format_change_verdict",
+    "format_confidence_interval",
     "format_max_change",
-    "interval_text",
-    "verdict_text",
+    "format_percent_change",
 ]
 
 CAPACITY = "capacity"
 OVERALL_METRICS = ("tps", "qps", "tpmc", "mean", "p95")
-"""The names of the metrics for all operations together, as returned by ``NamedDocument.overall_estimates``."""
+"""The names of the metrics for all operations together, as returned by ``NamedDocument.estimate_overall_metrics``."""
 _FAIL_ON_PATTERN = re.compile(
     r"(?P<name>rate|capacity|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
 )
-_UNITS = {RATE: "1/s", CAPACITY: "1/s", "tps": "1/s", "qps": "1/s", "tpmc": "1/min"}
+_UNIT_BY_METRIC = {RATE: "1/s", CAPACITY: "1/s", "tps": "1/s", "qps": "1/s", "tpmc": "1/min"}
 _MAX_INTERVAL_RATIO = 100
 """A confidence interval is too wide to show if its upper bound is more than this many times its lower bound."""
 
@@ -60,7 +60,7 @@ class ComparisonRow:
     @property
     def unit(self) -> str:
         """The metric's unit: ``1/s``, ``1/min`` or ``ns``."""
-        return _UNITS.get(self.name, "ns")
+        return _UNIT_BY_METRIC.get(self.name, "ns")
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,7 +93,7 @@ class FailOn:
         _, _, digits = self.name.rpartition("p")
         return float(digits)
 
-    def concerns(self, kind: str, rank: float | None) -> bool:
+    def applies_to_metric(self, kind: str, rank: float | None) -> bool:
         """Whether the condition applies to this operation and percentile."""
         if rank is None:
             return self.name in (RATE, kind)
@@ -101,7 +101,7 @@ class FailOn:
         return rank == self.rank and condition_kind.upper() in ("", kind.upper())
 
 
-class Check(NamedTuple):
+class RegressionCheck(NamedTuple):
     """A ``--fail-on`` condition, paired with one metric that it applies to."""
 
     condition: FailOn
@@ -122,22 +122,24 @@ class Check(NamedTuple):
         return "passed" if max_regression <= self.condition.share else "inconclusive"
 
 
-def change_text(change: float) -> str:
+def format_percent_change(change: float) -> str:
     """Format a relative change in percent. Only a drop to exactly zero is shown as -100 %."""
     if -1 < change < -0.99:
         return f"{max(change, -0.999):+.1%}"
     return f"{change:+z,.0%}"
 
 
-def interval_text(change: Change) -> str:
+def format_confidence_interval(change: Change) -> str:
     """Format the interval of a change; empty if it is too wide to be useful."""
     low, high = change.low, change.high
     if 1 + high > _MAX_INTERVAL_RATIO * (1 + low):
         if low > 0:
-            return f"{change_text(low)} or more"
-        return f"{change_text(high)} or less" if high < 0 else ""
+            return f"{format_percent_change(low)} or more"
+        return f"{format_percent_change(high)} or less" if high < 0 else ""
     excludes_zero = low * high > 0  # then rounding must not make it reach zero
-    return " to ".join(f"{end:+.1%}" if excludes_zero and abs(end) < 0.005 else change_text(end) for end in (low, high))
+    return " to ".join(
+        f"{end:+.1%}" if excludes_zero and abs(end) < 0.005 else format_percent_change(end) for end in (low, high)
+    )
 
 
 def format_max_change(*changes: Change) -> str:
@@ -145,6 +147,6 @@ def format_max_change(*changes: Change) -> str:
     return f"{max(0.01, *(max(-each.low, each.high) for each in changes)):.0%}"
 
 
-def verdict_text(change: Change) -> str:
+def format_change_verdict(change: Change) -> str:
     """Format a change's verdict. "No difference" is shown as ``within ±N%``, so that it is not taken literally."""
     return f"within ±{format_max_change(change)}" if change.speed is Speed.SAME else change.speed.value

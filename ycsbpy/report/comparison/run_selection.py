@@ -14,12 +14,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.named_document import NamedDocument
 
-__all__ = ["distinct_runs", "failed_report_path", "parse_conditions", "select_baseline_runs"]
+__all__ = ["distinct_runs", "failed_report_path", "parse_fail_on_conditions", "select_baseline_runs"]
 
 _FAILED_REPORT_PATTERN = re.compile(r"\.failed(-[0-9]+)?\.json$")
 
 
-def parse_conditions(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]:
+def parse_fail_on_conditions(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]:
     """Parse one or more ``--fail-on`` conditions, such as ``p99 +5%``. Raises ``UsageError``."""
     return tuple(map(FailOn.parse, [fail_on] if isinstance(fail_on, str) else fail_on))
 

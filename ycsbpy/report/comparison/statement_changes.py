@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import StatementCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["RunGroupCalls", "blocking_command", "describe_largest_change"]
+__all__ = ["CallTotals", "describe_largest_change", "find_bottleneck_command"]
 
 _MIN_CHANGE_FRACTION = 0.1
 """A change in a statement's time is reported only if it is at least this fraction of the total time in database
@@ -26,7 +26,7 @@ calls."""
 _MAX_STATEMENT_CHARS = 160
 
 
-class RunGroupCalls(NamedTuple):
+class CallTotals(NamedTuple):
     """The database call statistics of one side of a comparison, summed over its runs.
 
     ``name`` labels the side in messages, such as ``before`` or ``now``. ``blocking_command`` is the command that the
@@ -39,16 +39,16 @@ class RunGroupCalls(NamedTuple):
     blocking_command: str = ""
 
     @classmethod
-    def of(cls, name: str, runs: Iterable[Summary]) -> RunGroupCalls:
+    def from_runs(cls, name: str, runs: Iterable[Summary]) -> CallTotals:
         calls, operations, blocking = CallCounts(), 0, ""
         for run in runs:
             calls = sum(run.calls.values(), calls)
             operations += run.accounting.done
-            blocking = blocking or blocking_command(run)
+            blocking = blocking or find_bottleneck_command(run)
         return cls(name, calls, operations, blocking)
 
     @property
-    def timed_statements(self) -> dict[str, StatementCounts]:
+    def timings_by_statement(self) -> dict[str, StatementCounts]:
         """The execution count and latency of each statement.
 
         Statement texts are truncated to 300 characters, so that they match those in reports from before ycsbpy 0.7.0.
@@ -58,21 +58,21 @@ class RunGroupCalls(NamedTuple):
 
     def statement_ns_per_operation(self) -> dict[str, float]:
         """Return each statement's mean time per operation."""
-        return {text: counts.sum_ns / self.operations for text, counts in self.timed_statements.items()}
+        return {text: counts.sum_ns / self.operations for text, counts in self.timings_by_statement.items()}
 
 
-def blocking_command(run: Summary) -> str:
+def find_bottleneck_command(run: Summary) -> str:
     """Return the command that server-side timing identified as the bottleneck; empty if there is none."""
     subject = dominant_call_of(run.diagnosis) if run.diagnosis else None
     return subject.text if subject and subject.server_share else ""
 
 
-def describe_largest_change(sides: Sequence[RunGroupCalls], *, min_factor: float) -> str:
+def describe_largest_change(sides: Sequence[CallTotals], *, min_factor: float) -> str:
     """Describe the statement whose time per operation differs most between the compared sets of runs.
 
     Return an empty string if no statement's time differs by a factor of at least ``min_factor``.
     """
-    sides = [side for side in sides if side.operations and side.timed_statements]
+    sides = [side for side in sides if side.operations and side.timings_by_statement]
     if len(sides) < 2:
         return ""
     times_by_side = [side.statement_ns_per_operation() for side in sides]
@@ -88,23 +88,23 @@ def describe_largest_change(sides: Sequence[RunGroupCalls], *, min_factor: float
         return ""
     extremes = [sides[index] for index in sorted({ns.index(min(ns)), ns.index(max(ns))})]
     locations = next(
-        (side.timed_statements[text].places for side in reversed(extremes) if text in side.timed_statements), ()
+        (side.timings_by_statement[text].places for side in reversed(extremes) if text in side.timings_by_statement), ()
     )
     where = f" ({locations[0]})" if locations else ""
     values = ", ".join(f"{_format_statement_time(side, text, extremes)} {side.name}" for side in extremes)
     return f"the time of this call{where} differs most, {values}: {printable(text, _MAX_STATEMENT_CHARS)}"
 
 
-def _format_statement_time(side: RunGroupCalls, text: str, both: Sequence[RunGroupCalls]) -> str:
+def _format_statement_time(side: CallTotals, text: str, both: Sequence[CallTotals]) -> str:
     """Format a statement's mean latency on one side of a comparison.
 
     If the two sides sent it a different number of times per operation, that number is included: ``3 x 2 ms``.
     """
-    counts = side.timed_statements.get(text)
+    counts = side.timings_by_statement.get(text)
     if counts is None:
         return "not sent"
     frequencies = [
-        each.timed_statements[text].count / each.operations for each in both if text in each.timed_statements
+        each.timings_by_statement[text].count / each.operations for each in both if text in each.timings_by_statement
     ]
     mean = format_latency(counts.sum_ns / max(1, counts.count))
     return f"{counts.count / side.operations:.3g} x {mean}" if max(frequencies) > 1.25 * min(frequencies) else mean

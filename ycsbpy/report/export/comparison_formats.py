@@ -9,8 +9,13 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.comparison.rows import change_text, format_max_change, interval_text, verdict_text
-from ycsbpy.report.formatting.text_table import table_lines, wrap_text
+from ycsbpy.report.comparison.rows import (
+    format_change_verdict,
+    format_confidence_interval,
+    format_max_change,
+    format_percent_change,
+)
+from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.statistics.comparison import Speed
 from ycsbpy.wording import format_latency, format_rate
 
@@ -21,13 +26,13 @@ if TYPE_CHECKING:
     from ycsbpy.report.comparison.rows import ComparisonRow
 
 __all__ = [
-    "comparison_cells",
-    "comparison_header",
+    "comparison_column_titles",
     "comparison_headlines",
     "comparison_json",
-    "comparison_lines",
     "comparison_markdown",
-    "condition_results",
+    "describe_fail_on_results",
+    "format_comparison_row",
+    "format_comparison_text",
 ]
 
 _MAX_COLUMN_TITLE_CHARS = 12
@@ -40,20 +45,23 @@ _AUTOLINK_PATTERN = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
 """
 
 
-def comparison_lines(comparison: Comparison) -> list[str]:
+def format_comparison_text(comparison: Comparison) -> list[str]:
     """Format a comparison as lines of at most 80 characters."""
     above = [
         *(text for text, _ in comparison_headlines(comparison)),
         *(f"! {warning}" for warning in comparison.warnings),
     ]
-    below = [*(text for text, _ in condition_results(comparison)), *(f"note: {note}" for note in comparison.notes)]
+    below = [
+        *(text for text, _ in describe_fail_on_results(comparison)),
+        *(f"note: {note}" for note in comparison.notes),
+    ]
     if max(map(len, comparison.labels)) > _MAX_COLUMN_TITLE_CHARS:
         above += [f"{side}: {label}" for side, label in zip(("old", "new"), comparison.labels, strict=True) if label]
         comparison = replace(comparison, labels=("", ""))
-    rows = [comparison_header(comparison), *map(comparison_cells, comparison.rows + comparison.overall)]
+    rows = [comparison_column_titles(comparison), *map(format_comparison_row, comparison.rows + comparison.overall)]
     lines = [line for text in above for line in wrap_text(text)]
     if comparison.rows:
-        lines += ["", *table_lines(rows, numeric_columns=(1, 2, 3))]
+        lines += ["", *format_text_table(rows, numeric_columns=(1, 2, 3))]
     if below:
         lines += ["", *(line for text in below for line in wrap_text(text))]
     return lines
@@ -62,12 +70,12 @@ def comparison_lines(comparison: Comparison) -> list[str]:
 def comparison_markdown(comparison: Comparison) -> str:
     """Format a comparison as Markdown with a table. Names, labels and error messages are escaped."""
     rows = [
-        f"| {' | '.join(map(_escape_markdown, comparison_header(comparison)))} |",
+        f"| {' | '.join(map(_escape_markdown, comparison_column_titles(comparison)))} |",
         "| --- | ---: | ---: | ---: | --- | --- |",
     ]
-    for name, *metrics in map(comparison_cells, comparison.rows + comparison.overall):
+    for name, *metrics in map(format_comparison_row, comparison.rows + comparison.overall):
         rows.append(f"| {' | '.join((_escape_markdown(name), *metrics))} |")
-    below = [*(text for text, _ in condition_results(comparison)), *comparison.notes]
+    below = [*(text for text, _ in describe_fail_on_results(comparison)), *comparison.notes]
     warnings, notes = ([f"- {_escape_markdown(text)}" for text in texts] for texts in (comparison.warnings, below))
     sentences = _escape_markdown("; ".join(text for text, _ in comparison_headlines(comparison)))
     return "\n\n".join("\n".join(part) for part in ([f"**{sentences}**"], warnings, rows, notes) if part)
@@ -85,8 +93,8 @@ def comparison_json(comparison: Comparison) -> dict[str, Any]:
         "headlines": [text for text, _ in comparison_headlines(comparison)],
         "old": {"label": old_label, "reports": list(comparison.old)},
         "new": {"label": new_label, "reports": list(comparison.new)},
-        "figures": [_row_json(row) for row in comparison.rows],
-        "overall": [_row_json(row) for row in comparison.overall],
+        "figures": [_metric_change_to_json(row) for row in comparison.rows],
+        "overall": [_metric_change_to_json(row) for row in comparison.overall],
         "checks": [
             {"condition": str(check.condition), "figure": check.row.name, "result": check.result}
             for check in comparison.checks
@@ -97,7 +105,7 @@ def comparison_json(comparison: Comparison) -> dict[str, Any]:
     }
 
 
-def _row_json(row: ComparisonRow) -> dict[str, Any]:
+def _metric_change_to_json(row: ComparisonRow) -> dict[str, Any]:
     return {
         "name": row.name,
         "unit": row.unit,
@@ -121,7 +129,7 @@ def comparison_headlines(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
     for speed in (Speed.SLOWER, Speed.FASTER):
         if not rows[speed]:  # otherwise the overall rows would only repeat the change
             rows[speed] = [row for row in comparison.overall if row.change.speed is speed]
-        if metrics := ", ".join(f"{row.name} {change_text(row.change.change)}" for row in rows[speed]):
+        if metrics := ", ".join(f"{row.name} {format_percent_change(row.change.change)}" for row in rows[speed]):
             yield f"{names}: {speed.value} ({metrics})", speed
     if worse or rows[Speed.SLOWER] or rows[Speed.FASTER]:
         return
@@ -131,7 +139,7 @@ def comparison_headlines(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
         yield f"{names}: no difference above {format_max_change(*(row.change for row in comparison.rows))}", Speed.SAME
 
 
-def condition_results(comparison: Comparison) -> Iterator[tuple[str, str]]:
+def describe_fail_on_results(comparison: Comparison) -> Iterator[tuple[str, str]]:
     """Yield a sentence and the worst result for each ``--fail-on`` condition."""
     for condition in comparison.conditions:
         results = {check.result for check in comparison.checks if check.condition == condition}
@@ -141,13 +149,13 @@ def condition_results(comparison: Comparison) -> Iterator[tuple[str, str]]:
         yield f"gate '{condition}': {result}", result
 
 
-def comparison_header(comparison: Comparison) -> Sequence[str]:
+def comparison_column_titles(comparison: Comparison) -> Sequence[str]:
     """Return the column titles of the comparison table."""
     old_label, new_label = comparison.labels
     return "", old_label or "old", new_label or "new", "change", "interval", ""
 
 
-def comparison_cells(row: ComparisonRow) -> Sequence[str]:
+def format_comparison_row(row: ComparisonRow) -> Sequence[str]:
     """Format a row of the comparison table: name, old value, new value, change, confidence interval and verdict.
 
     The change is left blank unless it is statistically significant, so that readers do not mistake noise for a result.
@@ -157,14 +165,14 @@ def comparison_cells(row: ComparisonRow) -> Sequence[str]:
     if row.unit != "ns":
         old, new = (format_rate(value) + row.unit.removeprefix("1") for value in (change.old, change.new))
     is_proven = change.speed in (Speed.SLOWER, Speed.FASTER)
-    proven_change = change_text(change.change) if is_proven else ""
+    proven_change = format_percent_change(change.change) if is_proven else ""
     return (
         THROUGHPUT_TITLES.get(row.name, row.name),
         old,
         new,
         proven_change,
-        interval_text(change),
-        verdict_text(change),
+        format_confidence_interval(change),
+        format_change_verdict(change),
     )
 
 

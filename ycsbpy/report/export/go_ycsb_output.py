@@ -13,7 +13,7 @@ from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.summary import with_inner
-from ycsbpy.report.export.go_ycsb_styles import as_go_ycsb_names, format_rows, series_rows
+from ycsbpy.report.export.go_ycsb_styles import as_go_ycsb_names, build_stats_rows, format_rows
 from ycsbpy.wording import format_go_duration
 
 if TYPE_CHECKING:
@@ -21,20 +21,20 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Interval, Series, Summary
 
-__all__ = ["SEPARATOR_LINE", "finished_banner", "interval_lines", "properties_lines", "summary_table"]
+__all__ = ["SEPARATOR_LINE", "finished_banner", "format_interval_metrics", "format_properties", "summary_table"]
 
 SEPARATOR_LINE = "*" * 46
 _DEFAULT_SETTINGS = OutputSettings()
 
 
-def properties_lines(properties: Mapping[str, str]) -> list[str]:
+def format_properties(properties: Mapping[str, str]) -> list[str]:
     """List the effective properties, sorted, between lines of asterisks as in go-ycsb."""
     title = " properties ".join(["*" * 17] * 2)
     lines = (replace_control_chars(f'"{name}"="{value}"') for name, value in sorted(properties.items()))
     return [title, *(line.replace("\n", "\\n") for line in lines), SEPARATOR_LINE]
 
 
-def interval_lines(
+def format_interval_metrics(
     interval: Interval, show: Latency = Latency.BOTH, settings: OutputSettings = _DEFAULT_SETTINGS
 ) -> list[str]:
     """Format the periodic status output in go-ycsb's style, with a row per operation type.
@@ -48,7 +48,7 @@ def interval_lines(
     else:
         series, seconds = with_inner(interval.window, interval.window_inner), interval.seconds
         batch_sizes = dict(interval.block_sizes)
-    return _table(series, seconds, show, settings, batch_sizes)
+    return _format_metrics_table(series, seconds, show, settings, batch_sizes)
 
 
 def finished_banner(summary: Summary) -> list[str]:
@@ -59,10 +59,12 @@ def finished_banner(summary: Summary) -> list[str]:
 
 def summary_table(summary: Summary, show: Latency, settings: OutputSettings = _DEFAULT_SETTINGS) -> list[str]:
     """Format a phase's final metrics in the go-ycsb style that ``settings`` selects."""
-    return _table(with_inner(summary.series, summary.inner), summary.seconds, show, settings, summary.block_sizes)
+    return _format_metrics_table(
+        with_inner(summary.series, summary.inner), summary.seconds, show, settings, summary.block_sizes
+    )
 
 
-def _table(
+def _format_metrics_table(
     series: Mapping[str, Series],
     seconds: float,
     show: Latency,
@@ -74,5 +76,5 @@ def _table(
         if show is Latency.BOTH:  # go-ycsb has one row for each operation, and scripts add them up
             show = Latency.OP
     ranks = settings.percentiles
-    rows = series_rows(series, seconds, show, ranks, batch_sizes)
+    rows = build_stats_rows(series, seconds, show, ranks, batch_sizes)
     return format_rows(settings.style, rows, ranks, as_go_ycsb=settings.as_go_ycsb, width=settings.width)

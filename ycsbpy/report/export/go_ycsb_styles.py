@@ -21,22 +21,22 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Series
 
 __all__ = [
-    "SeriesRow",
+    "OperationStatsRow",
     "as_go_ycsb_names",
+    "build_stats_rows",
     "column_titles",
     "count_records",
     "format_cells",
     "format_rows",
     "go_ycsb_name",
-    "java_name",
-    "series_rows",
+    "to_java_ycsb_series_name",
 ]
 
-_NAME_WIDTH = 6
+_OPERATION_NAME_WIDTH = 6
 _GO_YCSB_OUTCOME_SUFFIXES = {Outcome.NOT_FOUND: "_NOT_FOUND", Outcome.FAILED: "_ERROR", Outcome.UNKNOWN: "_ERROR"}
 
 
-class SeriesRow(NamedTuple):
+class OperationStatsRow(NamedTuple):
     """One row of go-ycsb-style output: a series' name, the duration measured, and its latency statistics."""
 
     name: str
@@ -49,13 +49,13 @@ class SeriesRow(NamedTuple):
         return self.stats.count / self.seconds if self.seconds > 0 else 0.0
 
 
-def series_rows(
+def build_stats_rows(
     series: Mapping[str, Series],
     seconds: float,
     show: Latency,
-    ranks: Sequence[float],
+    percentiles: Sequence[float],
     batch_sizes: Mapping[str, float] | None = None,
-) -> list[SeriesRow]:
+) -> list[OperationStatsRow]:
     """Return a row of latency statistics for each operation type and outcome, sorted by name.
 
     With a target rate, ``show`` selects service times, response times or both. Response times include operations that
@@ -66,10 +66,10 @@ def series_rows(
     for name, entry in series.items():
         count = count_records(name, series, batch_sizes or {})
         if entry.response is None or show is not Latency.INTENDED:
-            shown[name] = replace(LatencyStats.of(entry.service, ranks), count=count)
+            shown[name] = replace(LatencyStats.of(entry.service, percentiles), count=count)
         if entry.response is not None and show is not Latency.OP:
-            shown[INTENDED + name] = replace(LatencyStats.of(entry.response, ranks), count=count)
-    return [SeriesRow(name, seconds, stats) for name, stats in sorted(shown.items())]
+            shown[INTENDED + name] = replace(LatencyStats.of(entry.response, percentiles), count=count)
+    return [OperationStatsRow(name, seconds, stats) for name, stats in sorted(shown.items())]
 
 
 def count_records(name: str, series: Mapping[str, Series], batch_sizes: Mapping[str, float]) -> int:
@@ -97,21 +97,21 @@ def go_ycsb_name(name: str) -> str:
     return kind + _GO_YCSB_OUTCOME_SUFFIXES[Outcome[outcome]] if outcome else kind
 
 
-def java_name(name: str) -> str:
+def to_java_ycsb_series_name(name: str) -> str:
     """Return Java YCSB's name of a series, which has hyphens in ``READ-MODIFY-WRITE``."""
     whole = OpKind.READ_MODIFY_WRITE.name
     return name.replace(whole, whole.replace("_", "-"))
 
 
-def column_titles(ranks: Sequence[float]) -> list[str]:
+def column_titles(percentiles: Sequence[float]) -> list[str]:
     """Return go-ycsb's column titles."""
     return [
         *("Operation", "Takes(s)", "Count", "OPS", "Avg(us)", "Min(us)", "Max(us)"),
-        *(f"{rank:.12g}th(us)" for rank in ranks),
+        *(f"{percentile:.12g}th(us)" for percentile in percentiles),
     ]
 
 
-def format_cells(row: SeriesRow) -> list[str]:
+def format_cells(row: OperationStatsRow) -> list[str]:
     """Format a row like go-ycsb: latencies in whole microseconds, and rates with one decimal place."""
     stats = row.stats
     latencies = (stats.mean_ns, stats.min_ns, stats.max_ns, *stats.percentiles_ns.values())
@@ -125,25 +125,30 @@ def format_cells(row: SeriesRow) -> list[str]:
 
 
 def format_rows(
-    style: str, rows: Sequence[SeriesRow], ranks: Sequence[float], *, as_go_ycsb: bool = False, width: int | None = None
+    style: str,
+    rows: Sequence[OperationStatsRow],
+    percentiles: Sequence[float],
+    *,
+    as_go_ycsb: bool = False,
+    width: int | None = None,
 ) -> list[str]:
     """Format rows as lines in one of go-ycsb's output styles. A table wider than ``width`` is transposed."""
     if style == "json":
-        return [_format_go_ycsb_json(rows, ranks) if as_go_ycsb else _format_json(rows, ranks)]
+        return [_format_go_ycsb_json(rows, percentiles) if as_go_ycsb else _format_json(rows, percentiles)]
     if style == "table":
-        lines = _format_table([format_cells(row) for row in rows], column_titles(ranks))
+        lines = _format_table([format_cells(row) for row in rows], column_titles(percentiles))
         if width is None or len(lines[0]) <= width:
             return lines
-        titles, *turned = zip(column_titles(ranks), *map(format_cells, rows), strict=True)
+        titles, *turned = zip(column_titles(percentiles), *map(format_cells, rows), strict=True)
         return _format_table(turned, titles)
-    return [_format_plain_line(row, ranks) for row in rows]
+    return [_format_plain_line(row, percentiles) for row in rows]
 
 
-def _format_plain_line(row: SeriesRow, ranks: Sequence[float]) -> str:
+def _format_plain_line(row: OperationStatsRow, percentiles: Sequence[float]) -> str:
     """Format a row in go-ycsb's plain style: ``READ   - Takes(s): 1.0, Count: 3468, OPS: 3451.2, …``."""
     name, *values = format_cells(row)
-    pairs = (f"{title}: {value}" for title, value in zip(column_titles(ranks)[1:], values, strict=True))
-    return f"{name:<{_NAME_WIDTH}} - {', '.join(pairs)}"
+    pairs = (f"{title}: {value}" for title, value in zip(column_titles(percentiles)[1:], values, strict=True))
+    return f"{name:<{_OPERATION_NAME_WIDTH}} - {', '.join(pairs)}"
 
 
 def _format_table(lines: Sequence[Sequence[str]], headings: Sequence[str]) -> list[str]:
@@ -163,15 +168,15 @@ def _format_table(lines: Sequence[Sequence[str]], headings: Sequence[str]) -> li
     return [rule, f"| {' | '.join(head)} |", rule, *(f"| {' | '.join(line)} |" for line in body), rule]
 
 
-def _format_go_ycsb_json(rows: Sequence[SeriesRow], ranks: Sequence[float]) -> str:
-    titles = column_titles(ranks)
+def _format_go_ycsb_json(rows: Sequence[OperationStatsRow], percentiles: Sequence[float]) -> str:
+    titles = column_titles(percentiles)
     objects = [dict(sorted(zip(titles, format_cells(row), strict=True))) for row in rows]
     return json.dumps(objects, separators=(",", ":"), ensure_ascii=False)
 
 
-def _format_json(rows: Sequence[SeriesRow], ranks: Sequence[float]) -> str:
+def _format_json(rows: Sequence[OperationStatsRow], percentiles: Sequence[float]) -> str:
     """Format rows as JSON with numeric values, where go-ycsb has strings. Latencies have three decimal places."""
-    titles = column_titles(ranks)
+    titles = column_titles(percentiles)
     objects = []
     for row in rows:
         stats = row.stats

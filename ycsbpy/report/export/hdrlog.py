@@ -19,8 +19,8 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.histogram import encode, encode_microseconds
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
-from ycsbpy.report.export.go_ycsb_styles import java_name
-from ycsbpy.report.files import check_prefix, open_for_writing
+from ycsbpy.report.export.go_ycsb_styles import to_java_ycsb_series_name
+from ycsbpy.report.files import check_prefix_folder_exists, open_for_writing
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -28,11 +28,11 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.summary import Series
 
-__all__ = ["IntervalLog", "SeriesLogs"]
+__all__ = ["CombinedHdrLog", "PerSeriesHdrLogs"]
 
 _LOG_FORMAT_VERSION = "1.3"
 _MAX_VALUE_UNIT_RATIO = 1_000_000
-_UNITS = {"ns": "nanoseconds", "us": "microseconds"}
+_TIME_UNIT_NAMES = {"ns": "nanoseconds", "us": "microseconds"}
 _NO_SERIES: Mapping[str, Series] = {}
 _COLUMN_HEADER = '"StartTimestamp","Interval_Length","Interval_Max","Interval_Compressed_Histogram"'
 
@@ -79,7 +79,7 @@ class _HdrLogWriter:
             raise RunError(f"{path}: could not be written: {self._error.strerror}")
 
 
-class IntervalLog(_HdrLogWriter):
+class CombinedHdrLog(_HdrLogWriter):
     """Writes one HdrHistogram log for all series, with each line tagged by its series."""
 
     def __init__(self, path: str, unit: str = "ns") -> None:
@@ -101,7 +101,7 @@ class IntervalLog(_HdrLogWriter):
         self._close(self._path, [self._file])
 
 
-class SeriesLogs(_HdrLogWriter):
+class PerSeriesHdrLogs(_HdrLogWriter):
     """Writes a separate HdrHistogram log for each series, such as ``<prefix>READ.hdr``, as Java YCSB does."""
 
     def __init__(self, prefix: str, resolve_path: Callable[[str], str] = str, unit: str = "ns") -> None:
@@ -113,7 +113,7 @@ class SeriesLogs(_HdrLogWriter):
         self._prefix = prefix
         self._resolve_path = resolve_path
         self._files: dict[str, TextIO] = {}
-        check_prefix(prefix)
+        check_prefix_folder_exists(prefix)
 
     def window(
         self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series] = _NO_SERIES
@@ -121,7 +121,7 @@ class SeriesLogs(_HdrLogWriter):
         super().window(start_ns, end_ns, with_inner(series, inner))
 
     def _write_line(self, name: str, line: str) -> None:
-        name = java_name(name)
+        name = to_java_ycsb_series_name(name)
         file = self._files.get(name)
         if file is None:
             file = self._files[name] = open_for_writing(self._resolve_path(f"{self._prefix}{name}.hdr"))
@@ -142,7 +142,7 @@ def _format_header(title: str, started_wall_ns: int, unit: str) -> str:
         f"[Histogram log format version {_LOG_FORMAT_VERSION}]",
         f"[StartTime: {started:.3f} (seconds since epoch), {when}]",
         f"[BaseTime: {started:.3f} (seconds since epoch)]",
-        f"[Values: {_UNITS[unit]}]",
+        f"[Values: {_TIME_UNIT_NAMES[unit]}]",
     )
     return "".join(f"#{comment}\n" for comment in comments) + _COLUMN_HEADER + "\n"
 

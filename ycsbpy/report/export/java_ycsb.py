@@ -13,14 +13,14 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.ops import OpKind, Outcome
-from ycsbpy.report.export.go_ycsb_styles import count_records, java_name, series_rows
+from ycsbpy.report.export.go_ycsb_styles import build_stats_rows, count_records, to_java_ycsb_series_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["ExportEntry", "export_summary", "format_entries", "ordinal"]
+__all__ = ["ExportEntry", "export_summary", "format_entries", "format_percentile_ordinal"]
 
 ExportEntry = tuple[str, str, int | float]
 """One entry of Java YCSB's output, as (metric, measurement, value)."""
@@ -33,34 +33,36 @@ _STATUS_NAMES = {
 }
 
 
-def export_summary(exporter: str, summary: Summary, show: Latency, ranks: Sequence[float]) -> str:
+def export_summary(exporter: str, summary: Summary, show: Latency, percentiles: Sequence[float]) -> str:
     """Format a phase's metrics for ``exporter`` (``text``, ``json`` or ``jsonarray``), with a final newline."""
-    return format_entries(exporter, list(_summary_entries(summary, show, ranks)))
+    return format_entries(exporter, list(_summary_entries(summary, show, percentiles)))
 
 
 def format_entries(exporter: str, entries: Sequence[ExportEntry]) -> str:
     """Format entries for a Java YCSB exporter. As in Java, integers and floats are written differently."""
     if exporter == "text":
-        return "".join(f"[{metric}], {measurement}, {_java_number(value)}\n" for metric, measurement, value in entries)
+        return "".join(
+            f"[{metric}], {measurement}, {_format_java_number(value)}\n" for metric, measurement, value in entries
+        )
     objects = [_format_json_object(*entry) for entry in entries]
     return f"[ {', '.join(objects)} ]\n" if exporter == "jsonarray" else " ".join(objects) + "\n"
 
 
-def _summary_entries(summary: Summary, show: Latency, ranks: Sequence[float]) -> Iterator[ExportEntry]:
+def _summary_entries(summary: Summary, show: Latency, percentiles: Sequence[float]) -> Iterator[ExportEntry]:
     yield "OVERALL", "RunTime(ms)", summary.elapsed_ns // 1_000_000
     yield "OVERALL", "Throughput(ops/sec)", float(summary.throughput)
     series = {name: entry for name, entry in with_inner(summary.series, summary.inner).items() if name != TOTAL}
     returns = _status_count_entries(series, summary.block_sizes)
-    for row in series_rows(series, summary.seconds, show, ranks, summary.block_sizes):
+    for row in build_stats_rows(series, summary.seconds, show, percentiles, summary.block_sizes):
         # Java marks intended latencies only if it shows both.
         series_name = row.name.removeprefix(INTENDED) if show is Latency.INTENDED else row.name
-        stats, name = row.stats, java_name(series_name)
+        stats, name = row.stats, to_java_ycsb_series_name(series_name)
         yield name, "Operations", stats.count
         yield name, "AverageLatency(us)", stats.mean_ns / 1000
         yield name, "MinLatency(us)", _to_microseconds(stats.min_ns)
         yield name, "MaxLatency(us)", _to_microseconds(stats.max_ns)
-        for rank, value in stats.percentiles_ns.items():
-            yield name, f"{ordinal(rank)}PercentileLatency(us)", _to_microseconds(value)
+        for percentile, value in stats.percentiles_ns.items():
+            yield name, f"{format_percentile_ordinal(percentile)}PercentileLatency(us)", _to_microseconds(value)
         yield from returns.pop(series_name, [])
     for entries in returns.values():  # kinds without a successful operation
         yield from entries
@@ -85,21 +87,21 @@ def _status_count_entries(
     return by_kind
 
 
-def ordinal(rank: float) -> str:
+def format_percentile_ordinal(percentile: float) -> str:
     """Format a percentile as Java YCSB does: ``50th``, ``1st``, but ``99.9`` without a suffix."""
-    if rank % 1:
-        return f"{rank:.12g}"
-    whole = int(rank)
+    if percentile % 1:
+        return f"{percentile:.12g}"
+    whole = int(percentile)
     ending = "th" if whole % 100 in (11, 12, 13) else {1: "st", 2: "nd", 3: "rd"}.get(whole % 10, "th")
     return f"{whole}{ending}"
 
 
 def _format_json_object(metric: str, measurement: str, value: float) -> str:
     lines = (f'  "{name}" : {json.dumps(text)}' for name, text in (("metric", metric), ("measurement", measurement)))
-    return "{\n" + ",\n".join((*lines, f'  "value" : {_java_number(value)}')) + "\n}"
+    return "{\n" + ",\n".join((*lines, f'  "value" : {_format_java_number(value)}')) + "\n}"
 
 
-def _java_number(value: float) -> str:
+def _format_java_number(value: float) -> str:
     return str(value) if isinstance(value, int) else repr(float(value))
 
 

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from xml.etree import ElementTree as ET
 
 from ycsbpy.config.values import printable
-from ycsbpy.report.comparison.rows import verdict_text
-from ycsbpy.report.export.comparison_formats import comparison_cells
+from ycsbpy.report.comparison.rows import format_change_verdict
+from ycsbpy.report.export.comparison_formats import format_comparison_row
 from ycsbpy.report.files import write_file
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
 
@@ -57,8 +57,8 @@ def comparison_junit(comparison: Comparison) -> str:
     outcomes["inconclusive"] = "failure" if comparison.fail_inconclusive else "skipped"
     tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]
     cases = [_case_for_problems("new runs", (*comparison.failed, *comparison.behind))]
-    for name, row, result in tests or [(row.name, row, verdict_text(row.change)) for row in comparison.rows]:
-        _, old, new, _, interval, _ = comparison_cells(row)
+    for name, row, result in tests or [(row.name, row, format_change_verdict(row.change)) for row in comparison.rows]:
+        _, old, new, _, interval, _ = format_comparison_row(row)
         text = f"{result}: from {old} to {new}"
         if interval:
             text += f" ({interval})"

@@ -15,11 +15,17 @@ from ycsbpy.measure.summary import with_inner
 from ycsbpy.ops import KIND_NAMES
 from ycsbpy.report.export.go_ycsb_output import summary_table
 from ycsbpy.report.export.go_ycsb_styles import as_go_ycsb_names
-from ycsbpy.report.export.hdrlog import IntervalLog, SeriesLogs
+from ycsbpy.report.export.hdrlog import CombinedHdrLog, PerSeriesHdrLogs
 from ycsbpy.report.export.java_ycsb import export_summary
 from ycsbpy.report.export.percentile_files import format_go_ycsb_percentiles, format_hgrm, write_percentile_files
 from ycsbpy.report.export.raw_latencies import RawLatencyWriter
-from ycsbpy.report.files import StreamedOutputFiles, check_file, check_prefix, open_for_writing, write_file
+from ycsbpy.report.files import (
+    StreamedOutputFiles,
+    check_prefix_folder_exists,
+    check_write_permission,
+    open_for_writing,
+    write_file,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -28,15 +34,21 @@ if TYPE_CHECKING:
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["MeasurementWriters", "OutputMessages", "check_outputs", "format_final_metrics", "open_measurement_writers"]
+__all__ = [
+    "MeasurementWriters",
+    "OutputFileMessages",
+    "check_outputs_writable",
+    "format_final_metrics",
+    "open_measurement_writers",
+]
 
-_Writer = TypeVar("_Writer", bound=IntervalLog | SeriesLogs | HistoryFile | RawLatencyWriter)
+_Writer = TypeVar("_Writer", bound=CombinedHdrLog | PerSeriesHdrLogs | HistoryFile | RawLatencyWriter)
 
 _BLOCKED_WARNING_THRESHOLD_NS = 50_000_000
 
 
 @dataclass(slots=True)
-class OutputMessages:
+class OutputFileMessages:
     """Messages about a phase's output files: which were written, warnings, and write errors."""
 
     written: list[str] = field(default_factory=list)
@@ -44,14 +56,14 @@ class OutputMessages:
     problems: list[str] = field(default_factory=list)
 
 
-def check_outputs(settings: OutputSettings) -> None:
+def check_outputs_writable(settings: OutputSettings) -> None:
     """Check that all files can be written, without changing those that exist. Raises ``UsageError``."""
     for path in (settings.tables_file, settings.write_log, settings.hlog, settings.history, settings.raw_file):
         if path:
-            check_file(path)
+            check_write_permission(path)
     for prefix in (settings.percentile_files, settings.hgrm, settings.logs):
         if prefix is not None:
-            check_prefix(prefix)
+            check_prefix_folder_exists(prefix)
 
 
 class MeasurementWriters:
@@ -66,9 +78,11 @@ class MeasurementWriters:
         sinks: list[WindowSink] = []
         try:
             if settings.hlog:
-                sinks.append(self._open_writer(lambda files: IntervalLog(files.add(settings.hlog), settings.log_unit)))
+                sinks.append(
+                    self._open_writer(lambda files: CombinedHdrLog(files.add(settings.hlog), settings.log_unit))
+                )
             if (prefix := settings.logs) is not None:
-                sinks.append(self._open_writer(lambda files: SeriesLogs(prefix, files.add, settings.log_unit)))
+                sinks.append(self._open_writer(lambda files: PerSeriesHdrLogs(prefix, files.add, settings.log_unit)))
             if path := settings.history:
                 self.history = self._open_writer(lambda files: HistoryFile(path, open_for_writing(files.add(path))))
             if settings.raw:
@@ -86,15 +100,15 @@ class MeasurementWriters:
         self._open_writers.append((writer.close, files))
         return writer
 
-    def finish(self, summary: Summary) -> OutputMessages:
+    def finish(self, summary: Summary) -> OutputFileMessages:
         """Write the files that need the results of the whole phase, and close all files. Errors are returned, not
         raised, so that the result of the run is not lost."""
-        messages = OutputMessages()
+        messages = OutputFileMessages()
         while self._open_writers:
             close, files = self._open_writers.pop()
             try:
                 close()
-                files.complete()
+                files.commit()
             except RunError as error:
                 messages.problems.append(str(error))
         for write in (self._write_percentile_files, self._write_summary_file):
@@ -109,8 +123,8 @@ class MeasurementWriters:
             )
         return messages
 
-    def _write_percentile_files(self, summary: Summary, messages: OutputMessages) -> None:
-        settings, series = self._settings, self._series(summary)
+    def _write_percentile_files(self, summary: Summary, messages: OutputFileMessages) -> None:
+        settings, series = self._settings, self._series_for_export(summary)
         if settings.percentile_files is not None:
             written = write_percentile_files(
                 series, settings.percentile_files, "-percentiles.txt", format_go_ycsb_percentiles
@@ -120,7 +134,7 @@ class MeasurementWriters:
             written = write_percentile_files(series, settings.hgrm, ".hgrm", format_hgrm)
             messages.written += [f"latency spectrum of {name}: {path}" for name, path in written]
 
-    def _write_summary_file(self, summary: Summary, _done: OutputMessages) -> None:
+    def _write_summary_file(self, summary: Summary, _done: OutputFileMessages) -> None:
         if self._settings.tables_file and self._settings.summary:
             write_file(self._settings.tables_file, format_final_metrics(self._settings, summary, self._latency_mode))
 
@@ -137,7 +151,7 @@ class MeasurementWriters:
                 close()
             files.discard()
 
-    def _series(self, summary: Summary) -> dict[str, Series]:
+    def _series_for_export(self, summary: Summary) -> dict[str, Series]:
         series = with_inner(summary.series, summary.inner)
         return as_go_ycsb_names(series) if self._settings.as_go_ycsb else dict(series)
 
@@ -148,7 +162,7 @@ def open_measurement_writers(
 ) -> Iterator[MeasurementWriters]:
     """Open the files of a phase, and always close them at the end. Raises ``UsageError`` if a file cannot be
     written."""
-    check_outputs(settings)
+    check_outputs_writable(settings)
     writers = MeasurementWriters(settings, show, names)
     try:
         yield writers

@@ -27,21 +27,21 @@ _NS_PER_MS, _NS_PER_US = 1_000_000, 1000
 
 class _PercentileRow(NamedTuple):
     value_ns: int
-    fraction: float
+    cumulative_fraction: float
     """The fraction of latencies at or below ``value_ns``, from 0 to 1."""
-    total: int
+    cumulative_count: int
 
     @property
     def inverse_tail_fraction(self) -> float:
-        return 1 / (1 - self.fraction) if self.fraction < 1 else math.inf
+        return 1 / (1 - self.cumulative_fraction) if self.cumulative_fraction < 1 else math.inf
 
 
 def format_hgrm(counts: LatencyCounts) -> str:
     """Return HdrHistogram's percentile distribution, in milliseconds."""
     lines = [f"{'Value':>12} {'Percentile':>14} {'TotalCount':>10} {'1/(1-Percentile)':>14}", ""]
     for step in _percentile_rows(counts, 5):
-        line = f"{step.value_ns / _NS_PER_MS:12.3f} {step.fraction:2.12f} {step.total:10d}"
-        lines.append(f"{line} {step.inverse_tail_fraction:14.2f}" if step.fraction < 1 else line)
+        line = f"{step.value_ns / _NS_PER_MS:12.3f} {step.cumulative_fraction:2.12f} {step.cumulative_count:10d}"
+        lines.append(f"{line} {step.inverse_tail_fraction:14.2f}" if step.cumulative_fraction < 1 else line)
     return "\n".join([*lines, *_footer_lines(counts, _NS_PER_MS)]) + "\n"
 
 
@@ -49,7 +49,7 @@ def format_go_ycsb_percentiles(counts: LatencyCounts) -> str:
     """Return the percentile distribution in go-ycsb's format, in microseconds."""
     lines = [" Value\tPercentile\tTotalCount\t1/(1-Percentile)", ""]
     lines += [
-        f"{step.value_ns / _NS_PER_US:12.3f} {step.fraction:12.6f} {step.total:12d} {step.inverse_tail_fraction:12.2f}"
+        f"{step.value_ns / _NS_PER_US:12.3f} {step.cumulative_fraction:12.6f} {step.cumulative_count:12d} {step.inverse_tail_fraction:12.2f}"
         for step in _percentile_rows(counts, 1)
     ]
     return "\n".join([*lines, *_footer_lines(counts, _NS_PER_US)]) + "\n"

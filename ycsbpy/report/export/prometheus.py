@@ -35,7 +35,7 @@ __all__ = ["PrometheusMetrics", "serve_metrics"]
 _BUCKETS_NS = [factor * 10**power for power in range(4, 10) for factor in (10, 15, 20, 30, 50, 70)]
 """Histogram bucket bounds from 0.1 ms to 70 s. Quantiles computed from them are accurate to within 20 %."""
 
-_CALL_COUNTERS = {
+_CALL_COUNTER_HELP_TEXTS = {
     "calls": "Calls of a scenario's operations.",
     "keys_found": "Keys that reads and scans have found.",
     "keys_absent": "Keys that reads have not found, and empty scans.",
@@ -89,11 +89,11 @@ class PrometheusMetrics(NullObserver):
             target = self._last.target / mean_planned_batch_size(latest, self._last.steps, self._last.batch)
             yield GaugeMetricFamily("ycsbpy_target_operations_per_second", "The current target rate.", value=target)
         yield self._slo_gauges(self._last)
-        yield self._operations(phase)
-        yield from self._latencies(phase)
-        yield from self._store_metrics(phase)
+        yield self._build_operation_counters(phase)
+        yield from self._build_latency_histograms(phase)
+        yield from self._build_per_store_metrics(phase)
         if self._last.counts.calls:
-            yield from _call_counters(phase, self._last.counts.calls)
+            yield from _build_database_call_counters(phase, self._last.counts.calls)
 
     def _slo_gauges(self, last: Progress) -> Metric:
         from prometheus_client.core import GaugeMetricFamily
@@ -114,7 +114,7 @@ class PrometheusMetrics(NullObserver):
                 family.add_metric([str(slo)], slo.judge(period).met)
         return family
 
-    def _operations(self, phase: str) -> Metric:
+    def _build_operation_counters(self, phase: str) -> Metric:
         from prometheus_client.core import CounterMetricFamily
 
         family = CounterMetricFamily(
@@ -125,7 +125,7 @@ class PrometheusMetrics(NullObserver):
             family.add_metric([phase, operation, outcome.lower() or "ok"], series.count)
         return family
 
-    def _latencies(self, phase: str) -> Iterator[Metric]:
+    def _build_latency_histograms(self, phase: str) -> Iterator[Metric]:
         """Yield the latency histograms of the successful operations."""
         from prometheus_client.core import HistogramMetricFamily
 
@@ -144,7 +144,7 @@ class PrometheusMetrics(NullObserver):
         yield service
         yield response
 
-    def _store_metrics(self, phase: str) -> Iterator[Metric]:
+    def _build_per_store_metrics(self, phase: str) -> Iterator[Metric]:
         from prometheus_client.core import CounterMetricFamily, HistogramMetricFamily
 
         labels = ["phase", "store"]
@@ -159,10 +159,10 @@ class PrometheusMetrics(NullObserver):
         yield failed
 
 
-def _call_counters(phase: str, calls: Mapping[str, CallCounts]) -> Iterator[Metric]:
+def _build_database_call_counters(phase: str, calls: Mapping[str, CallCounts]) -> Iterator[Metric]:
     from prometheus_client.core import CounterMetricFamily
 
-    for field, meaning in _CALL_COUNTERS.items():
+    for field, meaning in _CALL_COUNTER_HELP_TEXTS.items():
         name, unit = field, 1
         if field.endswith("_ns"):
             name, unit = field.removesuffix("_ns") + "_seconds", NS_PER_SECOND

@@ -9,7 +9,7 @@ from ycsbpy.measure.call_counts import OTHER_STATEMENTS, first_attempts, reads_r
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.statement_groups import sum_statement_groups
 from ycsbpy.report.formatting.detail_titles import DetailTitle
-from ycsbpy.report.formatting.diagnosis import shown_breakdowns
+from ycsbpy.report.formatting.diagnosis import select_breakdowns_to_show
 from ycsbpy.wording import format_count, format_latency, format_rate
 
 if TYPE_CHECKING:
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
 
 __all__ = [
     "call_statistics_table",
+    "compute_hit_ratio_and_data_rates",
+    "describe_hit_ratios_and_data_rates",
     "describe_notable_calls",
-    "event_rows",
+    "format_scenario_event_table",
+    "format_statement_table",
     "format_traffic",
-    "statement_rows",
-    "traffic_lines",
-    "traffic_metrics",
 ]
 
 _MIN_SHOWN_CONFLICT_FRACTION = 0.05
@@ -37,7 +37,7 @@ _MIN_SHOWN_MB_PER_S = 1.0
 """Data rates below this many MB/s are not shown, because they limit neither a network nor a disk."""
 _MAX_EVENTS_SHOWN = 5
 _HIT_RATIO_TITLE = "hit ratio"
-_TRAFFIC_TITLES = {"hit_ratio": _HIT_RATIO_TITLE, "read_mb_s": "MB/s read", "written_mb_s": "MB/s written"}
+_TRAFFIC_COLUMN_TITLES = {"hit_ratio": _HIT_RATIO_TITLE, "read_mb_s": "MB/s read", "written_mb_s": "MB/s written"}
 
 
 def describe_notable_calls(summary: Summary) -> list[tuple[str, str]]:
@@ -83,15 +83,15 @@ def call_statistics_table(summary: Summary) -> list[list[str]]:
     }
     columns = {"Operation": names}
     columns |= {title: [f"{number:,}" for number in numbers] for title, numbers in sums.items() if any(numbers)}
-    flows = [_traffic_cells(one, summary.seconds) for one in counts]
-    for title in _TRAFFIC_TITLES.values():
+    flows = [_format_traffic_cells(one, summary.seconds) for one in counts]
+    for title in _TRAFFIC_COLUMN_TITLES.values():
         if any(title in flow for flow in flows):
             columns[title] = [flow.get(title, "-") for flow in flows]
     columns["scenario time, mean"] = [format_latency(_mean_scenario_time_ns(summary, name)) for name in names]
     return [list(columns), *map(list, zip(*columns.values(), strict=True))]
 
 
-def event_rows(summary: Summary) -> list[list[str]]:
+def format_scenario_event_table(summary: Summary) -> list[list[str]]:
     """Return a row of (operation, event, count) for each event that the scenario counted."""
     return [
         [name, event, f"{count:,}"]
@@ -100,7 +100,7 @@ def event_rows(summary: Summary) -> list[list[str]]:
     ]
 
 
-def statement_rows(summary: Summary) -> list[list[str]]:
+def format_statement_table(summary: Summary) -> list[list[str]]:
     """Return a table with the count and latency of each statement or command, in order of first use.
 
     The first row is the header. The column "share" is the statement's percentage of all statement time in its
@@ -118,11 +118,11 @@ def statement_rows(summary: Summary) -> list[list[str]]:
     return [["Operation", "Statement", "sent", "failed", "mean", "max", "share"], *rows]
 
 
-def traffic_lines(summary: Summary) -> list[tuple[str, str]]:
+def describe_hit_ratios_and_data_rates(summary: Summary) -> list[tuple[str, str]]:
     """Return a (title, text) pair with each operation's hit ratio and data rates. A hit ratio of 100 % is omitted."""
     lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
-        cells = _traffic_cells(counts, summary.seconds)
+        cells = _format_traffic_cells(counts, summary.seconds)
         if not counts.keys_absent:
             cells.pop(_HIT_RATIO_TITLE, None)
         if cells:
@@ -130,7 +130,7 @@ def traffic_lines(summary: Summary) -> list[tuple[str, str]]:
     return lines
 
 
-def traffic_metrics(counts: CallCounts, seconds: float) -> dict[str, float]:
+def compute_hit_ratio_and_data_rates(counts: CallCounts, seconds: float) -> dict[str, float]:
     """Return the read hit ratio and the MB/s read and written, where they apply."""
     metrics = {}
     requested = counts.keys_found + counts.keys_absent
@@ -144,7 +144,7 @@ def traffic_metrics(counts: CallCounts, seconds: float) -> dict[str, float]:
 
 def format_traffic(counts: CallCounts, seconds: float) -> str:
     """Format the hit ratio and any significant data rates: ``hit ratio 93.1%, 12.5 MB/s read``."""
-    return _join_traffic_cells(_traffic_cells(counts, seconds))
+    return _join_traffic_cells(_format_traffic_cells(counts, seconds))
 
 
 def _join_traffic_cells(cells: dict[str, str]) -> str:
@@ -153,15 +153,15 @@ def _join_traffic_cells(cells: dict[str, str]) -> str:
     )
 
 
-def _traffic_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
+def _format_traffic_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
     cells = {}
-    for name, value in traffic_metrics(counts, seconds).items():
+    for name, value in compute_hit_ratio_and_data_rates(counts, seconds).items():
         if name == "hit_ratio":  # rounded down, so that only a run without a miss has 100 %
             cells[_HIT_RATIO_TITLE] = (
                 f"{1000 * counts.keys_found // (counts.keys_found + counts.keys_absent) / 10:.1f}%"
             )
         elif value >= _MIN_SHOWN_MB_PER_S:
-            cells[_TRAFFIC_TITLES[name]] = format_rate(value)
+            cells[_TRAFFIC_COLUMN_TITLES[name]] = format_rate(value)
     return cells
 
 
@@ -177,7 +177,7 @@ def _describe_call_anomalies(summary: Summary, name: str, counts: CallCounts) ->
         yield "hundreds of different statements; pass values as parameters ($1), not with an f-string"
     service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if operation_name_of(key) == name)
     scenario_ns = _mean_scenario_time_ns(summary, name)
-    is_explained = any(each.operation == name and each.of("scenario") for each in shown_breakdowns(summary))
+    is_explained = any(each.operation == name and each.of("scenario") for each in select_breakdowns_to_show(summary))
     if (
         scenario_ns >= _MIN_SHOWN_SCENARIO_TIME_NS
         and counts.own_ns >= _MIN_SHOWN_SCENARIO_TIME_FRACTION * service_ns

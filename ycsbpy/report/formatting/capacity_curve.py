@@ -6,7 +6,7 @@ import math
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.capacity import Limit
-from ycsbpy.report.formatting.diagnosis import diagnosis_lines
+from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.durability import describe_durability, get_server_settings, has_writes
 from ycsbpy.report.formatting.text_table import format_titled_lines, wrap_text
 from ycsbpy.wording import format_count, format_latency
@@ -18,7 +18,13 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["capacity_lines", "capacity_report_lines", "describe_capacity", "explain_rejected_rate", "rounded_rate"]
+__all__ = [
+    "capacity_report_lines",
+    "describe_capacity",
+    "explain_rejected_rate",
+    "format_capacity_result",
+    "format_rounded_rate",
+]
 
 _BAR_WIDTH = 24
 
@@ -26,17 +32,17 @@ _BAR_WIDTH = 24
 def capacity_report_lines(document: Document) -> list[str]:
     """Format the capacity result in a document, preceded by a warning if the cluster was embedded."""
     assert document.capacity is not None
-    lines = capacity_lines(document.capacity, document.phases)
+    lines = format_capacity_result(document.capacity, document.phases)
     return ["The stores were embedded ones: this is not a benchmark.", *lines] if document.is_embedded else lines
 
 
-def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[str]:
+def format_capacity_result(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[str]:
     """Format a capacity result in lines of at most 80 characters.
 
     The lines have the rate, its interval, a table with a bar chart, and the bottlenecks diagnosed in ``phases``.
     """
     pairs = [("Writes", describe_durability(get_server_settings(phase))) for phase in phases if has_writes(phase)]
-    pairs += [pair for phase in phases for pair in diagnosis_lines(phase)]
+    pairs += [pair for phase in phases for pair in format_diagnosis(phase)]
     why = format_titled_lines([(title, text) for title, text in pairs if text])
     sentences = [
         line for text in (*describe_capacity(capacity), *explain_rejected_rate(capacity)) for line in wrap_text(text)
@@ -45,7 +51,7 @@ def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[s
     return [*lines, "", *why] if why else lines
 
 
-def rounded_rate(rate: float) -> str:
+def format_rounded_rate(rate: float) -> str:
     """Format a rate with three significant digits, to avoid false precision: ``15,400``, ``0.25``."""
     if not rate:
         return "0"
@@ -58,7 +64,7 @@ def describe_capacity(capacity: Capacity) -> list[str]:
     objectives = " and ".join(capacity.objectives)
     if not capacity.rate:
         return [f"No {'tested rate met' if capacity.limit is Limit.INTERRUPT else 'rate meets'} {objectives}."]
-    rate = f"{rounded_rate(capacity.rate)} operations per second"
+    rate = f"{format_rounded_rate(capacity.rate)} operations per second"
     clients = format_count(capacity.clients, "client")
     if capacity.high is None:
         ended = "at --max-rate" if capacity.limit is Limit.MAX_RATE else "before it reached the limit"
@@ -68,7 +74,7 @@ def describe_capacity(capacity: Capacity) -> list[str]:
     sentence = f"{rate} meet {objectives}." if is_sure else f"About {rate} may meet {objectives}."
     if capacity.stalls:
         return [sentence, f"Measured with {clients}."]
-    between = f"between {rounded_rate(capacity.low)} and {rounded_rate(capacity.high)}"
+    between = f"between {format_rounded_rate(capacity.low)} and {format_rounded_rate(capacity.high)}"
     certainty = " (95 % interval)" if is_estimate else ""
     return [sentence, f"The limit is {between}{certainty}; {clients}."]
 
@@ -76,34 +82,34 @@ def describe_capacity(capacity: Capacity) -> list[str]:
 def explain_rejected_rate(capacity: Capacity) -> list[str]:
     """Explain why the reported capacity is lower than a tested rate that met the SLOs; empty if it is not lower."""
     met = max((point for point in capacity.points if point.met), key=lambda point: point.rate, default=None)
-    if met is None or met.rate <= capacity.rate or rounded_rate(met.rate) == rounded_rate(capacity.rate):
+    if met is None or met.rate <= capacity.rate or format_rounded_rate(met.rate) == format_rounded_rate(capacity.rate):
         return []
-    text = f"{rounded_rate(met.rate)} per second met the SLOs for {met.seconds} s"
+    text = f"{format_rounded_rate(met.rate)} per second met the SLOs for {met.seconds} s"
     missed = [point.rate for point in capacity.points if not point.met and point.rate <= met.rate]
     if not missed:
         return [f"{text}, which is too short to rely on so near the limit."]
-    if rounded_rate(min(missed)) == rounded_rate(met.rate):
+    if format_rounded_rate(min(missed)) == format_rounded_rate(met.rate):
         return [f"{text}, but missed them in another step."]
-    return [f"{text}, but is not reliable: the lower rate {rounded_rate(min(missed))} missed them."]
+    return [f"{text}, but is not reliable: the lower rate {format_rounded_rate(min(missed))} missed them."]
 
 
 def _draw_latency_curve(capacity: Capacity) -> list[str]:
     """Draw a bar chart of the latency at each rate, on a logarithmic scale with a marker at the SLO's limit."""
     objective = capacity.shown_objective
-    rank = float(objective.figure[1:])
-    shown = [point for point in capacity.points if point.percentiles_ns[rank]]
+    percentile = float(objective.figure[1:])
+    shown = [point for point in capacity.points if point.percentiles_ns[percentile]]
     if not shown:
         return []
-    scale = _LogScale(shown, rank, objective.limit)
+    scale = _LogScale(shown, percentile, objective.limit)
     lines = [] if capacity.kind == "TOTAL" else [f"{'':13}latencies of {capacity.kind}"]
     lines.append(f"{'ops/s':>11}  {'p50':>7}  {objective.figure:>7}  {'late':>6}  {scale.title}")
     for point in shown:
-        latencies = (format_latency(point.percentiles_ns[each]) for each in (50.0, rank))
+        latencies = (format_latency(point.percentiles_ns[each]) for each in (50.0, percentile))
         p50, high = (f"{text:>7}" for text in latencies)
         missed = "" if point.met else "  missed"
-        bar = scale.bar(point.percentiles_ns[rank])
+        bar = scale.draw_bar(point.percentiles_ns[percentile])
         lines.append(
-            f"{rounded_rate(point.rate):>11}  {p50}  {high}  {_format_percent(point.late):>6}  {bar}{missed}".rstrip()
+            f"{format_rounded_rate(point.rate):>11}  {p50}  {high}  {_format_percent(point.late):>6}  {bar}{missed}".rstrip()
         )
         if point.reason:
             lines.append(f"{'':15}{point.reason}")
@@ -113,14 +119,14 @@ def _draw_latency_curve(capacity: Capacity) -> list[str]:
 class _LogScale:
     """A logarithmic scale from half the lowest latency to the highest, with a marker at the SLO's limit."""
 
-    def __init__(self, points: Sequence[CapacityPoint], rank: float, limit_ns: float) -> None:
-        latencies = [point.percentiles_ns[rank] for point in points]
+    def __init__(self, points: Sequence[CapacityPoint], percentile: float, limit_ns: float) -> None:
+        latencies = [point.percentiles_ns[percentile] for point in points]
         self._start = math.log(min(*latencies, limit_ns) / 2)
         self._width = math.log(max(*latencies, limit_ns)) - self._start
         self._limit = self._bar_length(limit_ns)
         self.title = f"{'':{self._limit}}│ {format_latency(limit_ns)}"
 
-    def bar(self, latency_ns: float) -> str:
+    def draw_bar(self, latency_ns: float) -> str:
         """Draw a latency as a text bar. If the bar ends before the SLO's limit, a ``│`` marks the limit."""
         length = self._bar_length(latency_ns)
         return "█" * length if length > self._limit else f"{'█' * length:{self._limit}}│"
@@ -129,7 +135,7 @@ class _LogScale:
         return max(1, round(_BAR_WIDTH * (math.log(latency_ns) - self._start) / self._width))
 
 
-def _format_percent(late: float) -> str:
-    if not late:
+def _format_percent(fraction: float) -> str:
+    if not fraction:
         return "0%"
-    return f"{100 * late:.2g}%" if late < 0.1 else f"{late:.0%}"
+    return f"{100 * fraction:.2g}%" if fraction < 0.1 else f"{fraction:.0%}"

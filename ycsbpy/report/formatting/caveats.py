@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 __all__ = [
     "ClientEngine",
     "HitRatio",
-    "assumed_variance_warning",
     "describe_detectable_change",
     "engine_mismatch_warning",
-    "engine_threads_warning",
     "format_truncated_list",
     "hit_ratio_warning",
     "is_limited_by_client",
+    "thread_count_mismatch_warning",
+    "too_few_runs_warning",
 ]
 
 _MIN_RUNS_FOR_VARIANCE = 3
@@ -45,10 +45,10 @@ class ClientEngine(NamedTuple):
     """Whether a run's clients ran in the native engine or in Python, and why. ``engine`` is empty if unknown."""
 
     engine: str = ""
-    why_python: str = ""
+    python_fallback_reason: str = ""
 
     @classmethod
-    def of(cls, named: NamedDocument) -> ClientEngine:
+    def from_report(cls, named: NamedDocument) -> ClientEngine:
         document = named.document
         if not document.phases:
             return cls()
@@ -59,7 +59,7 @@ class ClientEngine(NamedTuple):
 
     def __str__(self) -> str:
         phrase = _ENGINE_PHRASES[self.engine]
-        return f"{phrase} (because {self.why_python})" if self.why_python else phrase
+        return f"{phrase} (because {self.python_fallback_reason})" if self.python_fallback_reason else phrase
 
 
 def engine_mismatch_warning(runs: Iterable[tuple[str, ClientEngine]]) -> str:
@@ -74,7 +74,7 @@ def engine_mismatch_warning(runs: Iterable[tuple[str, ClientEngine]]) -> str:
     return f"{phrases}; Python adds more of its own time to each operation"
 
 
-def engine_threads_warning(runs: Iterable[Summary]) -> str:
+def thread_count_mismatch_warning(runs: Iterable[Summary]) -> str:
     """Return a warning if runs with the same client count used different numbers of native engine threads; otherwise an
     empty string."""
     threads_by_clients: dict[int, list[int]] = {}
@@ -95,7 +95,7 @@ class HitRatio(NamedTuple):
     operations: int = 1
 
     @classmethod
-    def of(cls, run: Summary) -> HitRatio:
+    def from_summary(cls, run: Summary) -> HitRatio:
         operations = max(1, run.accounting.done)
         return cls(1 - max(missing_share(run.calls), run.accounting.not_found / operations), operations)
 
@@ -114,7 +114,7 @@ def hit_ratio_warning(sides: Iterable[Sequence[HitRatio]]) -> str:
 
 def is_limited_by_client(named: NamedDocument) -> bool:
     """Return whether the client, rather than the database, was the bottleneck of a run."""
-    run, capacity = named.run, named.document.capacity
+    run, capacity = named.measured_phase, named.document.capacity
     if capacity is not None:
         return capacity.limit is Limit.CLIENT
     if has_problem(run.problems, ProblemKind.DELAYED_BY_PYTHON):
@@ -123,7 +123,7 @@ def is_limited_by_client(named: NamedDocument) -> bool:
     return not is_too_short_to_diagnose(run) and any(load is not None and load.is_limit for load in loads)
 
 
-def assumed_variance_warning(runs: int) -> str:
+def too_few_runs_warning(runs: int) -> str:
     """Return a warning if there are too few runs to measure the variance between them; otherwise an empty string."""
     if runs >= _MIN_RUNS_FOR_VARIANCE:
         return ""

@@ -12,7 +12,7 @@ from ycsbpy.measure.count_types import format_client_load
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text, sql_throughputs
-from ycsbpy.report.formatting.call_counts import describe_notable_calls, traffic_lines
+from ycsbpy.report.formatting.call_counts import describe_hit_ratios_and_data_rates, describe_notable_calls
 from ycsbpy.report.formatting.detail_titles import DetailTitle
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 from ycsbpy.report.formatting.durability import (
@@ -21,7 +21,7 @@ from ycsbpy.report.formatting.durability import (
     get_server_settings,
     has_writes,
 )
-from ycsbpy.report.formatting.plan_cache import plan_cache_lines
+from ycsbpy.report.formatting.plan_cache import describe_plan_cache_misses
 from ycsbpy.report.formatting.table_regions import describe_regions_per_store
 from ycsbpy.wording import format_count, format_latency, format_rate, format_seconds
 
@@ -29,7 +29,14 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Accounting, Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["document_details", "measured_servers", "overall_text", "phase_details", "run_context_lines", "stop_reason"]
+__all__ = [
+    "describe_checks_and_run_context",
+    "describe_measured_server",
+    "describe_run_context",
+    "format_overall_metrics",
+    "phase_details",
+    "stop_reason",
+]
 
 _SLOW_SHARD_RATIO, _MAX_SLOW_SHARDS_SHOWN = 0.8, 3
 _NEGLIGIBLE_MISS_RATIO = 0.001
@@ -37,10 +44,10 @@ _NEGLIGIBLE_MISS_RATIO = 0.001
 
 def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, str]]:
     """Return details of a phase as pairs of a title and a sentence."""
-    lines = [("Operations", _operations_text(summary))]
+    lines = [("Operations", _format_operation_counts(summary))]
     if summary.records_by_kind:
-        lines.insert(0, ("Records", _records_text(summary)))
-    if overall := overall_text(summary, show):
+        lines.insert(0, ("Records", _format_loaded_records(summary)))
+    if overall := format_overall_metrics(summary, show):
         lines.insert(0, ("Overall", overall))
     if (reads := summary.by_kind.get("READ")) and reads.not_found > _NEGLIGIBLE_MISS_RATIO * reads.ok:
         completed = reads.ok + reads.not_found
@@ -50,7 +57,7 @@ def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[
     if summary.integrity_violations:
         wrong = format_count(summary.integrity_violations, "read")
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
-    lines += traffic_lines(summary)
+    lines += describe_hit_ratios_and_data_rates(summary)
     lines += describe_notable_calls(summary)
     lines.append(("Latency", _describe_latency_definition(summary, show)))
     lines += [(DetailTitle.SLOS, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
@@ -66,13 +73,13 @@ def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[
     if layout := describe_table_layout(get_server_settings(summary)):
         lines.append(("Layout", layout))
     lines += describe_regions_per_store(summary)
-    lines += plan_cache_lines(summary)
+    lines += describe_plan_cache_misses(summary)
     if client := _describe_client_cpu_usage(summary):
         lines.append(("Client", client))
-    return lines + _shard_lines(summary)
+    return lines + _describe_load_generators(summary)
 
 
-def _shard_lines(summary: Summary) -> list[tuple[str, str]]:
+def _describe_load_generators(summary: Summary) -> list[tuple[str, str]]:
     """Return (title, text) pairs on the client processes of a run: a summary, and one for each unusually slow
     process."""
     generators = [
@@ -93,7 +100,7 @@ def _shard_lines(summary: Summary) -> list[tuple[str, str]]:
     return [("Shards", text), *(("Shard", one.text) for one in outliers[:_MAX_SLOW_SHARDS_SHOWN])]
 
 
-def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:
+def format_overall_metrics(summary: Summary, show: Latency = Latency.BOTH) -> str:
     """Format sysbench-style totals: ``512 TPS, 10,240 QPS, mean 7.8 ms, p95 12 ms``. Empty if nothing succeeded."""
     glance = summary.glance(service=show is Latency.OP)
     if not glance.count:
@@ -102,16 +109,16 @@ def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:
     return ", ".join([*parts, f"mean {format_latency(glance.mean_ns)}", f"p95 {format_latency(glance.p95_ns)}"])
 
 
-def document_details(document: Document) -> list[tuple[str, str]]:
+def describe_checks_and_run_context(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the end of a result: the data checks, the measured server and the seed."""
-    return [*(("Proven", proof) for proof in document.proofs), *run_context_lines(document)]
+    return [*(("Proven", proof) for proof in document.proofs), *describe_run_context(document)]
 
 
-def run_context_lines(document: Document) -> list[tuple[str, str]]:
+def describe_run_context(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs on skipped checks, the measured server, and how to reproduce the run."""
     pairs = [
         ("Checks", document.unchecked),
-        *measured_servers(document),
+        *describe_measured_server(document),
         ("Session", document.driver.get("session", "")),
         ("Calls", document.driver.get("remark", "")),
         ("Seed", f"--seed {document.seed} repeats these operations"),
@@ -119,7 +126,7 @@ def run_context_lines(document: Document) -> list[tuple[str, str]]:
     return [(title, text) for title, text in pairs if text]
 
 
-def measured_servers(document: Document) -> list[tuple[str, str]]:
+def describe_measured_server(document: Document) -> list[tuple[str, str]]:
     """Return a (title, text) pair that describes the measured cluster or server, if there is one."""
     cluster = document.cluster
     if cluster.get("kind") == "embedded":
@@ -149,7 +156,7 @@ def stop_reason(summary: Summary) -> str:
     return reworded.get(summary.stopped_by, summary.stopped_by)
 
 
-def _records_text(summary: Summary) -> str:
+def _format_loaded_records(summary: Summary) -> str:
     """Format the number of records that a batched load wrote, in total and per step."""
     text = f"{summary.records:,} loaded"
     if len(summary.records_by_kind) == 1:
@@ -157,7 +164,7 @@ def _records_text(summary: Summary) -> str:
     return f"{text}: " + ", ".join(f"{records:,} by {name}" for name, records in summary.records_by_kind.items())
 
 
-def _operations_text(summary: Summary) -> str:
+def _format_operation_counts(summary: Summary) -> str:
     done = summary.accounting
     count = f"{done.done:,}"
     if done.planned > done.done:  # the outcomes add up to the first number

@@ -34,11 +34,11 @@ if TYPE_CHECKING:
 __all__ = [
     "DiagnosisIntro",
     "describe_latency_breakdown",
-    "describe_measurement_gap",
-    "diagnosis_lines",
+    "describe_missing_diagnosis_data",
+    "format_diagnosis",
     "is_too_short_to_diagnose",
-    "shown_breakdowns",
-    "shown_findings",
+    "select_breakdowns_to_show",
+    "select_findings_to_show",
 ]
 
 _LATENCY_CATEGORIES = {
@@ -56,7 +56,7 @@ _LATENCY_CATEGORIES = {
     "in the server or unexplained": ("server",),
     "waiting for its calls": ("calls",),
 }
-_WAIT_PHRASES = {
+_WAIT_DESCRIPTIONS = {
     "client": "for a free client",
     "python": "for Python",
     "engine": "for its engine",
@@ -69,11 +69,11 @@ _WAIT_PHRASES = {
     "sleep": "while it sleeps",
     "quota": "for its resource group",
 }
-_ALL_UNATTRIBUTED_PARTS = (*UNEXPLAINED_LATENCY_KEYS, "rest", "calls")
-_MIN_SHOWN_FRACTION = 0.1
+_LATENCY_KEYS_WITH_UNKNOWN_CAUSE = (*UNEXPLAINED_LATENCY_KEYS, "rest", "calls")
+_MIN_SHOWN_LATENCY_FRACTION = 0.1
 _MAX_LATENCY_CATEGORIES_SHOWN = 3
 _MIN_SHOWN_UNATTRIBUTED_NS = 2_000_000
-_SERVER_WORK_PARTS, _LONG_SERVER_WORK_NS = ("running", "tidb"), 2_000_000
+_SERVER_EXECUTION_LATENCY_KEYS, _LONG_SERVER_WORK_NS = ("running", "tidb"), 2_000_000
 _RULES_UNRELATED_TO_CALLS = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
 _RULES_WITHOUT_ROOT_CAUSE = (*_RULES_UNRELATED_TO_CALLS, UNEXPLAINED_TIME_RULE, SLOW_STORES_RULE)
 _MAX_STATEMENT_CHARS = 220
@@ -92,18 +92,18 @@ class DiagnosisIntro(NamedTuple):
     text_after_statement: str = ""
 
 
-def diagnosis_lines(summary: Summary) -> list[tuple[str, str]]:
+def format_diagnosis(summary: Summary) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the latency breakdown, each bottleneck, and what could not be measured."""
     diagnosis = summary.diagnosis
     if diagnosis is None:
         return []
-    lines = [*_intro_lines(summary), *map(str, shown_findings(summary))]
-    if gap := describe_measurement_gap(summary):
+    lines = [*_format_diagnosis_intro(summary), *map(str, select_findings_to_show(summary))]
+    if gap := describe_missing_diagnosis_data(summary):
         lines.append(f"Not measured: {gap}.")
     return [("Why", safe_text(line)) for line in lines if line]
 
 
-def describe_measurement_gap(summary: Summary) -> str:
+def describe_missing_diagnosis_data(summary: Summary) -> str:
     """Describe the measurements that the bottleneck diagnosis lacked.
 
     Return an empty string if they were not needed: a root cause was found, or most of the latency is explained.
@@ -114,13 +114,18 @@ def describe_measurement_gap(summary: Summary) -> str:
     times = diagnosis.missed or diagnosis.breakdowns
     min_ns = 0 if get_server_counters(diagnosis) is None else _MIN_SHOWN_UNATTRIBUTED_NS
     unknown = (
-        (_sum_parts_ns(each, (*_ALL_UNATTRIBUTED_PARTS, *IN_STORES, *TIDB_STORE_WAIT_COMPONENTS, "tidb")), each.mean_ns)
+        (
+            _sum_latency_components_ns(
+                each, (*_LATENCY_KEYS_WITH_UNKNOWN_CAUSE, *IN_STORES, *TIDB_STORE_WAIT_COMPONENTS, "tidb")
+            ),
+            each.mean_ns,
+        )
         for each in times
     )
     return diagnosis.gap if not times or any(ns >= max(min_ns, mean_ns / 2) for ns, mean_ns in unknown) else ""
 
 
-def _intro_lines(summary: Summary) -> list[str]:
+def _format_diagnosis_intro(summary: Summary) -> list[str]:
     before, statement, after = describe_latency_breakdown(summary)
     return [before, f"  {statement}", after] if statement else [before]
 
@@ -130,7 +135,7 @@ def is_too_short_to_diagnose(summary: Summary) -> bool:
     return summary.seconds < MIN_DIAGNOSED_DURATION_S or (summary.diagnosis is not None and summary.diagnosis.is_short)
 
 
-def shown_findings(summary: Summary) -> list[Finding]:
+def select_findings_to_show(summary: Summary) -> list[Finding]:
     """Return the diagnosed bottlenecks to list under "Why".
 
     Those already shown as problems at the top of the result, such as a server restart, are omitted.
@@ -141,7 +146,7 @@ def shown_findings(summary: Summary) -> list[Finding]:
     return [finding for finding in summary.findings if finding.rule not in reported]
 
 
-def shown_breakdowns(summary: Summary) -> list[Breakdown]:
+def select_breakdowns_to_show(summary: Summary) -> list[Breakdown]:
     """Select the operations whose latency breakdown is shown; none if the phase was too short.
 
     Operations that missed an SLO are preferred. The fallback is the operation that the main finding concerns, or else
@@ -159,7 +164,7 @@ def shown_breakdowns(summary: Summary) -> list[Breakdown]:
 
 def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
     """Describe where the main operations spent their time, or state that the phase was too short for that."""
-    diagnosis, shown = summary.diagnosis, shown_breakdowns(summary)
+    diagnosis, shown = summary.diagnosis, select_breakdowns_to_show(summary)
     if diagnosis is not None and diagnosis.is_short and summary.accounting.ok:
         return DiagnosisIntro(_too_short_message(summary))
     if diagnosis is None or not shown:
@@ -172,8 +177,10 @@ def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
         endings.append("No bottleneck stands out")
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
     call = dominant_call_of(diagnosis)
-    is_only_call = call is not None and call.share >= 1 - _MIN_SHOWN_FRACTION and call.per_operation < 2
-    works_long = any(_sum_parts_ns(each, _SERVER_WORK_PARTS) >= _LONG_SERVER_WORK_NS for each in shown)
+    is_only_call = call is not None and call.share >= 1 - _MIN_SHOWN_LATENCY_FRACTION and call.per_operation < 2
+    works_long = any(
+        _sum_latency_components_ns(each, _SERVER_EXECUTION_LATENCY_KEYS) >= _LONG_SERVER_WORK_NS for each in shown
+    )
     is_about_call = works_long or any(each.rule not in _RULES_UNRELATED_TO_CALLS for each in diagnosis.findings)
     if call is None or (is_only_call and not is_about_call):
         return DiagnosisIntro(f"{times}. {ending}".strip())
@@ -193,7 +200,7 @@ def _too_short_message(summary: Summary) -> str:
 def _format_call_fraction(call: DominantCall) -> str:
     if call.server_share:
         return f". The server spends {call.server_share:.0%} of its time on "
-    if call.share >= 1 - _MIN_SHOWN_FRACTION / 2:
+    if call.share >= 1 - _MIN_SHOWN_LATENCY_FRACTION / 2:
         return ". That is "
     return f". {call.share:.0%} of {call.operation}'s service time is "
 
@@ -212,17 +219,18 @@ def _format_breakdown(breakdown: Breakdown, rate: str) -> str:
     """Describe an operation's mean latency and its largest parts in one sentence."""
     name = "An operation" if breakdown.operation == TOTAL else breakdown.operation
     text = f"{name} takes {format_latency(breakdown.mean_ns)} on average{rate}"
-    if _sum_parts_ns(breakdown, _ALL_UNATTRIBUTED_PARTS) >= (
-        1 - _MIN_SHOWN_FRACTION / 2
+    if _sum_latency_components_ns(breakdown, _LATENCY_KEYS_WITH_UNKNOWN_CAUSE) >= (
+        1 - _MIN_SHOWN_LATENCY_FRACTION / 2
     ) * breakdown.mean_ns and not breakdown.of("unexplained"):
         return text
-    groups = sorted(_LATENCY_CATEGORIES, key=lambda group: -_sum_parts_ns(breakdown, _LATENCY_CATEGORIES[group]))[
-        :_MAX_LATENCY_CATEGORIES_SHOWN
-    ]
+    groups = sorted(
+        _LATENCY_CATEGORIES, key=lambda group: -_sum_latency_components_ns(breakdown, _LATENCY_CATEGORIES[group])
+    )[:_MAX_LATENCY_CATEGORIES_SHOWN]
     shown = [
         group
         for group in groups
-        if _sum_parts_ns(breakdown, _LATENCY_CATEGORIES[group]) >= _MIN_SHOWN_FRACTION * breakdown.mean_ns
+        if _sum_latency_components_ns(breakdown, _LATENCY_CATEGORIES[group])
+        >= _MIN_SHOWN_LATENCY_FRACTION * breakdown.mean_ns
     ]
     if breakdown.of("client") > breakdown.service_ns:  # the second-largest part explains why no client is free
         shown = groups[:2]
@@ -232,18 +240,18 @@ def _format_breakdown(breakdown: Breakdown, rate: str) -> str:
 def _format_latency_category(breakdown: Breakdown, group: str) -> str:
     """Format the time spent in one latency category, as in ``27 ms waiting in the server for locks``."""
     ns, largest = (
-        _sum_parts_ns(breakdown, _LATENCY_CATEGORIES[group]),
+        _sum_latency_components_ns(breakdown, _LATENCY_CATEGORIES[group]),
         max(_LATENCY_CATEGORIES[group], key=breakdown.of),
     )
     text = f"{format_latency(ns)} {'unexplained' if largest == 'rest' and breakdown.of('network') else group}"
-    if largest not in _WAIT_PHRASES or breakdown.of(largest) < ns / 2:
+    if largest not in _WAIT_DESCRIPTIONS or breakdown.of(largest) < ns / 2:
         return text
     return (
-        f"{text} {_WAIT_PHRASES[largest]}"
+        f"{text} {_WAIT_DESCRIPTIONS[largest]}"
         if breakdown.of(largest) >= 0.9 * ns
-        else f"{text} (mostly {_WAIT_PHRASES[largest]})"
+        else f"{text} (mostly {_WAIT_DESCRIPTIONS[largest]})"
     )
 
 
-def _sum_parts_ns(breakdown: Breakdown, parts: Iterable[str]) -> float:
+def _sum_latency_components_ns(breakdown: Breakdown, parts: Iterable[str]) -> float:
     return sum(breakdown.parts_ns.get(part, 0.0) for part in parts)

@@ -15,17 +15,17 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
-    "describe_acknowledgement",
     "describe_durability",
     "describe_table_layout",
+    "describe_write_acknowledgement",
     "differing_server_settings",
     "durability_mismatch_warning",
+    "format_settings",
     "get_server_settings",
     "has_writes",
-    "settings_text",
 ]
 
-_SYNC_PHRASES = {True: "after a sync", False: "before a sync"}
+_DISK_SYNC_DESCRIPTIONS = {True: "after a sync", False: "before a sync"}
 
 
 def get_server_settings(summary: Summary) -> Setup | None:
@@ -46,13 +46,13 @@ def describe_durability(setup: Setup | None) -> str:
     """
     if setup is None or (setup.syncs is None and not setup.copies):
         return ""
-    text = f"acknowledged {describe_acknowledgement(setup)}"
-    return f"{text} ({settings_text(setup.write_settings)})" if setup.write_settings else text
+    text = f"acknowledged {describe_write_acknowledgement(setup)}"
+    return f"{text} ({format_settings(setup.write_settings)})" if setup.write_settings else text
 
 
-def describe_acknowledgement(setup: Setup) -> str:
+def describe_write_acknowledgement(setup: Setup) -> str:
     """Describe when a write is acknowledged, without the settings: ``after a sync, on 2 of 3 replicas``."""
-    when = "before or after a sync" if setup.syncs is None else _SYNC_PHRASES[setup.syncs]
+    when = "before or after a sync" if setup.syncs is None else _DISK_SYNC_DESCRIPTIONS[setup.syncs]
     if _only_leader_syncs(setup):
         when = "after a sync of only the leader"
     if not setup.copies:
@@ -72,7 +72,7 @@ def describe_table_layout(setup: Setup | None) -> str:
     return safe_text(setup.layout or "") if setup else ""
 
 
-def settings_text(settings: Mapping[str, str]) -> str:
+def format_settings(settings: Mapping[str, str]) -> str:
     return safe_text(", ".join(f"{name}={value}" for name, value in settings.items()))
 
 
@@ -82,7 +82,7 @@ def durability_mismatch_warning(runs: Iterable[tuple[str, Setup | None]]) -> str
     known, unknown = [], []
     for name, setup in runs:
         if setup is not None and describe_durability(setup):
-            names.setdefault(describe_acknowledgement(setup), []).append(name)
+            names.setdefault(describe_write_acknowledgement(setup), []).append(name)
             known.append(setup)
         else:
             unknown.append(name)
@@ -96,7 +96,7 @@ def durability_mismatch_warning(runs: Iterable[tuple[str, Setup | None]]) -> str
     return f"a write is acknowledged {'; '.join(parts)}"
 
 
-def _quoted_layout(layout: str) -> str:
+def _quote_table_layout(layout: str) -> str:
     """Quote a table layout for use in a list, because it can contain commas."""
     return f'"{layout}"' if layout else "none named"
 
@@ -111,5 +111,5 @@ def differing_server_settings(setups: Sequence[Setup | None]) -> dict[str, list[
         for name, value in {**setup.write_settings, **setup.settings}.items():
             values.setdefault(name, {})[value] = None
         if setup.layout is not None:
-            values.setdefault("the table's layout", {})[_quoted_layout(describe_table_layout(setup))] = None
+            values.setdefault("the table's layout", {})[_quote_table_layout(describe_table_layout(setup))] = None
     return {name: list(found) for name, found in values.items() if len(found) > 1}

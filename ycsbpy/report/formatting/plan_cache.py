@@ -12,10 +12,10 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["plan_cache_lines"]
+__all__ = ["describe_plan_cache_misses"]
 
 
-def plan_cache_lines(summary: Summary) -> list[tuple[str, str]]:
+def describe_plan_cache_misses(summary: Summary) -> list[tuple[str, str]]:
     """Return a (title, sentence) pair on the worst plan cache hit rate, or nothing if no rate is low."""
     counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     if counters is None or not counters.low_plan_cache:

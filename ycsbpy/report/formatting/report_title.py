@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["Subject", "join_names", "subject_text"]
+__all__ = ["ReportTitle", "format_report_title", "join_names"]
 
 _MAX_NAMES_SHOWN = 6
 _MAX_NAME_CHARS = 60
@@ -32,7 +32,7 @@ Reports do not store the workload's file name, so the workload is recognised by 
 """
 
 
-class Subject(NamedTuple):
+class ReportTitle(NamedTuple):
     """The workload, database and client count of a report, as text for titles."""
 
     work: str
@@ -40,7 +40,7 @@ class Subject(NamedTuple):
     clients: str
 
     @classmethod
-    def of(cls, document: Document) -> Subject:
+    def from_document(cls, document: Document) -> ReportTitle:
         work, database = (
             printable(text, _MAX_NAME_CHARS) for text in (_describe_workload(document), _describe_database(document))
         )
@@ -50,7 +50,7 @@ class Subject(NamedTuple):
         return cls(work, database, format_count(int(clients), "client"))
 
 
-def subject_text(subjects: Iterable[Subject]) -> str:
+def format_report_title(subjects: Iterable[ReportTitle]) -> str:
     """Combine the workloads, databases and client counts of several reports into one title; empty without any."""
     found = list(subjects)
     if not found:

@@ -5,16 +5,16 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.stage_metrics import compute_stage_metrics
-from ycsbpy.report.formatting.text_table import table_lines
+from ycsbpy.report.formatting.text_table import format_text_table
 from ycsbpy.wording import format_clock, format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["stage_lines", "stage_rows"]
+__all__ = ["build_rate_stage_table", "format_rate_stage_table"]
 
 
-def stage_rows(summary: Summary, *, service: bool = False) -> list[list[str]]:
+def build_rate_stage_table(summary: Summary, *, service: bool = False) -> list[list[str]]:
     """Return a header, and a row of metrics for each stage of the target rate schedule; empty without a schedule."""
     stages = compute_stage_metrics(summary.targets, summary.windows, summary.batch, service=service)
     if not stages:
@@ -30,7 +30,7 @@ def stage_rows(summary: Summary, *, service: bool = False) -> list[list[str]]:
     return [row[:-1] for row in rows]  # without the column "not found"
 
 
-def stage_lines(summary: Summary, *, service: bool = False) -> list[str]:
+def format_rate_stage_table(summary: Summary, *, service: bool = False) -> list[str]:
     """Format the table of stages as text, followed by an empty line."""
-    rows = stage_rows(summary, service=service)
-    return [*table_lines(rows, numeric_columns=range(1, len(rows[0]))), ""] if rows else []
+    rows = build_rate_stage_table(summary, service=service)
+    return [*format_text_table(rows, numeric_columns=range(1, len(rows[0]))), ""] if rows else []

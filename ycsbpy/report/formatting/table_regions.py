@@ -44,13 +44,13 @@ def describe_regions_per_store(summary: Summary) -> list[tuple[str, str]]:
         if 1 < len(stores) <= _MAX_STORES_LISTED
         else f"the {format_count(len(stores), 'store')}"
     )
-    text = f"{sum(last.leaders.values()):,}; on {names}: {_format_distribution(last, stores)}"
-    if _format_distribution(first, stores) != _format_distribution(last, stores):
-        text += f"; at the start: {_format_distribution(first, stores)}"
+    text = f"{sum(last.leaders.values()):,}; on {names}: {_format_regions_per_store(last, stores)}"
+    if _format_regions_per_store(first, stores) != _format_regions_per_store(last, stores):
+        text += f"; at the start: {_format_regions_per_store(first, stores)}"
     return [("Regions", text)]
 
 
-def _format_distribution(counts: RegionCounts, stores: Sequence[int]) -> str:
+def _format_regions_per_store(counts: RegionCounts, stores: Sequence[int]) -> str:
     replicas, leaders = ([each.get(store, 0) for store in stores] for each in (counts.replicas, counts.leaders))
     if len(stores) > _MAX_STORES_LISTED:
         return f"replicas {min(replicas):,} to {max(replicas):,}, leaders {min(leaders):,} to {max(leaders):,}"

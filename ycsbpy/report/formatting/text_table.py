@@ -10,14 +10,14 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-__all__ = ["format_titled_lines", "table_lines", "wrap_text"]
+__all__ = ["format_text_table", "format_titled_lines", "wrap_text"]
 
-_WIDTH = 80
+_MAX_LINE_WIDTH = 80
 
 
 def wrap_text(text: str) -> list[str]:
     """Wrap text to 80 columns, without control characters."""
-    return textwrap.wrap(printable(text, 2000), _WIDTH, subsequent_indent="  ", break_on_hyphens=False)
+    return textwrap.wrap(printable(text, 2000), _MAX_LINE_WIDTH, subsequent_indent="  ", break_on_hyphens=False)
 
 
 def format_titled_lines(pairs: Sequence[tuple[str, str]]) -> list[str]:
@@ -26,13 +26,17 @@ def format_titled_lines(pairs: Sequence[tuple[str, str]]) -> list[str]:
     for title, text in pairs:
         first = f"{title if title != before else '':{margin}}"
         lines += textwrap.wrap(
-            printable(text, 2000), _WIDTH, initial_indent=first, subsequent_indent=" " * margin, break_on_hyphens=False
+            printable(text, 2000),
+            _MAX_LINE_WIDTH,
+            initial_indent=first,
+            subsequent_indent=" " * margin,
+            break_on_hyphens=False,
         )
         before = title
     return lines
 
 
-def table_lines(rows: Sequence[Sequence[str]], numeric_columns: Collection[int]) -> list[str]:
+def format_text_table(rows: Sequence[Sequence[str]], numeric_columns: Collection[int]) -> list[str]:
     """Format a table for 80 columns, right-aligning the columns in ``numeric_columns``.
 
     If the table is too wide, its columns move closer together, or else a long first cell gets its own line. A row with
@@ -40,8 +44,8 @@ def table_lines(rows: Sequence[Sequence[str]], numeric_columns: Collection[int])
     """
     rows = [[printable(cell) for cell in row] for row in rows]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    gap = " " if (_WIDTH - sum(widths)) // len(widths) == 1 else "  "
-    free_width = _WIDTH - sum(widths[1:]) - len(gap) * len(widths)
+    gap = " " if (_MAX_LINE_WIDTH - sum(widths)) // len(widths) == 1 else "  "
+    free_width = _MAX_LINE_WIDTH - sum(widths[1:]) - len(gap) * len(widths)
     widths[0] = max((len(row[0]) for row in rows if len(row[0]) <= free_width), default=0)
     lines = []
     for first, *rest in rows:

@@ -6,44 +6,46 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.chart import AxisBand, ChartLine, Panel, ReferenceLine, render_chart
-from ycsbpy.report.formatting.capacity_curve import describe_capacity, explain_rejected_rate, rounded_rate
+from ycsbpy.report.formatting.capacity_curve import describe_capacity, explain_rejected_rate, format_rounded_rate
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.measure.capacity import Capacity
 
-__all__ = ["capacity_section", "overlaid_curves"]
+__all__ = ["render_capacity_curves", "render_capacity_section"]
 
 
-def capacity_section(capacity: Capacity) -> str:
+def render_capacity_section(capacity: Capacity) -> str:
     """Render the HTML section of a capacity result, with its uncertainty and its latency chart."""
-    reasons = [f"{rounded_rate(each.rate)} ops/s missed: {each.reason}." for each in capacity.points if each.reason]
+    reasons = [
+        f"{format_rounded_rate(each.rate)} ops/s missed: {each.reason}." for each in capacity.points if each.reason
+    ]
     notes = "\n".join(
         f"<p>{escape(line)}</p>"
         for line in (*describe_capacity(capacity)[1:], *explain_rejected_rate(capacity), *reasons)
     )
-    return f"<h2>Latency at each rate</h2>\n{notes}\n{_capacity_chart(capacity)}\n<h2>The run at this rate</h2>"
+    return f"<h2>Latency at each rate</h2>\n{notes}\n{_render_capacity_chart(capacity)}\n<h2>The run at this rate</h2>"
 
 
-def overlaid_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str:
+def render_capacity_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str:
     """Chart the latency curves of several (name, colour, capacity) results. Empty if no operation succeeded."""
     lines, objectives = [], dict.fromkeys(capacity.shown_objective for _, _, capacity in searches)
     for name, colour, capacity in searches:
         rank = float(capacity.shown_objective.figure[1:])
         if points := [point for point in capacity.points if point.percentiles_ns.get(rank)]:
             values = [(point.rate, point.percentiles_ns[rank] / 1e3) for point in points]
-            lines.append(ChartLine(name, values, colour, hollow=[not point.met for point in points]))
+            lines.append(ChartLine(name, values, colour, is_point_hollow=[not point.met for point in points]))
     if not lines:
         return ""
     title = ", ".join(dict.fromkeys(objective.name for objective in objectives))
     levels = [ReferenceLine(objective.limit / 1e3, str(objective)) for objective in objectives]
     panel = Panel(title, lines, unit="us", log=True, dots=True, reference_lines=levels)
-    end = 1.05 * max(line.end for line in lines)
+    end = 1.05 * max(line.last_x for line in lines)
     return render_chart("curves", "Latency at each rate", [panel], begin=0, end=end, axis="rate")
 
 
-def _capacity_chart(capacity: Capacity) -> str:
+def _render_capacity_chart(capacity: Capacity) -> str:
     """Chart the latency at each tested rate. Empty if no operation succeeded.
 
     Rates that missed an SLO are hollow dots. The SLO's limit is a line, and the capacity's interval is a band.
@@ -54,7 +56,9 @@ def _capacity_chart(capacity: Capacity) -> str:
         return ""
     hollow = [not point.met for point in points]
     lines = [
-        ChartLine(name, [(point.rate, point.percentiles_ns[rank] / 1e3) for point in points], shade, hollow=hollow)
+        ChartLine(
+            name, [(point.rate, point.percentiles_ns[rank] / 1e3) for point in points], shade, is_point_hollow=hollow
+        )
         for name, rank, shade in ((objective.figure, float(objective.figure[1:]), "p99"), ("p50", 50.0, "p50"))
     ]
     limit = ReferenceLine(objective.limit / 1e3, str(objective))
@@ -62,5 +66,5 @@ def _capacity_chart(capacity: Capacity) -> str:
     end = 1.05 * points[-1].rate
     is_certain = capacity.high is not None and not capacity.stalls
     low, high = (capacity.low, capacity.high or end) if is_certain else (capacity.rate, capacity.rate)
-    bands = [AxisBand(low, high, f"{rounded_rate(capacity.rate)} ops/s")] if capacity.rate else []
+    bands = [AxisBand(low, high, f"{format_rounded_rate(capacity.rate)} ops/s")] if capacity.rate else []
     return render_chart("capacity", "Latency at each rate", [panel], begin=0, end=end, axis="rate", bands=bands)

@@ -13,23 +13,32 @@ from ycsbpy.measure.diagnosis import PARTS, get_server_counters
 from ycsbpy.measure.store_info import summarize_stores
 from ycsbpy.measure.waits import ACTIVITY_LABELS
 from ycsbpy.report.chart import ChartLine, Panel, render_chart
-from ycsbpy.report.formatting.diagnosis import describe_latency_breakdown, describe_measurement_gap, shown_findings
-from ycsbpy.report.formatting.plan_cache import plan_cache_lines
-from ycsbpy.report.page.elements import table
+from ycsbpy.report.formatting.diagnosis import (
+    describe_latency_breakdown,
+    describe_missing_diagnosis_data,
+    select_findings_to_show,
+)
+from ycsbpy.report.formatting.plan_cache import describe_plan_cache_misses
+from ycsbpy.report.page.elements import render_table
 from ycsbpy.wording import format_clock, format_count, format_latency, format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["diagnosis_section", "key_heat_map_section", "sessions_section", "store_settings_section"]
+__all__ = [
+    "key_heat_map_section",
+    "render_diagnosis_section",
+    "render_session_activity_section",
+    "store_settings_section",
+]
 
 _MIN_LEGEND_FRACTION = 0.01
 """A latency component below this fraction of the total is omitted from the chart's legend, and has only a tooltip."""
 _HEAT_MAP_SHADES, _HEAT_MAP_ROW_PX, _HEAT_MAP_LABEL_COUNT = 12, 9, 6
 
 
-def diagnosis_section(summary: Summary) -> str:
+def render_diagnosis_section(summary: Summary) -> str:
     """Render the section "Why", with the bottlenecks and the latency breakdown."""
     diagnosis = summary.diagnosis
     if diagnosis is None or not (diagnosis.breakdowns or diagnosis.gap):
@@ -37,7 +46,7 @@ def diagnosis_section(summary: Summary) -> str:
     lead = describe_latency_breakdown(summary)
     findings = "".join(
         f"<li><b>{escape(each.title)}:</b> {escape(each.evidence)}. <span class=soft>{escape(each.advice)}.</span></li>"
-        for each in shown_findings(summary)
+        for each in select_findings_to_show(summary)
     )
     bars = {each.operation: each for each in (*diagnosis.missed, *diagnosis.breakdowns)}
     parts = [
@@ -45,14 +54,14 @@ def diagnosis_section(summary: Summary) -> str:
         lead.statement and f'<p class="statement"><code>{escape(lead.statement)}</code></p>',
         lead.text_after_statement and f"<p>{escape(lead.text_after_statement)}</p>",
         findings and f'<ol class="findings">{findings}</ol>',
-        *(f"<p><b>{title}:</b> {escape(text)}</p>" for title, text in plan_cache_lines(summary)),
-        (gap := describe_measurement_gap(summary)) and f'<p class="warn">Not measured: {escape(gap)}.</p>',
-        *(_breakdown_bar(each) for each in bars.values() if _has_several_latency_components(each)),
+        *(f"<p><b>{title}:</b> {escape(text)}</p>" for title, text in describe_plan_cache_misses(summary)),
+        (gap := describe_missing_diagnosis_data(summary)) and f'<p class="warn">Not measured: {escape(gap)}.</p>',
+        *(_render_latency_breakdown_bar(each) for each in bars.values() if _has_several_latency_components(each)),
     ]
     return "\n".join(filter(None, parts))
 
 
-def sessions_section(summary: Summary) -> str:
+def render_session_activity_section(summary: Summary) -> str:
     """Render a stacked chart of what the benchmark's server sessions were doing over time."""
     if (diagnosis := summary.diagnosis) is None:
         return ""
@@ -93,7 +102,7 @@ def _has_several_latency_components(breakdown: Breakdown) -> bool:
     return sum(ns > 0 for ns in breakdown.parts_ns.values()) > 1
 
 
-def _breakdown_bar(breakdown: Breakdown) -> str:
+def _render_latency_breakdown_bar(breakdown: Breakdown) -> str:
     pieces, names, begin = [], [], 0.0
     for part, ns in breakdown.parts_ns.items():
         share, name, style = ns / breakdown.mean_ns, escape(PARTS.get(part, part)), f"part-{escape(part)}"
@@ -159,5 +168,5 @@ def store_settings_section(summary: Summary) -> str:
     if summary.diagnosis is None or not summary.diagnosis.stores:
         return ""
     rows = [[escape(name), escape(text)] for name, text in summarize_stores(summary.diagnosis.stores).items()]
-    listed = table(["Name", "Value"], rows, kind="settings", text_columns=2)
+    listed = render_table(["Name", "Value"], rows, css_class="settings", text_columns=2)
     return f"<details><summary>Versions, labels and settings of the stores</summary>\n{listed}</details>"

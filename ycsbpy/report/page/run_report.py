@@ -14,26 +14,26 @@ from ycsbpy.report.document import non_problem_warnings, write_whole
 from ycsbpy.report.formatting.call_counts import (
     call_statistics_table,
     describe_notable_calls,
-    event_rows,
-    statement_rows,
+    format_scenario_event_table,
+    format_statement_table,
 )
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
 from ycsbpy.report.formatting.detail_titles import DetailTitle
-from ycsbpy.report.formatting.details import overall_text, phase_details, run_context_lines
-from ycsbpy.report.formatting.durability import get_server_settings, settings_text
-from ycsbpy.report.formatting.report_title import Subject, subject_text
-from ycsbpy.report.formatting.stages import stage_rows
-from ycsbpy.report.page.capacity_chart import capacity_section
+from ycsbpy.report.formatting.details import describe_run_context, format_overall_metrics, phase_details
+from ycsbpy.report.formatting.durability import format_settings, get_server_settings
+from ycsbpy.report.formatting.report_title import ReportTitle, format_report_title
+from ycsbpy.report.formatting.stages import build_rate_stage_table
+from ycsbpy.report.page.capacity_chart import render_capacity_section
 from ycsbpy.report.page.diagnosis_sections import (
-    diagnosis_section,
     key_heat_map_section,
-    sessions_section,
+    render_diagnosis_section,
+    render_session_activity_section,
     store_settings_section,
 )
-from ycsbpy.report.page.elements import heading, page_title, table, verdict_list
+from ycsbpy.report.page.elements import page_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.spectrum_chart import percentile_chart
-from ycsbpy.report.page.template import standalone_page
+from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.report.page.time_charts import IMPORTANT_EVENT_KINDS, time_series_chart
 from ycsbpy.report.sweep.run_info import describe_client_environment
 from ycsbpy.wording import format_clock, format_count, format_latency
@@ -46,10 +46,10 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["run_report", "write_page"]
+__all__ = ["run_report", "write_html_report"]
 
 _MAX_HEADLINE_CHARS = 110
-_MAX_EVENTS = 1000
+_MAX_CLUSTER_EVENTS_SHOWN = 1000
 """Above this number of cluster events, the page shows only the important ones."""
 _MAX_EXPANDED_EVENTS = 12
 """A list with more events than this is collapsed by default."""
@@ -70,7 +70,7 @@ def run_report(document: Document) -> str:
     """Render a run's result as a complete HTML page."""
     measured = document.phases[-1] if document.phases else None
     problems = [problem for problem in document.headlines if problem.exit_code]
-    title = headline(measured) if measured is not None else "Nothing was measured"
+    title = format_headline(measured) if measured is not None else "Nothing was measured"
     if document.capacity is not None:
         title = describe_capacity(document.capacity)[0].rstrip(".")
     if document.proofs and (faults := sum(event.kind == "fault" for event in document.events)):
@@ -79,29 +79,33 @@ def run_report(document: Document) -> str:
         worst = problems[0]
         title = str(worst) if len(str(worst)) <= _MAX_HEADLINE_CHARS else worst.title
     kind = "bad" if problems else "good"
-    subject = subject_text([Subject.of(document)])
-    parts = [_byline(document), heading(subject, title, kind), verdict_section(document, title)]
+    subject = format_report_title([ReportTitle.from_document(document)])
+    parts = [
+        _render_server_and_date(document),
+        render_heading(subject, title, kind),
+        render_verdict_section(document, title),
+    ]
     if document.capacity is not None:
-        parts.append(capacity_section(document.capacity))
+        parts.append(render_capacity_section(document.capacity))
     events = document.events
-    if len(events) > _MAX_EVENTS:
-        events = tuple(event for event in events if event.kind in IMPORTANT_EVENT_KINDS)[:_MAX_EVENTS]
-    parts += [_phase_section(summary, events, number) for number, summary in enumerate(document.phases)]
+    if len(events) > _MAX_CLUSTER_EVENTS_SHOWN:
+        events = tuple(event for event in events if event.kind in IMPORTANT_EVENT_KINDS)[:_MAX_CLUSTER_EVENTS_SHOWN]
+    parts += [_render_phase_section(summary, events, number) for number, summary in enumerate(document.phases)]
     parts += [environment_section(document)]
-    return standalone_page(page_title(subject, title, kind), "\n".join(parts))
+    return render_standalone_page(page_title(subject, title, kind), "\n".join(parts))
 
 
-def write_page(document: Document, path: str) -> None:
+def write_html_report(document: Document, path: str) -> None:
     """Write the report to a file. Raises ``RunError`` if it cannot be written."""
     text = run_report(document)
     write_whole(path, [text], private=document.is_private)
 
 
-def headline(summary: Summary) -> str:
+def format_headline(summary: Summary) -> str:
     """Format a phase's key metrics, as on a terminal: ``12,400 ops/s, p99 4.1 ms``."""
     glance = summary.glance()
     if summary.tps:
-        return overall_text(summary)
+        return format_overall_metrics(summary)
     return (
         f"{glance.rate:,.0f} {glance.unit}/s, p99 {glance.time(glance.p99_ns)}"
         if glance.count
@@ -109,7 +113,7 @@ def headline(summary: Summary) -> str:
     )
 
 
-def _byline(document: Document) -> str:
+def _render_server_and_date(document: Document) -> str:
     """Render the line that states when and on which server the command ran."""
     cluster = document.cluster
     where = document.driver.get("server") or cluster.get("pd", document.database)
@@ -120,7 +124,7 @@ def _byline(document: Document) -> str:
     return f'<p class="soft">{label}ycsbpy {escape(document.command)} on {escape(where)}{escape(version)}, {when}</p>'
 
 
-def verdict_section(document: Document, title: str) -> str:
+def render_verdict_section(document: Document, title: str) -> str:
     """Render the list of failures, passed checks, warnings and SLO verdicts, except the one used as ``title``."""
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in document.headlines]
     lines += [("warn", text) for text in non_problem_warnings(document)]
@@ -135,29 +139,31 @@ def verdict_section(document: Document, title: str) -> str:
         is_lost = has_problem(summary.problems, ProblemKind.WORKER_LOST)
         if ended.done and not is_lost and not ended.failed + ended.unknown + ended.dropped:
             lines.append(("good", f"All {ended.done:,} operations got a response"))
-    return verdict_list(lines)
+    return render_verdict_list(lines)
 
 
-def _phase_section(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
+def _render_phase_section(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
     name = f"-{number}" if number else ""
-    parts = [_operations_table(summary.glance(), summary.glances()), diagnosis_section(summary)]
-    if rows := stage_rows(summary):
-        parts.append(f"<h2>Stages</h2>\n{table(rows[0], rows[1:], kind='operations')}")
+    parts = [_render_operations_table(summary.glance(), summary.glances()), render_diagnosis_section(summary)]
+    if rows := build_rate_stage_table(summary):
+        parts.append(f"<h2>Stages</h2>\n{render_table(rows[0], rows[1:], css_class='operations')}")
     if chart := time_series_chart(f"time{name}", summary, events):
-        parts.append(f"<h2>Over time</h2>\n{_time_chart_captions(summary)}\n{chart}\n{_events_list(summary, events)}")
+        parts.append(
+            f"<h2>Over time</h2>\n{_time_chart_captions(summary)}\n{chart}\n{_render_cluster_events(summary, events)}"
+        )
     parts += [
-        sessions_section(summary),
-        _calls_section(summary),
+        render_session_activity_section(summary),
+        _render_database_calls_section(summary),
         key_heat_map_section(summary),
-        _stores_section(summary),
-        _errors_section(summary),
+        _render_stores_section(summary),
+        _render_errors_section(summary),
     ]
     if chart := percentile_chart(f"spectrum{name}", summary):
-        parts.append(f"<h2>Latency spectrum</h2>\n<p class=soft>{_SPECTRUM_CAPTION}</p>\n{chart}")
+        parts.append(f"<h2>Latency spectrum</h2>\n<p class=soft>{_PERCENTILE_CHART_CAPTION}</p>\n{chart}")
     return "\n".join(["<section>", *filter(None, parts), "</section>"])
 
 
-_SPECTRUM_CAPTION = (
+_PERCENTILE_CHART_CAPTION = (
     "The latency that a share of the operations did not exceed. Each step to the right is ten times rarer."
 )
 
@@ -171,7 +177,7 @@ def _time_chart_captions(summary: Summary) -> str:
     return "\n".join(notes)
 
 
-def _operations_table(total: Glance, kinds: Sequence[Glance]) -> str:
+def _render_operations_table(total: Glance, kinds: Sequence[Glance]) -> str:
     glances = [*kinds, replace(total, name="All")] if len(kinds) > 1 else kinds
     columns = result_columns(glances)
     rows = [[escape(glance.name)] for glance in glances]
@@ -179,10 +185,12 @@ def _operations_table(total: Glance, kinds: Sequence[Glance]) -> str:
         for row, glance, cell in zip(rows, glances, column.cells, strict=True):
             row.append(f'<span class="bad">{cell}</span>' if column.is_error_column and glance.failed else cell)
     extra = [index for index, column in enumerate(columns, 1) if column.is_hidden_when_narrow]
-    return table(["Operation", *(column.title for column in columns)], rows, kind="operations", optional_columns=extra)
+    return render_table(
+        ["Operation", *(column.title for column in columns)], rows, css_class="operations", optional_columns=extra
+    )
 
 
-def _calls_section(summary: Summary) -> str:
+def _render_database_calls_section(summary: Summary) -> str:
     if not summary.calls:
         return ""
     cells = [[escape(cell) for cell in row] for row in call_statistics_table(summary)]
@@ -197,15 +205,20 @@ def _calls_section(summary: Summary) -> str:
         for title, text in describe_notable_calls(summary)
         if title is DetailTitle.EXPECTED
     ]
-    parts = [*_statements_section(summary), "<h2>Database calls</h2>", *remarks, table(head, rows, kind="operations")]
-    if events := [[escape(cell) for cell in row] for row in event_rows(summary)]:
+    parts = [
+        *_render_statements_section(summary),
+        "<h2>Database calls</h2>",
+        *remarks,
+        render_table(head, rows, css_class="operations"),
+    ]
+    if events := [[escape(cell) for cell in row] for row in format_scenario_event_table(summary)]:
         parts.append("<p class=soft>The scenario has counted these events itself.</p>")
-        parts.append(table(["Operation", "Event", "Count"], events, text_columns=2))
+        parts.append(render_table(["Operation", "Event", "Count"], events, text_columns=2))
     return "\n".join(parts)
 
 
-def _statements_section(summary: Summary) -> list[str]:
-    cells = [[escape(cell) for cell in row] for row in statement_rows(summary)]
+def _render_statements_section(summary: Summary) -> list[str]:
+    cells = [[escape(cell) for cell in row] for row in format_statement_table(summary)]
     if not cells:
         return []
     remark = (
@@ -215,14 +228,14 @@ def _statements_section(summary: Summary) -> list[str]:
     return [
         "<h2>Statements</h2>",
         remark,
-        table(cells[0], cells[1:], kind="statements", text_columns=2, optional_columns=(3, 5)),
+        render_table(cells[0], cells[1:], css_class="statements", text_columns=2, optional_columns=(3, 5)),
     ]
 
 
 _STORES_CAPTION = '<p class="soft">A failed request is retried if possible, so its operation can still succeed.</p>'
 
 
-def _stores_section(summary: Summary) -> str:
+def _render_stores_section(summary: Summary) -> str:
     """Render the table of requests per store, highlighting stores that are much slower than the others."""
     totals = index_windows(summary.windows).stores
     if not totals:
@@ -248,11 +261,11 @@ def _stores_section(summary: Summary) -> str:
     head = ["Leader store", "Address", "Requests", "mean", "p50", "p99", "max", "failed"]
     return (
         f"<h2>Stores</h2>\n{_STORES_CAPTION}\n"
-        f"{table(head, rows, kind='stores', text_columns=2, optional_columns=(1, 4))}"
+        f"{render_table(head, rows, css_class='stores', text_columns=2, optional_columns=(1, 4))}"
     )
 
 
-def _errors_section(summary: Summary) -> str:
+def _render_errors_section(summary: Summary) -> str:
     if not summary.errors:
         return ""
     rows = [
@@ -261,11 +274,11 @@ def _errors_section(summary: Summary) -> str:
     ]
     return (
         "<h2>Errors</h2>\n"
-        f"{table(['', 'Error', 'Outcome', 'First message', 'Count'], rows, text_columns=4, optional_columns=(3,))}"
+        f"{render_table(['', 'Error', 'Outcome', 'First message', 'Count'], rows, text_columns=4, optional_columns=(3,))}"
     )
 
 
-def _events_list(summary: Summary, events: Sequence[ClusterEvent]) -> str:
+def _render_cluster_events(summary: Summary, events: Sequence[ClusterEvent]) -> str:
     """Render the list of cluster events, with their times since the phase began."""
     if not events:
         return ""
@@ -288,9 +301,9 @@ def environment_section(document: Document) -> str:
         for title, text in phase_details(phase)
         if title not in _DETAILS_WITH_OWN_SECTION
     ]
-    pairs += run_context_lines(document)
+    pairs += describe_run_context(document)
     setups = [setup for summary in document.phases if (setup := get_server_settings(summary)) is not None]
-    pairs += [("Server settings", text) for text in dict.fromkeys(settings_text(setup.settings) for setup in setups)]
+    pairs += [("Server settings", text) for text in dict.fromkeys(format_settings(setup.settings) for setup in setups)]
     stores = "".join(dict.fromkeys(map(store_settings_section, document.phases)))
     return setup_section(
         [*pairs, *describe_client_environment(document)], document.config, "all have their default values", stores

@@ -35,7 +35,7 @@ def percentile_chart(name: str, summary: Summary) -> str:
     lines = [line for line in lines if line.points]
     if not lines:
         return ""
-    end = max(line.end for line in lines)
+    end = max(line.last_x for line in lines)
     return render_chart(name, "Latency spectrum", [Panel("Latency", lines, unit="us", log=True)], begin=0, end=end,
                   axis="percentile")  # fmt: skip
 

@@ -12,20 +12,20 @@ from ycsbpy.report.chart import BARS_WIDTH, ChartLine, Panel, render_chart
 from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.formatting.detail_titles import DetailTitle
 from ycsbpy.report.formatting.durability import (
-    describe_acknowledgement,
     describe_durability,
     describe_table_layout,
-    settings_text,
+    describe_write_acknowledgement,
+    format_settings,
 )
-from ycsbpy.report.formatting.report_title import join_names, subject_text
-from ycsbpy.report.page.capacity_chart import overlaid_curves
-from ycsbpy.report.page.elements import heading, page_title, table, verdict_list
+from ycsbpy.report.formatting.report_title import format_report_title, join_names
+from ycsbpy.report.page.capacity_chart import render_capacity_curves
+from ycsbpy.report.page.elements import page_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.setup_section import setup_section
-from ycsbpy.report.page.template import standalone_page
-from ycsbpy.report.sweep.server_comparison import server_changes, server_comparison_table, server_comparison_title
+from ycsbpy.report.page.template import render_standalone_page
+from ycsbpy.report.sweep.server_comparison import compare_servers, server_comparison_table, server_comparison_title
 from ycsbpy.report.sweep.variants import SERVER_VARIABLE, WORKLOAD_VARIABLE, Variant, run_info_of, variant_name
 from ycsbpy.report.sweep.winner import ranking_metric
-from ycsbpy.report.sweep_result import overall_table, traffic_by_variant, with_server_names
+from ycsbpy.report.sweep_result import build_overall_metrics_table, traffic_by_variant, with_server_names
 from ycsbpy.statistics.comparison import RATE
 from ycsbpy.wording import format_count
 
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 __all__ = ["sweep_report"]
 
-_INTERVALS_CAPTION = (
+_CONFIDENCE_INTERVALS_CAPTION = (
     "Vertical lines are 95 % intervals. They assume how much runs differ, and each further run corrects that."
 )
 _UNKNOWN_DURABILITY_TEXT = "not known"
@@ -49,7 +49,7 @@ _METRIC_TITLES = {RATE: "Operations per second", "p99": "p99", "p50": "p50"}
 _LOG_AXIS_MIN_RATIO = 4
 """The throughput axis becomes logarithmic if the highest value exceeds the lowest by this factor. On a linear axis, the
 lines of the slow variants would overlap."""
-_COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
+_LINE_COLOUR_INDEXES = (0, 1, 2, 3, 4, 6, 7, 5)
 """The palette indexes of successive chart lines. The palette has two blues, so one of them is used last."""
 
 
@@ -81,28 +81,28 @@ def sweep_report(result: SweepResult) -> str:
             headline = without_names
     parts = [
         f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}: {size}</p>',
-        heading(subject, headline, kind),
-        verdict_list(lines) if lines else "",
+        render_heading(subject, headline, kind),
+        render_verdict_list(lines) if lines else "",
         *(f"<p>{escape(text)}</p>" for text in verdicts),
         *(f'<p class="soft">Note: {escape(note)}.</p>' for note in result.notes),
     ]
-    if changes := server_changes(result.variants):
+    if changes := compare_servers(result.variants):
         parts.append(
             f"<h2>{escape(server_comparison_title(changes))}</h2>\n"
-            f"{_table(server_comparison_table(changes), 'comparison')}"
+            f"{_render_text_table(server_comparison_table(changes), 'comparison')}"
         )
-        others = overall_table(result, ("qps", "mean", "p50", "p99"))
+        others = build_overall_metrics_table(result, ("qps", "mean", "p50", "p99"))
         rows = [[*cells, runs, limit] for cells, (_, runs, *_, limit) in zip(others, result.table(), strict=False)]
-        tables = _table(rows, "operations") if rows else ""
+        tables = _render_text_table(rows, "operations") if rows else ""
     else:
-        tables = _table(result.table(), "operations variants", optional_columns=(1, 4))
-        if overall := overall_table(result):
-            tables += f"<h2>Overall results</h2>\n{_table(overall, 'operations')}"
-    tables += _durability_section(result.rows) + _bottlenecks_section(result.rows)
-    tables += _paragraphs("Database calls", traffic_by_variant(result.rows))
+        tables = _render_text_table(result.table(), "operations variants", optional_columns=(1, 4))
+        if overall := build_overall_metrics_table(result):
+            tables += f"<h2>Overall results</h2>\n{_render_text_table(overall, 'operations')}"
+    tables += _render_durability_section(result.rows) + _render_bottlenecks_section(result.rows)
+    tables += _render_paragraph_section("Database calls", traffic_by_variant(result.rows))
     if not result.variants[0].values:
         parts += [
-            _trend_section(result.variants),
+            _render_trend_section(result.variants),
             "<h2>Each run</h2>" if result.is_trend else "<h2>All runs</h2>",
             tables,
         ]
@@ -110,15 +110,15 @@ def sweep_report(result: SweepResult) -> str:
         charts = _charts_by_varied_value(result.variants)
         parts += [*charts[:1], "<h2>Each variant</h2>", tables, *charts[1:]]
         if not result.is_sweep:
-            parts.append(_trend_section(result.variants))
-    parts.append(_sweep_setup_section(result))
-    return standalone_page(page_title(subject, headline, kind), "\n".join(filter(None, parts)))
+            parts.append(_render_trend_section(result.variants))
+    parts.append(_render_environment_section(result))
+    return render_standalone_page(page_title(subject, headline, kind), "\n".join(filter(None, parts)))
 
 
-def _table(cells: Sequence[Sequence[str]], kind: str, optional_columns: Sequence[int] = ()) -> str:
+def _render_text_table(cells: Sequence[Sequence[str]], kind: str, optional_columns: Sequence[int] = ()) -> str:
     head, *rows = ([escape(cell) for cell in row] for row in cells)
     rows = [[name if any(rest) else f"<b>{name}</b>", *rest] for name, *rest in rows]
-    return table(head, rows, kind=kind, optional_columns=optional_columns)
+    return render_table(head, rows, css_class=kind, optional_columns=optional_columns)
 
 
 def _describe_sweep(result: SweepResult) -> str:
@@ -131,8 +131,8 @@ def _describe_sweep(result: SweepResult) -> str:
         named |= {"database", SERVER_VARIABLE}
     varied = [name for name in result.variants[0].values if name not in named]
     if subjects and varied:
-        return f"{subject_text(subjects)}, by {join_names(varied, 'setting')}"
-    return subject_text(subjects)
+        return f"{format_report_title(subjects)}, by {join_names(varied, 'setting')}"
+    return format_report_title(subjects)
 
 
 def _charts_by_varied_value(variants: Sequence[Variant]) -> list[str]:
@@ -161,8 +161,8 @@ def _charts_by_varied_value(variants: Sequence[Variant]) -> list[str]:
     }
     charts: list[str] = []
     for name in dict.fromkeys([ranking_metric(variants), *_METRIC_TITLES]):
-        panel, title = _metric_panel(series, name, bars=has_bars), f"{_METRIC_TITLES[name]} against {axis}"
-        notes = [] if charts else [_INTERVALS_CAPTION]
+        panel, title = _build_metric_panel(series, name, bars=has_bars), f"{_METRIC_TITLES[name]} against {axis}"
+        notes = [] if charts else [_CONFIDENCE_INTERVALS_CAPTION]
         if not charts and any(variant.failures and variant.figures for variant in variants):
             notes.append(f"A hollow {'bar' if has_bars else 'dot'} has a failed run.")
         if any(run.at_least for variant in variants for run in variant.estimates(name)):
@@ -188,17 +188,17 @@ def _latency_throughput_chart(groups: Mapping[str, Sequence[Variant]]) -> str:
     variants = [variant for group in groups.values() for variant in group if variant.figures]
     searches = {each.name: point.capacity for each in variants for point in each.points if point.capacity}
     if len(searches) == len(variants):
-        return overlaid_curves([(name, colour, found) for colour, (name, found) in enumerate(searches.items())])
+        return render_capacity_curves([(name, colour, found) for colour, (name, found) in enumerate(searches.items())])
     series = {
         name: [_VariantChartPoint(each.figures[RATE].value, each) for each in group if each.figures]
         for name, group in groups.items()
     }
-    panel = Panel("p99", _chart_lines(series, "p99"), unit="us", log=True, dots=True, unordered=True)
+    panel = Panel("p99", _build_chart_lines(series, "p99"), unit="us", log=True, dots=True, unordered=True)
     end = 1.05 * max(variant.figures[RATE].value for variant in variants)
     return render_chart("rates", "Latency against throughput", [panel], begin=0, end=end, axis="rate")
 
 
-def _trend_section(variants: Sequence[Variant]) -> str:
+def _render_trend_section(variants: Sequence[Variant]) -> str:
     """Render the section "Trend", with a dot for each run; empty if no variant has several runs."""
     series = {}
     for variant in variants:
@@ -211,13 +211,15 @@ def _trend_section(variants: Sequence[Variant]) -> str:
     if not dates:
         return ""
     margin = max(1.0, (max(dates) - min(dates)) / 30)
-    panels = [_metric_panel(series, name) for name in _METRIC_TITLES]
+    panels = [_build_metric_panel(series, name) for name in _METRIC_TITLES]
     chart = render_chart("trend", "Trend", panels, begin=min(dates) - margin, end=max(dates) + margin, axis="date")
     return f'<h2>Trend</h2>\n<p class="soft">Each dot is a run, with its 95 % interval.</p>\n{chart}'
 
 
-def _metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = False) -> Panel:
-    lines = _chart_lines({title: sorted(dots, key=lambda dot: dot.position) for title, dots in series.items()}, name)
+def _build_metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = False) -> Panel:
+    lines = _build_chart_lines(
+        {title: sorted(dots, key=lambda dot: dot.position) for title, dots in series.items()}, name
+    )
     if name != RATE:
         return Panel(name, lines, unit="us", log=not bars, dots=True, bars=bars)
     rates = [rate for line in lines for _, rate in line.points if rate]
@@ -225,35 +227,37 @@ def _metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = False) 
     return Panel(_METRIC_TITLES[name], lines, log=is_wide, dots=True, bars=bars)
 
 
-def _chart_lines(series: _ChartPointsByLine, name: str) -> list[ChartLine]:
+def _build_chart_lines(series: _ChartPointsByLine, name: str) -> list[ChartLine]:
     size, lines = 1.0 if name == RATE else 1e3, []
     for colour, (title, placed) in enumerate(series.items()):
         shown = [(at, each.figures[name], bool(each.failures)) for at, each in placed if each.figures]
         ends = [(each.low, each.high) if math.isfinite(each.high) else (each.value, each.value) for _, each, _ in shown]
-        style = f"c{_COLOURS[colour % len(_COLOURS)]}"
-        if colour >= len(_COLOURS):
+        style = f"c{_LINE_COLOUR_INDEXES[colour % len(_LINE_COLOUR_INDEXES)]}"
+        if colour >= len(_LINE_COLOUR_INDEXES):
             style += " dashed"
         lines.append(
             ChartLine(
                 title or "all operations",
                 [(at, each.value / size) for at, each, _ in shown],
                 style,
-                intervals=[(low / size, high / size) for low, high in ends],
-                hollow=[has_failed for _, _, has_failed in shown],
+                error_bars=[(low / size, high / size) for low, high in ends],
+                is_point_hollow=[has_failed for _, _, has_failed in shown],
             )
         )
     return lines
 
 
-def _durability_section(rows: Sequence[Variant]) -> str:
+def _render_durability_section(rows: Sequence[Variant]) -> str:
     """Render the section "Durability": when each server acknowledges a write, and with which settings."""
     names: dict[tuple[str, str, str], list[str]] = {}
     for row in rows:
         for point in row.points:
             if point.figures and point.subject is not None:
                 setup = run_info_of(point).server_settings or Setup()
-                writes = describe_acknowledgement(setup) if describe_durability(setup) else _UNKNOWN_DURABILITY_TEXT
-                settings = settings_text({**setup.write_settings, **setup.settings})
+                writes = (
+                    describe_write_acknowledgement(setup) if describe_durability(setup) else _UNKNOWN_DURABILITY_TEXT
+                )
+                settings = format_settings({**setup.write_settings, **setup.settings})
                 settings = "; ".join(filter(None, [describe_table_layout(setup), settings]))
                 names.setdefault((point.subject.database, writes, settings), []).append(row.name)
     if all(writes == _UNKNOWN_DURABILITY_TEXT and not settings for _, writes, settings in names):
@@ -263,10 +267,10 @@ def _durability_section(rows: Sequence[Variant]) -> str:
         name = server if servers.count(server) == 1 else f"{server} ({format_truncated_list(variants)})"
         cells.append([escape(text) for text in (name, writes, settings)])
     head = ["Server", "A write is acknowledged", "Settings"]
-    return f"<h2>Durability</h2>\n{table(head, cells, kind='servers', text_columns=3)}"
+    return f"<h2>Durability</h2>\n{render_table(head, cells, css_class='servers', text_columns=3)}"
 
 
-def _bottlenecks_section(rows: Sequence[Variant]) -> str:
+def _render_bottlenecks_section(rows: Sequence[Variant]) -> str:
     names: dict[str, list[str]] = {}
     for row in rows:
         for point in [point for point in row.points if point.limit == row.limit][-1:]:
@@ -275,15 +279,15 @@ def _bottlenecks_section(rows: Sequence[Variant]) -> str:
                 text = f"{text} Not measured: {gap}.".strip()
             if text:
                 names.setdefault(text, []).append(row.name)
-    return _paragraphs("Bottlenecks", [(", ".join(names[text]), text) for text in names])
+    return _render_paragraph_section("Bottlenecks", [(", ".join(names[text]), text) for text in names])
 
 
-def _paragraphs(title: str, texts: Sequence[tuple[str, str]]) -> str:
+def _render_paragraph_section(title: str, texts: Sequence[tuple[str, str]]) -> str:
     items = "\n".join(f"<p><b>{escape(name)}</b>: {escape(text)}</p>" for name, text in texts)
     return f"<h2>{title}</h2>\n{items}" if texts else ""
 
 
-def _sweep_setup_section(result: SweepResult) -> str:
+def _render_environment_section(result: SweepResult) -> str:
     """Render the section on when and where the runs were made, with the properties that they share."""
     points = sorted((point for point in result.points if point.started_s), key=lambda point: point.started_s)
     if not points:

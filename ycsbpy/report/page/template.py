@@ -8,17 +8,17 @@ from functools import cache
 from html import escape
 from importlib.resources import files
 
-__all__ = ["page", "script", "standalone_page", "style"]
+__all__ = ["page", "read_page_css", "read_page_javascript", "render_standalone_page"]
 
 
 @cache
-def style() -> str:
+def read_page_css() -> str:
     """Return the CSS that all pages share."""
     return files("ycsbpy.report.page").joinpath("page.css").read_text(encoding="utf-8")
 
 
 @cache
-def script() -> str:
+def read_page_javascript() -> str:
     """Return the JavaScript that draws the charts."""
     return files("ycsbpy.report.page").joinpath("page.js").read_text(encoding="utf-8")
 
@@ -32,15 +32,15 @@ def page(title: str, body: str, *, head: str = "") -> str:
     )
 
 
-def standalone_page(title: str, body: str) -> str:
+def render_standalone_page(title: str, body: str) -> str:
     """Return a self-contained HTML document, which can be mailed and archived.
 
     Its content security policy forbids network requests and other scripts, in case a name from the cluster contains
     markup.
     """
-    policy = f"default-src 'none'; style-src {_csp_hash(style())}; script-src {_csp_hash(script())}; img-src data:"
-    head = f'<meta http-equiv="Content-Security-Policy" content="{policy}">\n<style>{style()}</style>'
-    return page(title, f"{body}\n<script>{script()}</script>", head=head)
+    policy = f"default-src 'none'; style-src {_csp_hash(read_page_css())}; script-src {_csp_hash(read_page_javascript())}; img-src data:"
+    head = f'<meta http-equiv="Content-Security-Policy" content="{policy}">\n<style>{read_page_css()}</style>'
+    return page(title, f"{body}\n<script>{read_page_javascript()}</script>", head=head)
 
 
 def _csp_hash(text: str) -> str:

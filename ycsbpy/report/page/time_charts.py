@@ -36,7 +36,9 @@ def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent
         return ""
     kinds = sorted(summary.by_kind)
     lines = 1 + 2 * len(kinds) * len(_PERCENTILES) + len(summary.windows[0].stores)
-    windows = without_short_end(_join_windows(summary.windows, 1 + len(summary.windows) * lines // _MAX_CHART_VALUES))
+    windows = without_short_end(
+        _merge_consecutive_windows(summary.windows, 1 + len(summary.windows) * lines // _MAX_CHART_VALUES)
+    )
     panels = [_throughput_panel(summary, windows), *(_latency_panel(kind, summary, windows) for kind in kinds)]
     panels += [
         panel
@@ -54,7 +56,7 @@ def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent
     )
 
 
-def _join_windows(windows: Sequence[Window], size: int) -> Iterator[Window]:
+def _merge_consecutive_windows(windows: Sequence[Window], size: int) -> Iterator[Window]:
     """Merge every ``size`` consecutive windows into one."""
     for begin in range(0, len(windows), size):
         yield reduce(Window.until, windows[begin : begin + size])
@@ -68,11 +70,11 @@ def _throughput_panel(summary: Summary, windows: Sequence[Window]) -> Panel:
     sizes = summary.block_sizes
     batch = 1 if sizes else summary.batch
     points = [(_midpoint_s(window), batch * window.glance(block_sizes=sizes).rate) for window in windows]
-    lines = [ChartLine("successful", points, "rate", summary_value=summary.throughput)]
+    lines = [ChartLine("successful", points, "rate", legend_value=summary.throughput)]
     levels = []
     if summary.targets:
         targets = [(at, summary.target_at(at)) for at, _ in points]
-        lines.append(ChartLine("target", targets, "target dashed", summary_value=summary.target))
+        lines.append(ChartLine("target", targets, "target dashed", legend_value=summary.target))
     elif summary.target is not None:
         levels.append(ReferenceLine(summary.target, "target"))
     return Panel("Records per second" if sizes else "Operations per second", lines, filled=True, reference_lines=levels)
@@ -86,7 +88,10 @@ def _latency_panel(kind: str, summary: Summary, windows: Sequence[Window]) -> Pa
     counts = [(_midpoint_s(window), series.latencies() if (series := window.get(kind)) else None) for window in windows]
     lines = [
         ChartLine(
-            name, _percentiles(counts, _PERCENTILES[name]), name.replace(".", ""), total / 1e3 if glance.count else None
+            name,
+            _percentile_over_time_us(counts, _PERCENTILES[name]),
+            name.replace(".", ""),
+            total / 1e3 if glance.count else None,
         )
         for name, total in totals.items()
     ]
@@ -98,9 +103,11 @@ def _latency_panel(kind: str, summary: Summary, windows: Sequence[Window]) -> Pa
     return Panel(f"{kind} latency", lines, unit="us", log=True, reference_lines=levels)
 
 
-def _percentiles(counts: Iterable[tuple[float, CoarseCounts | None]], rank: float) -> list[tuple[float, float | None]]:
+def _percentile_over_time_us(
+    counts: Iterable[tuple[float, CoarseCounts | None]], percentile: float
+) -> list[tuple[float, float | None]]:
     """Return a percentile over time in microseconds, with gaps where no operation succeeded."""
-    return [(at, each.value_at_percentile(rank) / 1e3 if each and each.total else None) for at, each in counts]
+    return [(at, each.value_at_percentile(percentile) / 1e3 if each and each.total else None) for at, each in counts]
 
 
 def _errors_panel(windows: Sequence[Window]) -> Panel:
@@ -121,7 +128,7 @@ def _store_latency_panel(windows: Sequence[Window]) -> Panel:
         counts = [
             (_midpoint_s(window), part.service if (part := window.stores.get(store)) else None) for window in windows
         ]
-        lines.append(ChartLine(f"store {store}", _percentiles(counts, 99.0), colour))
+        lines.append(ChartLine(f"store {store}", _percentile_over_time_us(counts, 99.0), colour))
     return Panel("p99 of each leader store", lines, unit="us", log=True)
 
 

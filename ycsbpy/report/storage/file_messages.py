@@ -6,12 +6,12 @@ from pathlib import PurePath
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.report.files import is_stream
+from ycsbpy.report.files import is_pipe_or_device
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["extension_warning", "files_written_message"]
+__all__ = ["files_written_message", "wrong_extension_warning"]
 
 _EXPECTED_EXTENSIONS = {"an HTML report": ".html", "JSON": ".json"}
 _HINT_BY_EXTENSION = {
@@ -25,7 +25,7 @@ _HINT_BY_EXTENSION = {
 }
 
 
-def extension_warning(file: str, content: str) -> str:
+def wrong_extension_warning(file: str, content: str) -> str:
     """Return a warning if a file's extension suggests another format than ``content``; otherwise empty.
 
     ``content`` is ``"an HTML report"`` or ``"JSON"``.
@@ -44,5 +44,5 @@ def files_written_message(files: Iterable[str | None]) -> str:
 
     Pipes and terminals are not listed, because their reader has already seen the output.
     """
-    names = [printable(file, 400) for file in files if file and not is_stream(file)]
+    names = [printable(file, 400) for file in files if file and not is_pipe_or_device(file)]
     return f"wrote {' and '.join(names)}" if names else ""

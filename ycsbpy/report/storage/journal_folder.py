@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 __all__ = ["JournalFolder", "journal_path_prefixes", "recover_report"]
 
-_JOURNAL_MARKER = ".unfinished-"
+_JOURNAL_NAME_INFIX = ".unfinished-"
 
 
 class JournalFolder:
@@ -66,7 +66,7 @@ class JournalFolder:
         self.save_document(document)
         self._saved_bytes = os.fstat(self._fd).st_size
 
-    def copy_windows(self, earlier: JournalFolder) -> None:
+    def copy_time_series_from(self, earlier: JournalFolder) -> None:
         """Copy the time series from the run's previous journal folder, which became unwritable or was deleted."""
         with (self._folder / "windows").open("ab") as file:
             for offset in range(0, earlier._saved_bytes, MIB):
@@ -92,11 +92,11 @@ def journal_path_prefixes(report: str) -> list[Path]:
     """
     spare = state_folder() / "unfinished"
     if not report:
-        return [spare / f"run{_JOURNAL_MARKER}"]
+        return [spare / f"run{_JOURNAL_NAME_INFIX}"]
     path = Path(os.path.realpath(os.path.expanduser(report)))  # noqa: PTH111  it raises nothing
     return [
-        path.parent / f"{path.name}{_JOURNAL_MARKER}",
-        spare / f"{hashlib.sha256(bytes(path)).hexdigest()[:16]}{_JOURNAL_MARKER}",
+        path.parent / f"{path.name}{_JOURNAL_NAME_INFIX}",
+        spare / f"{hashlib.sha256(bytes(path)).hexdigest()[:16]}{_JOURNAL_NAME_INFIX}",
     ]
 
 
@@ -107,15 +107,15 @@ def recover_report(name: str, notify: Callable[[str], None]) -> str:
     report. Raises ``YcsbpyError``.
     """
     path = Path(name)
-    if _JOURNAL_MARKER in path.name and os.path.isdir(path):  # noqa: PTH112  it raises nothing
-        report_name, _, _ = path.name.rpartition(_JOURNAL_MARKER)
+    if _JOURNAL_NAME_INFIX in path.name and os.path.isdir(path):  # noqa: PTH112  it raises nothing
+        report_name, _, _ = path.name.rpartition(_JOURNAL_NAME_INFIX)
         folders, path = [path], path.with_name(report_name or "run")
     else:
         folders = [one for destination in journal_path_prefixes(name) for one in _folders_beginning_with(destination)]
     folders = sorted(
         (one for one in folders if _mtime_ns(one / "document")), key=lambda one: _mtime_ns(one / "document")
     )
-    killed = [folder for folder in folders if not _is_running(folder)]
+    killed = [folder for folder in folders if not _is_locked_by_running_job(folder)]
     if not killed:
         if folders and not os.path.isfile(name):  # noqa: PTH113
             raise UsageError(f"{name or 'report'}: the run has not ended yet")
@@ -150,7 +150,7 @@ def _mtime_ns(path: Path) -> int:
     return 0
 
 
-def _is_running(folder: Path) -> bool:
+def _is_locked_by_running_job(folder: Path) -> bool:
     try:
         with (folder / "windows").open("rb") as file:
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)

@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.report.files import check_writable, is_stream
+from ycsbpy.report.files import check_writable, is_pipe_or_device
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable
 
 __all__ = [
     "SWEEP_STATE_ROLE",
-    "NamedFile",
-    "check_distinct",
-    "check_files",
+    "FileWithRole",
+    "check_no_overwrites",
+    "check_outputs_safe_to_write",
     "files_with_role",
     "is_same_file",
     "report_files",
@@ -41,22 +41,22 @@ _PROTECTED_CONTENT_PATTERNS = {
 
 They are recognised by content, because their paths need not appear on the command line.
 """
-_SNIFF_BYTES = 1 << 14
+_CONTENT_DETECTION_BYTES = 1 << 14
 
 
-class NamedFile(NamedTuple):
+class FileWithRole(NamedTuple):
     """A file's path and its role for error messages, such as ``the trace``. As an input, ``-`` is standard input."""
 
     role: str
     path: str
 
 
-def files_with_role(role: str, *paths: FileName) -> list[NamedFile]:
+def files_with_role(role: str, *paths: FileName) -> list[FileWithRole]:
     """Label each path with a role for error messages. Empty paths are skipped."""
-    return [NamedFile(role, os.fspath(path)) for path in paths if path]
+    return [FileWithRole(role, os.fspath(path)) for path in paths if path]
 
 
-def report_files(json_file: FileName, html_file: FileName = None, junit_file: FileName = None) -> list[NamedFile]:
+def report_files(json_file: FileName, html_file: FileName = None, junit_file: FileName = None) -> list[FileWithRole]:
     """Return a command's JSON, HTML and JUnit output files, labelled with their roles."""
     return [
         *files_with_role("the JSON report", json_file),
@@ -65,35 +65,35 @@ def report_files(json_file: FileName, html_file: FileName = None, junit_file: Fi
     ]
 
 
-def check_files(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> None:
+def check_outputs_safe_to_write(inputs: Iterable[FileWithRole], outputs: Iterable[FileWithRole]) -> None:
     """Raise ``UsageError`` if an output is not writable, or would overwrite an input or another output."""
     outputs = list(outputs)
-    check_distinct(inputs, outputs)
+    check_no_overwrites(inputs, outputs)
     for output in outputs:
         check_writable(output.path)
 
 
-def check_distinct(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> None:
+def check_no_overwrites(inputs: Iterable[FileWithRole], outputs: Iterable[FileWithRole]) -> None:
     """Raise ``UsageError`` if an output would overwrite an input, another output, or redirected stdout or stderr."""
     read = {_existing_file_id(0 if file.path == "-" else _resolve_input_path(file.path)): file for file in inputs}
     printed = {_existing_file_id(descriptor): name for name, descriptor in _STANDARD_STREAM_FDS.items()}
-    written: dict[Hashable, NamedFile] = {}
+    written: dict[Hashable, FileWithRole] = {}
     for output in outputs:
         identity, name = _output_file_id(output.path), printable(output.path)
         if identity is None:
             continue
         if identity in read:
             raise UsageError(
-                f"{name}: this would replace {_name_in_message(read[identity], output)}; write another name"
+                f"{name}: this would replace {_describe_file_for_error(read[identity], output)}; write another name"
             )
-        if (content := _protected_content(output.path)) not in (None, output.role):
+        if (content := _describe_protected_content(output.path)) not in (None, output.role):
             raise UsageError(f"{name}: this would replace {content}; write another name")
         other = written.setdefault(identity, output)
         if other is not output:
             raise UsageError(
-                f"{name}: {output.role} would replace {_name_in_message(other, output)}; write another name"
+                f"{name}: {output.role} would replace {_describe_file_for_error(other, output)}; write another name"
             )
-        if identity in printed and not is_stream(output.path):
+        if identity in printed and not is_pipe_or_device(output.path):
             raise UsageError(f"{name}: {output.role} would replace {printed[identity]}; write another name")
 
 
@@ -103,7 +103,7 @@ def is_same_file(read: str, written: str) -> bool:
     return identity is not None and identity == _output_file_id(written)
 
 
-def _name_in_message(file: NamedFile, output: NamedFile) -> str:
+def _describe_file_for_error(file: FileWithRole, output: FileWithRole) -> str:
     if file.path in (output.path, "-"):
         return file.role
     return f"{file.role} ({printable(file.path)})"
@@ -140,7 +140,7 @@ def _output_file_id(path: str) -> Hashable | None:
     return None
 
 
-def _protected_content(path: str) -> str | None:
+def _describe_protected_content(path: str) -> str | None:
     """Describe a file's content if it must never be overwritten, such as a key or Python code; otherwise ``None``."""
     real = os.path.realpath(_expand_home(path))
     if _existing_file_id(real) is None:
@@ -149,7 +149,7 @@ def _protected_content(path: str) -> str | None:
         return "Python code"
     try:
         with open(real, "rb") as file:  # noqa: PTH123
-            beginning = file.read(_SNIFF_BYTES)
+            beginning = file.read(_CONTENT_DETECTION_BYTES)
     except OSError:
         return None
     return next((content for content, sign in _PROTECTED_CONTENT_PATTERNS.items() if sign.search(beginning)), None)

@@ -17,7 +17,7 @@ from ycsbpy.report.named_document import NamedDocument
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["Source", "Sources", "folders_in", "read_reports"]
+__all__ = ["Source", "Sources", "read_reports", "select_folder_sources"]
 
 Source = str | os.PathLike[str] | Document | Summary
 Sources = Source | Sequence[Source]
@@ -34,24 +34,24 @@ def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]
     for number, source in enumerate(items, 1):
         label = f"{name} {number}" if len(items) > 1 else name
         if isinstance(source, Summary):
-            yield NamedDocument(label, _document_of(source))
+            yield NamedDocument(label, _wrap_in_document(source))
         elif isinstance(source, Document):
             yield NamedDocument(label, source)
         elif not isinstance(source, str | os.PathLike):
             raise UsageError(f"{label}: a {type(source).__name__} is no report; give a file, a folder or a result")
         elif os.path.isdir(source):  # noqa: PTH112  this raises nothing for a name that is too long
-            yield from _read_folder(Path(source))
+            yield from _read_reports_in_folder(Path(source))
         else:
             yield NamedDocument(os.fspath(source), read_document(os.fspath(source)))
 
 
-def folders_in(sources: Sources) -> tuple[str, ...]:
+def select_folder_sources(sources: Sources) -> tuple[str, ...]:
     """Return the report sources that are folders."""
     paths = [os.fspath(source) for source in _as_sequence(sources) if isinstance(source, str | os.PathLike)]
     return tuple(filter(os.path.isdir, paths))
 
 
-def _document_of(summary: Summary) -> Document:
+def _wrap_in_document(summary: Summary) -> Document:
     """Wrap a phase's summary in a document without settings."""
     return Document(
         command=summary.phase,
@@ -70,7 +70,7 @@ def _as_sequence(sources: Sources) -> Sequence[Source]:
     return sources if isinstance(sources, Sequence) and not isinstance(sources, str) else [sources]
 
 
-def _read_folder(folder: Path) -> Iterator[NamedDocument]:
+def _read_reports_in_folder(folder: Path) -> Iterator[NamedDocument]:
     found = False
     for path in sorted((*folder.glob("[!.]*.json"), *folder.glob("[!.]*.json.gz"))):
         try:

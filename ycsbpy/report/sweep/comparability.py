@@ -30,14 +30,14 @@ __all__ = [
     "describe_work_difference",
     "estimate_pooled_noise",
     "find_equivalent_variants",
-    "group_by_test",
-    "server_pairs",
+    "find_varied_server_setting",
+    "group_by_workload_and_size",
+    "pair_with_baseline_server",
     "server_significance_level",
-    "server_variable",
-    "throughput_metric",
+    "throughput_metric_name",
 ]
 
-_LATENCY_SIGNIFICANCE = 0.005
+_LATENCY_SIGNIFICANCE_LEVEL = 0.005
 _WORKLOAD_DEFINING_PROPERTIES = {
     "command",
     WORKLOAD_VARIABLE,
@@ -49,11 +49,11 @@ _WORKLOAD_DEFINING_PROPERTIES = {
 DATA_SIZE_PROPERTIES = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
 
 
-def group_by_test(variants: Sequence[Variant]) -> list[list[Variant]]:
+def group_by_workload_and_size(variants: Sequence[Variant]) -> list[list[Variant]]:
     """Group measured variants by their test and the size of their data."""
     points = [variant.points[-1] for variant in variants]
     defining = _WORKLOAD_DEFINING_PROPERTIES.union(
-        DATA_SIZE_PROPERTIES, *(run_info_of(point).test_parameters for point in points)
+        DATA_SIZE_PROPERTIES, *(run_info_of(point).workload_defining_parameters for point in points)
     )
     names = differing_settings([point.settings for point in points])
     names = [name for name in names if name in defining or name.startswith("weight.")]
@@ -83,10 +83,10 @@ def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
     reasons = {name: text for _, point in points.values() for name, text in run_info_of(point).unused_settings.items()}
     groups: dict[object, dict[str, dict[str, str]]] = {}
     for variant, point in points.values():
-        facts, settings = run_info_of(point), {**variant.values, **point.settings}
+        info, settings = run_info_of(point), {**variant.values, **point.settings}
         settings.pop("file", None)  # the properties in the file are among the settings
         # A run reports an unused setting only if the user set it. For defaults, rely on the other runs.
-        ignored = facts.unused_settings.keys() | (reasons.keys() - facts.properties.keys())
+        ignored = info.unused_settings.keys() | (reasons.keys() - info.properties.keys())
         effective = frozenset(item for item in settings.items() if item[0] not in ignored)
         groups.setdefault((point.subject and point.subject.database, effective), {})[variant.name] = settings
     found: dict[str, str] = {}
@@ -96,7 +96,7 @@ def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
     return found
 
 
-def server_variable(variants: Sequence[Variant]) -> str:
+def find_varied_server_setting(variants: Sequence[Variant]) -> str:
     """Return the name of the varied setting that selects the server, such as ``database``; empty if there is none."""
     varied = differing_settings([variant.values for variant in variants])
     names = [
@@ -106,9 +106,9 @@ def server_variable(variants: Sequence[Variant]) -> str:
     return next(iter(names), "")
 
 
-def server_pairs(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
+def pair_with_baseline_server(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
     """Pair each variant on the first server with the same variant on every other server."""
-    if not (variable := server_variable(variants)):
+    if not (variable := find_varied_server_setting(variants)):
         return []
     by_name, baseline = {each.name: each for each in variants}, {variable: variants[0].values[variable]}
     pairs = [(by_name.get(variant_name({**new.values, **baseline}), new), new) for new in variants]
@@ -117,19 +117,19 @@ def server_pairs(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
 
 def server_significance_level(variants: Sequence[Variant], metric: str) -> float:
     """Return the significance level for comparing a metric between servers, with Bonferroni's correction."""
-    level = THROUGHPUT_SIGNIFICANCE if metric in (RATE, "tpmc") else _LATENCY_SIGNIFICANCE
-    return level / pairs if (pairs := len(server_pairs(variants))) else SIGNIFICANCE_LEVEL
+    level = THROUGHPUT_SIGNIFICANCE if metric in (RATE, "tpmc") else _LATENCY_SIGNIFICANCE_LEVEL
+    return level / pairs if (pairs := len(pair_with_baseline_server(variants))) else SIGNIFICANCE_LEVEL
 
 
 def estimate_pooled_noise(variants: Sequence[Variant], metric: str) -> PooledNoise:
     """Estimate a metric's run-to-run noise from the repetitions of all variants."""
-    variable = server_variable(variants)
+    variable = find_varied_server_setting(variants)
     rows: dict[str, list[Variant]] = {}
     for variant in variants:
         rows.setdefault(variant_name({**variant.values, variable: ""}), []).append(variant)
     return PooledNoise([each.estimates(metric) for each in row if not each.failures] for row in rows.values())
 
 
-def throughput_metric(variants: Sequence[Variant]) -> str:
+def throughput_metric_name(variants: Sequence[Variant]) -> str:
     """Return the name of the throughput metric: tpmC if all variants have it, and otherwise the rate."""
     return "tpmc" if {"tpmc" in each.figures for each in variants if each.figures} == {True} else RATE

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.report.comparison.scenario_changes import workload_defining_parameters
-from ycsbpy.report.comparison.statement_changes import blocking_command
+from ycsbpy.report.comparison.statement_changes import find_bottleneck_command
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.formatting.caveats import ClientEngine, HitRatio, is_limited_by_client
 from ycsbpy.report.formatting.detail_titles import DetailTitle
-from ycsbpy.report.formatting.details import measured_servers
-from ycsbpy.report.formatting.diagnosis import describe_measurement_gap
+from ycsbpy.report.formatting.details import describe_measured_server
+from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
 from ycsbpy.report.formatting.durability import get_server_settings, has_writes
 from ycsbpy.wording import format_count
 
@@ -39,7 +39,7 @@ class RunInfo:
     """The run's properties that differ from their defaults."""
     calls: CallCounts | None = None
     """The database call statistics, summed over all of a scenario's operations; ``None`` for other workloads."""
-    seconds: float = 0.0
+    duration_s: float = 0.0
     operation_count: int = 0
     hit_ratio: HitRatio = field(default_factory=HitRatio)
     blocking_command: str = ""
@@ -50,31 +50,31 @@ class RunInfo:
     """A description of the data that the diagnosis could not collect."""
     unused_settings: Mapping[str, str] = field(default_factory=dict)
     """Maps each setting that had no effect on the run to the reason."""
-    test_parameters: tuple[str, ...] = ()
+    workload_defining_parameters: tuple[str, ...] = ()
     """The scenario parameters that select the test or the data size."""
 
     @classmethod
-    def of(cls, named: NamedDocument) -> RunInfo:
+    def from_report(cls, named: NamedDocument) -> RunInfo:
         document = named.document
-        setup = (*measured_servers(document), *describe_client_environment(document))
+        setup = (*describe_measured_server(document), *describe_client_environment(document))
         if not named.has_metrics:
-            return cls(ClientEngine.of(named), environment_details=setup, properties=document.config)
-        run = named.run
+            return cls(ClientEngine.from_report(named), environment_details=setup, properties=document.config)
+        run = named.measured_phase
         return cls(
-            client_engine=ClientEngine.of(named),
+            client_engine=ClientEngine.from_report(named),
             is_limited_by_client=is_limited_by_client(named),
             environment_details=setup,
             properties=document.config,
             calls=sum(run.calls.values(), CallCounts()) if run.calls else None,
-            seconds=run.seconds,
+            duration_s=run.seconds,
             operation_count=run.accounting.done,
-            hit_ratio=HitRatio.of(run),
-            blocking_command=blocking_command(run),
+            hit_ratio=HitRatio.from_summary(run),
+            blocking_command=find_bottleneck_command(run),
             server_settings=get_server_settings(run),
             has_writes=has_writes(run),
-            missing_diagnosis_data=describe_measurement_gap(run),
+            missing_diagnosis_data=describe_missing_diagnosis_data(run),
             unused_settings=unused_settings(document),
-            test_parameters=workload_defining_parameters(document),
+            workload_defining_parameters=workload_defining_parameters(document),
         )
 
 

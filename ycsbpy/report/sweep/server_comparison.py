@@ -7,42 +7,47 @@ from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.comparison.rows import change_text, format_max_change, interval_text, verdict_text
+from ycsbpy.report.comparison.rows import (
+    format_change_verdict,
+    format_confidence_interval,
+    format_max_change,
+    format_percent_change,
+)
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
     describe_work_difference,
     estimate_pooled_noise,
     find_equivalent_variants,
-    group_by_test,
-    server_pairs,
+    find_varied_server_setting,
+    group_by_workload_and_size,
+    pair_with_baseline_server,
     server_significance_level,
-    server_variable,
-    throughput_metric,
+    throughput_metric_name,
 )
 from ycsbpy.report.sweep.variants import Variant, format_metric, variant_name
-from ycsbpy.report.sweep.winner import limited_by_client
+from ycsbpy.report.sweep.winner import select_client_limited_variants
 from ycsbpy.statistics.comparison import RATE, Change, PooledNoise, Speed, compare
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
 __all__ = [
-    "ServerChange",
-    "server_changes",
+    "ServerComparison",
+    "compare_servers",
     "server_comparison_table",
     "server_comparison_title",
     "summarize_server_verdicts",
 ]
 
 
-class ServerChange(NamedTuple):
+class ServerComparison(NamedTuple):
     """The comparison of one metric between two servers that ran with otherwise equal settings.
 
-    ``variable`` names the varied setting that selects the server. If the runs cannot be compared, ``change`` is
+    ``varied_setting`` names the varied setting that selects the server. If the runs cannot be compared, ``change`` is
     ``None`` and ``verdict`` has the reason.
     """
 
-    variable: str
+    varied_setting: str
     old: Variant
     new: Variant
     metric: str
@@ -50,35 +55,39 @@ class ServerChange(NamedTuple):
     verdict: str
 
     @property
-    def is_shown(self) -> bool:
+    def is_shown_in_table(self) -> bool:
         """Whether the server comparison table shows this metric. It shows p95, and either tpmC or operations per
         second."""
-        return self.metric in (throughput_metric([self.old, self.new]), "p95")
+        return self.metric in (throughput_metric_name([self.old, self.new]), "p95")
 
 
-def server_changes(variants: Sequence[Variant]) -> list[ServerChange]:
+def compare_servers(variants: Sequence[Variant]) -> list[ServerComparison]:
     """Compare each server's throughput and p95 with the first server's; empty unless the server is varied."""
-    variable, pairs = server_variable(variants), server_pairs(variants)
-    with_tpmc = [pair for pair in pairs if throughput_metric(pair) == "tpmc"]
+    variable, pairs = find_varied_server_setting(variants), pair_with_baseline_server(variants)
+    with_tpmc = [pair for pair in pairs if throughput_metric_name(pair) == "tpmc"]
     changes = []
     for metric, compared in ((RATE, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
         if compared:
             level, noise = server_significance_level(variants, metric), estimate_pooled_noise(variants, metric)
             for old, new in compared:
-                changes.append(ServerChange(variable, old, new, metric, *_compare(old, new, metric, level, noise)))
+                changes.append(
+                    ServerComparison(variable, old, new, metric, *_compare_variants(old, new, metric, level, noise))
+                )
     return changes
 
 
-def _compare(old: Variant, new: Variant, metric: str, level: float, noise: PooledNoise) -> tuple[Change | None, str]:
+def _compare_variants(
+    old: Variant, new: Variant, metric: str, level: float, noise: PooledNoise
+) -> tuple[Change | None, str]:
     if old.failures or new.failures:
         return None, "failed"
     if metric not in old.figures or metric not in new.figures:
         return None, "not run"
-    if len(group_by_test([old, new])) > 1 or describe_work_difference([old, new]):
+    if len(group_by_workload_and_size([old, new])) > 1 or describe_work_difference([old, new]):
         return None, "different work"
     if find_equivalent_variants([old, new]):
         return None, "no effect"
-    sides, limited = [old.estimates(metric), new.estimates(metric)], limited_by_client([old, new])
+    sides, limited = [old.estimates(metric), new.estimates(metric)], select_client_limited_variants([old, new])
     if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict below
         sides = [[run._replace(at_least=False) for run in side] for side in sides]
     change = compare(sides[0], sides[1], level, more_is_faster=metric != "p95", shared=noise)
@@ -88,9 +97,9 @@ def _compare(old: Variant, new: Variant, metric: str, level: float, noise: Poole
     return change, change.speed.value
 
 
-def server_comparison_title(changes: Sequence[ServerChange]) -> str:
+def server_comparison_title(changes: Sequence[ServerComparison]) -> str:
     """Return a title that names the compared servers: ``db2 (new) against db1 (old)``."""
-    variable = changes[0].variable
+    variable = changes[0].varied_setting
     new = ", ".join(dict.fromkeys(row.new.values[variable] for row in changes))
     return (
         f"{variant_name({variable: new})} (new) against "
@@ -98,7 +107,7 @@ def server_comparison_title(changes: Sequence[ServerChange]) -> str:
     )
 
 
-def summarize_server_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
+def summarize_server_verdicts(changes: Sequence[ServerComparison]) -> Iterator[str]:
     """Yield a summary for each metric, such as ``p95 of db2 (new) against db1 (old): 2 slower, 1 faster``.
 
     Metrics with only one comparison are skipped.
@@ -115,7 +124,7 @@ def summarize_server_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
             )
 
 
-def server_comparison_table(changes: Sequence[ServerChange]) -> list[list[str]]:
+def server_comparison_table(changes: Sequence[ServerComparison]) -> list[list[str]]:
     """Return the header and rows of the server comparison. A metric with several rows gets a subheading."""
     names = differing_settings([row.new.values for row in changes])
     names = [name for name in changes[0].new.values if name in names]  # in the user's order
@@ -123,31 +132,33 @@ def server_comparison_table(changes: Sequence[ServerChange]) -> list[list[str]]:
     for title, rows in _group_by_metric(changes).items():
         if names:
             table.append([title, "", "", "", "", ""])
-        table += ([", ".join(row.new.values[name] for name in names) or title, *_cells(row)] for row in rows)
+        table += (
+            [", ".join(row.new.values[name] for name in names) or title, *_format_comparison_cells(row)] for row in rows
+        )
     return table
 
 
-def _cells(row: ServerChange) -> list[str]:
+def _format_comparison_cells(row: ServerComparison) -> list[str]:
     if (change := row.change) is None:
         sides = (side.figures.get(row.metric) for side in (row.old, row.new))
         return [*(format_metric(row.metric, each.value) if each else "-" for each in sides), "", "", row.verdict]
     return [
         *(format_metric(row.metric, value) for value in (change.old, change.new)),
-        f"{change.change:+z.1%}" if abs(change.change) < 0.1 else change_text(change.change),
-        interval_text(change),
-        verdict_text(change) if row.verdict == change.speed.value else row.verdict,
+        f"{change.change:+z.1%}" if abs(change.change) < 0.1 else format_percent_change(change.change),
+        format_confidence_interval(change),
+        format_change_verdict(change) if row.verdict == change.speed.value else row.verdict,
     ]
 
 
-def _group_by_metric(changes: Sequence[ServerChange]) -> dict[str, list[ServerChange]]:
+def _group_by_metric(changes: Sequence[ServerComparison]) -> dict[str, list[ServerComparison]]:
     """Group the displayed changes by their metric's title."""
     measured = [side.figures for row in changes for side in (row.old, row.new) if side.figures]
     titles = {
         **THROUGHPUT_TITLES,
         RATE: "TPS" if measured and all("tps" in metrics for metrics in measured) else "Throughput",
     }
-    groups: dict[str, list[ServerChange]] = {}
+    groups: dict[str, list[ServerComparison]] = {}
     for row in changes:
-        if row.is_shown:
+        if row.is_shown_in_table:
             groups.setdefault(titles.get(row.metric, row.metric), []).append(row)
     return groups

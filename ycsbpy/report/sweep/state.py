@@ -17,10 +17,10 @@ from ycsbpy.report.files import write_whole
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["CSV_FILE", "PAGE_FILE", "STATE_FILE", "PlannedVariant", "SweepOwnedTable", "SweepState"]
+__all__ = ["CSV_FILE", "HTML_REPORT_FILE", "STATE_FILE", "PlannedVariant", "SweepOwnedTable", "SweepState"]
 
-STATE_FILE, CSV_FILE, PAGE_FILE = "sweep.json", "sweep.csv", "sweep.html"
-_FORMAT = Format("sweep")
+STATE_FILE, CSV_FILE, HTML_REPORT_FILE = "sweep.json", "sweep.csv", "sweep.html"
+_STATE_FILE_FORMAT = Format("sweep")
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +62,7 @@ class SweepState:
         """Read the state in a sweep's folder. Raises ``UsageError``."""
         path = str(folder / STATE_FILE)
         data = read_json(path, 16 * MIB)
-        _FORMAT.check_version(data if isinstance(data, dict) else {}, path)
+        _STATE_FILE_FORMAT.check_version(data if isinstance(data, dict) else {}, path)
         try:
             state: SweepState = from_json_value(cls, data)
         except (ValueError, TypeError, KeyError) as error:
@@ -73,7 +73,7 @@ class SweepState:
 
     def write(self, folder: Path) -> None:
         """Write the state into a sweep's folder. Raises ``RunError``."""
-        text = json.dumps({**_FORMAT.version_field, **to_json_value(self)}, indent=1)
+        text = json.dumps({**_STATE_FILE_FORMAT.version_field, **to_json_value(self)}, indent=1)
         write_whole(str(folder / STATE_FILE), [text, "\n"], private=False)
 
     def table_name(self, table: SweepOwnedTable) -> str:

@@ -16,7 +16,7 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
 from ycsbpy.report.formatting.caveats import is_limited_by_client
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
-from ycsbpy.report.formatting.report_title import Subject
+from ycsbpy.report.formatting.report_title import ReportTitle
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.run_info import RunInfo
 from ycsbpy.statistics.comparison import RATE, combine_estimates
@@ -74,7 +74,7 @@ class Point:
     capacity: Capacity | None = None
     is_embedded: bool = False
     is_private: bool = False
-    subject: Subject | None = field(default=None, repr=False)
+    subject: ReportTitle | None = field(default=None, repr=False)
     _build_signature: tuple[str, ...] = field(default=(), repr=False)
     """The ycsbpy version and its known property names, used to detect runs made by different builds.
 
@@ -102,26 +102,26 @@ class Point:
             capacity=document.capacity,
             is_embedded=document.is_embedded,
             is_private=document.is_private,
-            subject=Subject.of(document),
-            _build_signature=_version_of(document),
-            _run_info=RunInfo.of(named),
+            subject=ReportTitle.from_document(document),
+            _build_signature=_ycsbpy_build_signature(document),
+            _run_info=RunInfo.from_report(named),
         )
         if not named.has_metrics or (failure and failure.exit_code != ObjectiveMissed.exit_code):
             return point
-        figures = {RATE: named.rate()}
-        has_its_rate = point.capacity is None and named.run.target and not named.missed_target
+        figures = {RATE: named.estimate_throughput()}
+        has_its_rate = point.capacity is None and named.measured_phase.target and not named.has_missed_target_rate
         if point._run_info.is_limited_by_client and not has_its_rate:
             figures[RATE] = figures[RATE]._replace(at_least=True)
-        for kind in (TOTAL, *sorted(named.kinds)):
-            found = named.latencies(kind, _PERCENTILES, SIGNIFICANCE_LEVEL)
+        for kind in (TOTAL, *sorted(named.successful_operation_names)):
+            found = named.estimate_percentiles(kind, _PERCENTILES, SIGNIFICANCE_LEVEL)
             figures |= {f"{kind}.p{rank:g}".removeprefix(f"{TOTAL}."): found[rank] for rank in _PERCENTILES}
-        figures |= named.overall_estimates(SIGNIFICANCE_LEVEL)
+        figures |= named.estimate_overall_metrics(SIGNIFICANCE_LEVEL)
         limit, rule = _find_bottleneck(named)
-        why = " ".join(map(str, named.run.findings))
+        why = " ".join(map(str, named.measured_phase.findings))
         return replace(
             point,
             figures=figures,
-            target=None if point.capacity else named.run.target,
+            target=None if point.capacity else named.measured_phase.target,
             limit=limit,
             why=why,
             limit_rule=rule,
@@ -133,14 +133,14 @@ def run_info_of(point: Point) -> RunInfo:
     return point._run_info  # noqa: SLF001
 
 
-def _version_of(document: Document) -> tuple[str, ...]:
+def _ycsbpy_build_signature(document: Document) -> tuple[str, ...]:
     known = [entry.name for entry in PROPERTIES if not entry.ignored and entry.name in document.everything]
     return (str(document.environment.get("versions", {}).get("ycsbpy")), *known)
 
 
 def _find_bottleneck(named: NamedDocument) -> tuple[str, str]:
     """Return a run's bottleneck in a few words, and the diagnosis rule that found it, if any."""
-    run, capacity = named.run, named.document.capacity
+    run, capacity = named.measured_phase, named.document.capacity
     if capacity is not None and capacity.limit in _CAPACITY_LIMIT_LABELS:
         return _CAPACITY_LIMIT_LABELS[capacity.limit], ""
     if is_limited_by_client(named):
@@ -149,7 +149,7 @@ def _find_bottleneck(named: NamedDocument) -> tuple[str, str]:
         return run.findings[0].title, run.findings[0].rule
     if capacity is not None:
         return capacity.objective, ""
-    if run.target and not named.missed_target:
+    if run.target and not named.has_missed_target_rate:
         return "The target rate", ""
     limit = "too short to tell" if is_too_short_to_diagnose(run) else "unknown"
     return limit, ""

@@ -6,16 +6,16 @@ import re
 from functools import cache, partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.report.comparison.rows import change_text
+from ycsbpy.report.comparison.rows import format_percent_change
 from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
     describe_work_difference,
     estimate_pooled_noise,
     find_equivalent_variants,
-    group_by_test,
+    group_by_workload_and_size,
     server_significance_level,
-    throughput_metric,
+    throughput_metric_name,
 )
 from ycsbpy.report.sweep.variants import SIGNIFICANCE_LEVEL, Variant, run_info_of, variant_name
 from ycsbpy.statistics.comparison import RATE, Change, PooledNoise, Speed, compare
@@ -23,7 +23,7 @@ from ycsbpy.statistics.comparison import RATE, Change, PooledNoise, Speed, compa
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-__all__ = ["WinnerDecision", "limited_by_client", "pick_winners", "ranking_metric"]
+__all__ = ["WinnerDecision", "pick_winners", "ranking_metric", "select_client_limited_variants"]
 
 _NUMBER_WITH_UNIT_PATTERN = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kKMGT])i?B?|([^\d:.]*))")
 
@@ -44,7 +44,7 @@ class WinnerDecision(NamedTuple):
 def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
     """Pick the best sweep variant for each workload and data size. Variants with a failed run are excluded."""
     measured = [variant for variant in variants if variant.points and not variant.failures]
-    contests = group_by_test(measured)
+    contests = group_by_workload_and_size(measured)
     if len(contests) == len(measured) > 1:
         title = _metric_title(ranking_metric(measured))
         yield WinnerDecision(None, f"No best {title}: the variants are different tests or data sizes")
@@ -55,7 +55,7 @@ def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
         within = differing_settings([variant.values for variant in rivals])
         test = {name: value for name, value in rivals[0].values.items() if name in varied and name not in within}
         level = 2 * SIGNIFICANCE_LEVEL / len(rivals) / len(contests)  # any variant of any test could be ahead by chance
-        metric = throughput_metric(rivals) if ranking_metric(rivals) == RATE else "p99"
+        metric = throughput_metric_name(rivals) if ranking_metric(rivals) == RATE else "p99"
         level = min(
             level, server_significance_level(variants, metric)
         )  # a winner must not contradict the table of servers
@@ -68,7 +68,7 @@ def ranking_metric(variants: Sequence[Variant]) -> str:
     return "p99" if len(targets) == 1 and None not in targets else RATE
 
 
-def limited_by_client(variants: Sequence[Variant]) -> list[Variant]:
+def select_client_limited_variants(variants: Sequence[Variant]) -> list[Variant]:
     """Return the variants with a run in which the client was the bottleneck."""
     return [each for each in variants if any(run_info_of(point).is_limited_by_client for point in each.points)]
 
@@ -89,8 +89,8 @@ def _pick_winner(
     first, *others = sorted(rivals, key=lambda variant: variant.figures[metric].value, reverse=by_rate)
     if reason := describe_work_difference(rivals) or find_equivalent_variants(rivals).get(first.name):
         return WinnerDecision(None, f"No best {subject}: {reason}")
-    if limited_by_client(others):  # any of them could be ahead with a faster client
-        limited = limited_by_client(rivals)
+    if select_client_limited_variants(others):  # any of them could be ahead with a faster client
+        limited = select_client_limited_variants(rivals)
         if len(limited) == len(rivals):
             return WinnerDecision(
                 None, f"No best {subject}: the client limited all variants, so each {title} is {bound}"
@@ -105,14 +105,14 @@ def _pick_winner(
         for each in others
     ]
     best = name(first)
-    if _sync_modes(first) == {False} and any(True in _sync_modes(each) for each in others):
+    if _disk_sync_settings(first) == {False} and any(True in _disk_sync_settings(each) for each in others):
         best += ", which does not wait for syncs"
-    if limited_by_client([first]):
+    if select_client_limited_variants([first]):
         best += f"; the client limited it, so its {title} is {bound}"
     if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
         text = f"Best {subject}: too close to call ({format_truncated_list(map(name, [first, *close]))})"
         return WinnerDecision(None, text, inconclusive_comparisons=changes)
-    text = f"Best {subject}: {best} ({change_text(changes[0].change)} against {name(others[0])})"
+    text = f"Best {subject}: {best} ({format_percent_change(changes[0].change)} against {name(others[0])})"
     return WinnerDecision(first, text, tuple(_notes_if_best_at_range_edge(first, rivals)))
 
 
@@ -120,7 +120,7 @@ def _metric_title(metric: str) -> str:
     return metric if metric == "p99" else "throughput"
 
 
-def _sync_modes(variant: Variant) -> set[bool | None]:
+def _disk_sync_settings(variant: Variant) -> set[bool | None]:
     """Return the distinct values of ``Setup.syncs`` (whether writes wait for a disk sync) in a variant's runs."""
     return {
         info.server_settings.syncs
@@ -135,7 +135,7 @@ def _notes_if_best_at_range_edge(best: Variant, rivals: Sequence[Variant]) -> It
     A value outside the tested range may be better still.
     """
     for name, value in best.values.items():
-        sizes = _parse_amounts({each.values[name] for each in rivals})
+        sizes = _parse_numbers_with_units({each.values[name] for each in rivals})
         if name == "label" or len(set(sizes.values())) < 2:
             continue
         if sizes[value] == max(sizes.values()):
@@ -144,7 +144,7 @@ def _notes_if_best_at_range_edge(best: Variant, rivals: Sequence[Variant]) -> It
             yield f"{name}={value} is the smallest value tried, so a smaller one may be better still"
 
 
-def _parse_amounts(values: set[str]) -> dict[str, float]:
+def _parse_numbers_with_units(values: set[str]) -> dict[str, float]:
     """Parse values such as ``8``, ``512MB`` or ``30s`` as numbers; empty unless all have the same unit."""
     sizes, units = {}, set()
     for value in values:

@@ -26,9 +26,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import Progress
     from ycsbpy.ops import Phase
 
-__all__ = ["LiveProgress", "event_line", "format_progress", "make_live_progress", "stores_line"]
+__all__ = ["LiveProgress", "format_cluster_event", "format_progress", "format_store_metrics", "make_live_progress"]
 
-_TEXT_WIDTH = 78
+_PROGRESS_TEXT_WIDTH = 78
 """The width of the line without its progress bar."""
 
 
@@ -60,7 +60,7 @@ class LiveProgress:
         self._bars: Bars = WithLines(
             SpinnerColumn(),
             TextColumn("{task.description}"),
-            BarColumn(bar_width=min(24, max(4, console.width - _TEXT_WIDTH))),
+            BarColumn(bar_width=min(24, max(4, console.width - _PROGRESS_TEXT_WIDTH))),
             TextColumn("{task.fields[facts]}"),
             console=console,
             transient=True,
@@ -85,7 +85,9 @@ class LiveProgress:
             self._task = self._bars.add_task(progress.phase.name.lower(), facts="")
             self._phase = progress.phase
         assert self._task is not None
-        self._lines[:] = [line for line in (stores_line(progress), *map(event_line, progress.events)) if line]
+        self._lines[:] = [
+            line for line in (format_store_metrics(progress), *map(format_cluster_event, progress.events)) if line
+        ]
         fraction = _fraction_done(progress)
         self._bars.update(
             self._task,
@@ -130,7 +132,7 @@ def format_progress(progress: Progress) -> str:
     return "   ".join(parts)
 
 
-def stores_line(progress: Progress) -> str:
+def format_store_metrics(progress: Progress) -> str:
     """Return the rate and the p99 of each leader store, the slowest first: ``store 4: 1,340/s p99 1.2 ms``."""
     window = progress.window
     if window is None or not window.stores or window.seconds <= 0:
@@ -148,7 +150,7 @@ def stores_line(progress: Progress) -> str:
     return "   ".join(text for _, _, text in sorted(parts))
 
 
-def event_line(event: ClusterEvent) -> str:
+def format_cluster_event(event: ClusterEvent) -> str:
     """Format a cluster event with its local time: ``14:03:12  store 4 at 10.0.0.4:20160 does not respond``."""
     return f"{datetime.fromtimestamp(event.wall_ns / NS_PER_SECOND):%H:%M:%S}  {event.text}"  # noqa: DTZ006  local time
 

@@ -17,8 +17,8 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.overview import Glance, downsample_max, headline_metrics, result_columns
 from ycsbpy.report.chart import sparkline
 from ycsbpy.report.formatting.details import phase_details, stop_reason
-from ycsbpy.report.formatting.diagnosis import diagnosis_lines
-from ycsbpy.report.formatting.stages import stage_lines
+from ycsbpy.report.formatting.diagnosis import format_diagnosis
+from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ _WIDE_TERMINAL_COLUMNS = 96
 """The minimum terminal width at which the table also shows p99.9 and the maximum latency."""
 _MIN_SPARKLINE_POINTS, _MAX_SPARKLINE_POINTS = 4, 60
 _METRIC_SEPARATOR = "    "
-_STYLES = {"main": "bold", "plain": "", "warn": "yellow", "bad": "bold red"}
+_METRIC_TEXT_STYLES = {"main": "bold", "plain": "", "warn": "yellow", "bad": "bold red"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,23 +57,23 @@ class ResultView:
         yield (
             render_notices(self.problems, self.warnings)
             if self.problems or self.warnings
-            else _finished_line(self.summary)
+            else _render_finished_message(self.summary)
         )
         yield ""
-        yield Text("  ").append(_metrics_line(self.summary.glance(service=self.show is Latency.OP)))
+        yield Text("  ").append(_render_headline_metrics(self.summary.glance(service=self.show is Latency.OP)))
         yield ""
         yield _operations_table(self.summary.glances(service=self.show is Latency.OP, over_time=True), width)
         yield ""
-        yield from map(Text, stage_lines(self.summary, service=self.show is Latency.OP))
+        yield from map(Text, format_rate_stage_table(self.summary, service=self.show is Latency.OP))
         yield _details_table([*phase_details(self.summary, self.show), *self.notes])
-        if why := diagnosis_lines(self.summary):
+        if why := format_diagnosis(self.summary):
             yield ""
             yield _details_table(why)
 
 
 def as_text(renderable: RenderableType, width: int = 80) -> str:
     """Convert a ``rich`` renderable to plain text without colours."""
-    console = _console(file=io.StringIO(), width=width, color_system=None, force_jupyter=False)
+    console = _make_console(file=io.StringIO(), width=width, color_system=None, force_jupyter=False)
     with console.capture() as captured:
         console.print(renderable)
     return "\n".join(line.rstrip() for line in captured.get().splitlines())
@@ -81,7 +81,7 @@ def as_text(renderable: RenderableType, width: int = 80) -> str:
 
 def show(renderable: RenderableType) -> None:
     """Print a ``rich`` renderable to standard output. In a pipe, trailing spaces are removed."""
-    console = _console()
+    console = _make_console()
     if console.is_terminal:
         console.print(renderable)
     elif text := as_text(renderable, console.width):
@@ -100,19 +100,20 @@ def render_notices(problems: Sequence[Problem], warnings: Sequence[str] = ()) ->
     return table
 
 
-def _console(**options: Any) -> Console:
+def _make_console(**options: Any) -> Console:
     return Console(highlight=False, markup=False, emoji=False, **options)
 
 
-def _finished_line(summary: Summary) -> Text:
+def _render_finished_message(summary: Summary) -> Text:
     word = {"load": "Load", "run": "Run", "warmup": "Warm-up"}[summary.phase]
     reason = f" ({stop_reason(summary)})" if summary.stopped_by else ""
     return Text("✓ ", "bold green").append(f"{word} finished in {format_seconds(summary.seconds)}{reason}", "bold")
 
 
-def _metrics_line(glance: Glance) -> Text:
+def _render_headline_metrics(glance: Glance) -> Text:
     parts = (
-        Text.assemble(one.prefix, (one.value, _STYLES[one.style_name]), one.suffix) for one in headline_metrics(glance)
+        Text.assemble(one.prefix, (one.value, _METRIC_TEXT_STYLES[one.style_name]), one.suffix)
+        for one in headline_metrics(glance)
     )
     return Text(_METRIC_SEPARATOR).join(parts)
 

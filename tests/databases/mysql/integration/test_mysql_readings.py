@@ -7,7 +7,7 @@ from shared_servers import on
 from slow_disk import SlowMariaDB
 
 import ycsbpy
-from ycsbpy.report.formatting.durability import describe_acknowledgement, describe_durability
+from ycsbpy.report.formatting.durability import describe_durability, describe_write_acknowledgement
 
 
 def setup_of_a_load(server, table):
@@ -36,7 +36,7 @@ class WithBinlog(MariaDB):
 def test_a_replica_counts_only_while_the_source_waits_for_it(table):
     with WithBinlog() as source, WithBinlog() as replica:
         source.sql("SET GLOBAL rpl_semi_sync_master_enabled = 1, GLOBAL rpl_semi_sync_master_timeout = 1")
-        assert describe_acknowledgement(setup_of_a_load(source, table)) == "before a sync, on one server"
+        assert describe_write_acknowledgement(setup_of_a_load(source, table)) == "before a sync, on one server"
 
         source.sql("SET GLOBAL rpl_semi_sync_master_timeout = 60000")
         replica.sql(
@@ -45,8 +45,8 @@ def test_a_replica_counts_only_while_the_source_waits_for_it(table):
             "START SLAVE"
         )
         assert until(lambda: source.sql("SHOW STATUS LIKE 'Rpl_semi_sync_master_status'").endswith("ON"))
-        assert describe_acknowledgement(setup_of_a_load(source, table)) == "before a sync, on 2 replicas"
+        assert describe_write_acknowledgement(setup_of_a_load(source, table)) == "before a sync, on 2 replicas"
 
         source.sql("SET GLOBAL rpl_semi_sync_master_timeout = 1")
         with replica.frozen():
-            assert describe_acknowledgement(setup_of_a_load(source, table)) == "before a sync, on one server"
+            assert describe_write_acknowledgement(setup_of_a_load(source, table)) == "before a sync, on one server"
