@@ -145,7 +145,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
         if second % 1000 == 0 and job.recovery_journal._pending_save is not None:  # in a real run, its thread has time
             job.recovery_journal._pending_save.result()
     for member in crew._workers:
-        summary = _plan_for_shard(plan, member.shard).summary(_counts_of_worker(seconds))
+        summary = _plan_for_shard(plan, member.shard).build_summary(_counts_of_worker(seconds))
         member.result_document = job.build_report([summary], cluster={"pd": "simulated"})
 
     began_s, began_cpu_s = time.monotonic(), time.process_time()

@@ -209,7 +209,7 @@ def test_a_late_tick_gets_no_short_window_of_its_own():
 
 def test_objectives_are_judged_for_all_workers_together():
     """And end the run if they are missed for too long."""
-    members, live, order = two_workers(slos=(Objective.parse("rate>=4"),), abort_after=2)
+    members, live, order = two_workers(slos=(Objective.parse("rate>=4"),), slo_abort_after_s=2)
     for second, reads in enumerate(([5, 6], [5], [5]), 1):
         assert not order.stop.reason
         for member in members:

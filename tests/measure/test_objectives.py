@@ -152,7 +152,7 @@ def test_a_run_ends_if_it_misses_an_objective_for_too_long() -> None:
             seen.append(progress)
 
     objectives = (Objective.parse("READ.p99<10ms"), Objective.parse("SCAN.p99<10ms"))
-    plan = PhasePlan(Phase.RUN, None, clients=4, seconds=60, slos=objectives, abort_after=3)
+    plan = PhasePlan(Phase.RUN, None, clients=4, seconds=60, slos=objectives, slo_abort_after_s=3)
     summary = go(clock, plan, answer, observer=Watching())
     assert summary.stopped_by == "a missed objective"
     assert summary.seconds == pytest.approx(9, abs=0.1)
@@ -165,7 +165,7 @@ def test_a_run_ends_if_it_misses_an_objective_for_too_long() -> None:
 @pytest.mark.parametrize(("target", "batch", "reason"), [(0.05, 1, ""), (5, 100, ""), (1, 1, "a missed objective")])
 def test_seconds_in_which_nothing_is_due_miss_no_objective(target: float, batch: int, reason: str) -> None:
     objectives = (Objective.parse("rate>=99%"), Objective.parse("READ.p99<10ms"))
-    plan, stop = PhasePlan(Phase.RUN, None, batch=batch, slos=objectives, abort_after=3), StopSignal()
+    plan, stop = PhasePlan(Phase.RUN, None, batch=batch, slos=objectives, slo_abort_after_s=3), StopSignal()
     live = SloMonitor(plan, stop, lambda _: target)
     for second in range(10):
         live.window(second * SECOND, (second + 1) * SECOND, {}, {})
@@ -205,7 +205,7 @@ def test_records_that_are_not_found_count_for_the_rate() -> None:
         return Result(Outcome.NOT_FOUND) if number % 2 else OK
 
     objectives = tuple(map(Objective.parse, ("rate>=99%", "rate>=99")))
-    summary = go(VirtualClock(), PhasePlan(Phase.RUN, 400, target=100, slos=objectives, abort_after=2), answer)
+    summary = go(VirtualClock(), PhasePlan(Phase.RUN, 400, target=100, slos=objectives, slo_abort_after_s=2), answer)
     assert [verdict.met for verdict in summary.objectives] == [True, True]
     assert not summary.stopped_by
 

@@ -14,7 +14,7 @@ PLAN = PhasePlan(Phase.RUN, None, clients=8, seconds=8, stages=parse_stages(["4s
 
 
 def test_the_target_of_an_interval_is_its_average() -> None:
-    means = [mean_target_rate(PLAN.target_points, a * SECOND, b * SECOND) for a, b in ((0, 2), (2, 6), (6, 10))]
+    means = [mean_target_rate(PLAN.target_rate_curve, a * SECOND, b * SECOND) for a, b in ((0, 2), (2, 6), (6, 10))]
     assert means == [50, 100, 25]
 
 

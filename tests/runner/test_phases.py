@@ -16,7 +16,7 @@ from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.summary import TOTAL, Interval, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.report.export.go_ycsb_styles import build_stats_rows
-from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.pacing import make_relative_schedule
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -160,7 +160,7 @@ def test_stages_start_operations_when_they_are_due(seed: int | None) -> None:
     watching, origin = Watching(), clock.now_ns()
     stages = parse_stages(["2s:100", "0s:0", "3s:0", "0s:50", "2s:50"])
     plan = PhasePlan(Phase.RUN, None, clients=50, seconds=7, stages=stages, arrival_seed=seed)
-    times = due_times(plan)
+    times = make_relative_schedule(plan)
     assert times is not None
     plan = replace(plan, count=times.due_before(times.end_ns))
     summary = go(clock, plan, answer, observer=watching)

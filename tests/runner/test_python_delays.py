@@ -4,7 +4,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy.measure.summary import ClientLoad
-from ycsbpy.runner.python_delays import saturation_problem
+from ycsbpy.runner.python_delays import detect_thread_saturation
 
 
 @pytest.mark.parametrize(
@@ -18,7 +18,7 @@ from ycsbpy.runner.python_delays import saturation_problem
     ],
 )
 def test_a_busy_thread(cpu, waiting, answers_waited, is_problem):
-    assert ("--workers" in str(saturation_problem(ClientLoad(1, cpu, waiting), answers_waited))) == is_problem
+    assert ("--workers" in str(detect_thread_saturation(ClientLoad(1, cpu, waiting), answers_waited))) == is_problem
 
 
 @pytest.mark.parametrize("has_server", [True, False])

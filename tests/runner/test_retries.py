@@ -146,7 +146,7 @@ def test_threads_try_again_too() -> None:
     answers = iter([Result(Outcome.FAILED, error="no"), Result(Outcome.OK)])
     method = retries.wrap_sync(tuple(lambda _op: next(answers) for _ in OpKind))[OpKind.INSERT]
     assert method(NOTHING).outcome is Outcome.OK
-    assert retries.attempts(1, None) == Attempts(2, {"no": 1})
+    assert retries.request_counts(1, None) == Attempts(2, {"no": 1})
     retries.stopped.set()
     assert isinstance(retries.stopped, threading.Event)
 

@@ -18,7 +18,7 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase, Result
-from ycsbpy.runner.common_start import PHASE_GAP_NS, CommonStart
+from ycsbpy.runner.common_start import PAUSE_AFTER_WARMUP_NS, CommonStart
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -105,16 +105,16 @@ def _reads() -> Any:
 def test_phases_begin_at_the_common_start() -> None:
     clock = VirtualClock()
     start_ns = clock.wall_ns() + 5 * SECOND
-    start = CommonStart.at(start_ns)
+    start = CommonStart.at_wall_time(start_ns)
     warmup = _starting(clock, start, PhasePlan(Phase.WARMUP, None, seconds=2))
     measured = _starting(clock, start, PhasePlan(Phase.RUN, 10))
     assert (warmup.started_wall_ns, warmup.problems) == (start_ns, ())
-    assert measured.started_wall_ns == start_ns + 2 * SECOND + PHASE_GAP_NS
+    assert measured.started_wall_ns == start_ns + 2 * SECOND + PAUSE_AFTER_WARMUP_NS
 
 
 def test_a_load_generator_that_misses_the_start_says_so() -> None:
     clock = VirtualClock()
-    start = CommonStart.at(clock.wall_ns() - 5 * SECOND)
+    start = CommonStart.at_wall_time(clock.wall_ns() - 5 * SECOND)
     summary = _starting(clock, start, PhasePlan(Phase.RUN, 10, target=10))
     assert [problem.title for problem in summary.problems] == ["Started late"]
     assert "5.0 s after the common start" in summary.problems[0].text

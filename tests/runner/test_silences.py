@@ -15,7 +15,12 @@ from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import cpu_advice, find_problems, refer_to_few_clients_warning, with_diagnosis
+from ycsbpy.runner.run_problems import (
+    advice_for_cpu_bound_client,
+    find_problems,
+    refer_to_few_clients_warning,
+    with_diagnosis,
+)
 from ycsbpy.testing import VirtualClock
 
 PLAN = PhasePlan(Phase.RUN, None, clients=4, target=50, seconds=8)
@@ -158,14 +163,14 @@ def test_more_workers_or_threads_need_free_cores(engine, more, cores, is_local, 
     load = ClientLoad(1, 0.95, 0.0)
     worker = LoadGenerator("0/2", platform.node() if is_local else "elsewhere", 1000, 1, load)
     summary = replace(frozen(99, 99), engine=engine, client_load=load, load_generators=(worker, worker))
-    assert (more in cpu_advice(summary)) == helps
+    assert (more in advice_for_cpu_bound_client(summary)) == helps
 
 
 def test_only_clients_in_python_are_advised_to_use_workers(monkeypatch):
     monkeypatch.setattr("ycsbpy.runner.run_problems.usable_cores", lambda: 4)
     summary = frozen(99, 99)
-    assert "--workers" in cpu_advice(summary)
+    assert "--workers" in advice_for_cpu_bound_client(summary)
     for load, advice in ((ClientLoad(1, 0.95, 0.0), "native.threads"), (ClientLoad(2, 0.5, 0.5), "more cores")):
-        text = cpu_advice(replace(summary, engine="native", client_load=load))
+        text = advice_for_cpu_bound_client(replace(summary, engine="native", client_load=load))
         assert advice in text
         assert "--workers" not in text

@@ -13,7 +13,7 @@ from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.measure.load_steps import LoadStepSize, operations_to_records, records_to_operations
 from ycsbpy.ops import Phase
-from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.pacing import make_relative_schedule
 from ycsbpy.runner.plan import PhasePlan
 
 
@@ -210,8 +210,8 @@ def test_each_block_is_due_with_its_first_record(sizes):
         for at in range(0, step.records, step.batch_size)
     ]
     plan = PhasePlan(Phase.LOAD, sum(blocks), target=1000.0, batch=9, steps=steps)
-    times = due_times(plan)
-    assert plan.operations == len(blocks) == records_to_operations(steps, sum(blocks))
+    times = make_relative_schedule(plan)
+    assert plan.shard_operation_count == len(blocks) == records_to_operations(steps, sum(blocks))
     for number in range(len(blocks)):
         assert operations_to_records(steps, number) == sum(blocks[:number])
         assert times.due_ns(number) == sum(blocks[:number]) * 1_000_000

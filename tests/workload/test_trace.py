@@ -112,9 +112,11 @@ def test_operations_begin_when_they_were_recorded() -> None:
         return OK
 
     times = TraceSchedule([5.0, 5.0, 5.25, 6.5], speed=2)
-    summary = go(clock, PhasePlan(Phase.RUN, 6, clients=3, target=times.rate, trace_schedule=times), answer)
+    summary = go(
+        clock, PhasePlan(Phase.RUN, 6, clients=3, target=times.mean_ops_per_second, trace_schedule=times), answer
+    )
     assert [(at - began[0]) // MS for at in began] == [0, 0, 125, 750, 1000, 1000]  # then it begins again
-    assert times.rate == 4
+    assert times.mean_ops_per_second == 4
     assert summary.throughput == pytest.approx(6 / 1.125)
     assert [times.due_before(ms * MS) for ms in (0, 1, 125, 126, 1000, 1001)] == [0, 2, 2, 3, 4, 6]
 

@@ -36,7 +36,7 @@ from ycsbpy.measure.windows import added
 from ycsbpy.runner.client_estimate import clients_needed
 from ycsbpy.runner.run_problems import (
     SUMMARY_PROBLEM_KINDS,
-    cpu_advice,
+    advice_for_cpu_bound_client,
     describe_top_error,
     find_problems,
     find_script_errors,
@@ -317,7 +317,7 @@ class _RateTrialRunner:
             interval=0.0,
             stages=(),
             catch_up="burst",
-            abort_after=0.0,
+            slo_abort_after_s=0.0,
             allowed_errors=AllowedErrors(percent=100),  # errors count as SLO violations instead
         )
         self._workload = self._previous_workload = request.workload
@@ -621,7 +621,7 @@ def _client_limit_problem(step: Summary) -> Problem:
     text = (
         f"it can generate at most {step.throughput:,.0f} operations per second, and the cluster may be able to do more"
     )
-    advice = f"give it {cpu_advice(step)}"
+    advice = f"give it {advice_for_cpu_bound_client(step)}"
     if not is_client_bound(step):
         advice = f"all {step.clients:,} clients were busy and no slower than at low load: use more (--threads)"
     return make_problem(ProblemKind.THIS_CLIENT_IS_THE_LIMIT, f"{text}; {advice}")

@@ -101,12 +101,12 @@ def replay_job(
         _check_in_flight_values_fit_memory(store, config)
         times = _schedule_from_timestamps(reader, store, speed_used)
         if times is not None:
-            config = config.with_value("target", f"{times.rate:.9f}", reader.name)
+            config = config.with_value("target", f"{times.mean_ops_per_second:.9f}", reader.name)
         elif speed is not None:
             raise UsageError("--speed: this trace has no times; set a rate with --target")
         if not is_limited:
             config = config.with_value("operationcount", str(store.count), reader.name)
-        length = "" if times is None else f", which take {format_seconds(store.count / times.rate)}"
+        length = "" if times is None else f", which take {format_seconds(store.count / times.mean_ops_per_second)}"
         rest = "; the rest is read during the run" * streams
         notify(f"{reader.name}: {reader.format_name}; read {format_count(store.count, 'operation')}{length}{rest}")
         with_ttls = can_expire and (streams or OpKind.INSERT in store.kinds_with_ttl)
@@ -220,9 +220,9 @@ def _schedule_from_timestamps(reader: TraceReader, store: TraceStore, speed: flo
     if recorded[0] == recorded[store.count - 1]:
         return None
     times = TraceSchedule(recorded, speed)
-    if not _MIN_OPS_PER_SECOND <= times.rate <= MAX_RATE:
+    if not _MIN_OPS_PER_SECOND <= times.mean_ops_per_second <= MAX_RATE:
         raise UsageError(
-            f"{reader.name}: its times give {times.rate:.3g} operations per second, "
+            f"{reader.name}: its times give {times.mean_ops_per_second:.3g} operations per second, "
             f"not {_MIN_OPS_PER_SECOND} to {MAX_RATE:,.0f}; "
             "they count seconds, so for milliseconds write --speed 1000"
         )

@@ -35,7 +35,7 @@ from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
 from ycsbpy.measure.stalls import has_outage
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.contention import conflict_costs, count_conflict_failures, count_conflicts
-from ycsbpy.runner.run_problems import cpu_advice, is_client_bound
+from ycsbpy.runner.run_problems import advice_for_cpu_bound_client, is_client_bound
 from ycsbpy.wording import format_count, format_latency, format_seconds
 
 if TYPE_CHECKING:
@@ -169,7 +169,7 @@ def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
     )
     if not (is_client_bound(summary) or (is_starved and not run.stores)):
         return None
-    title, advice = "Client's CPU", f"Give it {cpu_advice(summary)}"
+    title, advice = "Client's CPU", f"Give it {advice_for_cpu_bound_client(summary)}"
     evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
     if scenario_fraction >= max(NOTABLE_TIME_FRACTION, load.cpu + load.waiting) / 2 and not is_builtin_scenario(
         summary

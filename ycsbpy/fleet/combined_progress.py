@@ -150,7 +150,7 @@ class CombinedProgress:
             total=added((last.total, series)),
             total_inner=added((last.total_inner, inner)),
             window_inner=added((last.window_inner, inner)),
-            target=mean_target_rate(plan.target_points, last.start_ns, end_ns),
+            target=mean_target_rate(plan.target_rate_curve, last.start_ns, end_ns),
         )
         if interval.seconds >= plan.interval * 0.95:
             sizes = mean_batch_sizes(self._interval_records.take_delta(records_by_kind), interval.window)

@@ -143,7 +143,7 @@ class _WorkerLauncher:
         job = running.job
         if job.capacity_search is not None:  # a capacity search chooses its own client count
             return count
-        limits = {"operation": phase_plans(job, load_first=False)[-1].operations or count}
+        limits = {"operation": phase_plans(job, load_first=False)[-1].shard_operation_count or count}
         if job.config.was_set("threadcount"):
             limits["client"] = job.settings.threadcount
         what, max_workers = min(limits.items(), key=lambda limit: limit[1])

@@ -279,7 +279,9 @@ class _ProgressSender(NullObserver):
         window = summary.windows[-1] if summary.windows else None
         ended = sum(summary.by_kind.values(), Accounting())
         counts = replace(counts_of(summary), accounting=ended, series={}, inner={}, windows=(), problems=())
-        last = Progress(plan.phase, done, plan.operations, summary.elapsed_ns, plan.seconds, failed, window, counts)
+        last = Progress(
+            plan.phase, done, plan.shard_operation_count, summary.elapsed_ns, plan.seconds, failed, window, counts
+        )
         self.progress(replace(last, target=summary.target))
         return summary
 

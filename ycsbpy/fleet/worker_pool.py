@@ -370,5 +370,5 @@ def _send(worker: WorkerState, message: messages.MessageToWorker) -> None:
 def _plan_for_shard(plan: PhasePlan, shard: Shard) -> PhasePlan:
     """Return the phase plan for one shard. It has no SLOs, because only the parent evaluates them."""
     return replace(
-        plan, shard=shard, clients=shard.operations_in_shard(plan.clients), all_clients=plan.clients, slos=()
+        plan, shard=shard, clients=shard.operations_in_shard(plan.clients), total_client_count=plan.clients, slos=()
     )

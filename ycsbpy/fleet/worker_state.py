@@ -12,7 +12,7 @@ from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_total_
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import LoadGenerator
-from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.pacing import make_relative_schedule
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -150,16 +150,18 @@ class WorkerState:
             counts = replace(counts, begun=max(counts.begun, _max_started_operations(plan, counts, lost_ns)))
         reported, counts = (
             counts.accounting,
-            counts.finalize_aborted(planned=plan.operations, due=_count_due_operations(plan, others_elapsed_ns)),
+            counts.finalize_aborted(
+                planned=plan.shard_operation_count, due=_count_due_operations(plan, others_elapsed_ns)
+            ),
         )
         details = ""
         if unknown := counts.accounting.unknown - reported.unknown:
             details += f"; it may have sent {format_count(unknown, 'more operation')}, whose outcome is unknown"
-        if not metrics.has_final_window and plan.operations is None and plan.shard_target is None:
+        if not metrics.has_final_window and plan.shard_operation_count is None and plan.shard_target_rate is None:
             details += "; the operations of its last second are missing"
         if dropped := counts.accounting.dropped:
             details += f"; {dropped:,} that were due later count as dropped"
-        summary = plan.summary(replace(counts, problems=(self.lost_worker_problem(details),)))
+        summary = plan.build_summary(replace(counts, problems=(self.lost_worker_problem(details),)))
         cpus = summary.cpu_ns / max(1, summary.elapsed_ns)
         generator = LoadGenerator(f"{self.shard} (lost)", self.link.host, summary.throughput, cpus)
         return replace(summary, load_generators=(generator,))
@@ -169,7 +171,7 @@ def _count_due_operations(plan: PhasePlan, until_ns: int) -> int:
     """Count a worker's operations that were scheduled before ``until_ns``. Returns 0 without a target rate."""
     if plan.seconds:
         until_ns = min(until_ns, round(plan.seconds * NS_PER_SECOND))
-    times = due_times(plan)
+    times = make_relative_schedule(plan)
     return 0 if times is None else plan.shard.operations_in_shard(times.due_before(until_ns))
 
 
@@ -179,9 +181,9 @@ def _max_started_operations(plan: PhasePlan, reported: PhaseCounts, lost_ns: int
     With a target rate, the bound is all operations that were due. Otherwise it assumes that every client continued at
     the lowest reported latency.
     """
-    if plan.shard_target is not None:
+    if plan.shard_target_rate is not None:
         due = _count_due_operations(plan, lost_ns)
-        return due if plan.operations is None else min(due, plan.operations)
+        return due if plan.shard_operation_count is None else min(due, plan.shard_operation_count)
     fastest_ns = min((part.service.min_ns for part in reported.series.values()), default=1)
     turns = 1 + (lost_ns - reported.elapsed_ns) // max(1, fastest_ns)
-    return min(reported.begun + plan.clients * turns, plan.operations or 0)
+    return min(reported.begun + plan.clients * turns, plan.shard_operation_count or 0)

@@ -146,7 +146,7 @@ def _open_output_files(running: RunningJob, database: Database) -> Iterator[Meas
 
 
 def _scheduled_start(job: Job) -> CommonStart | None:
-    return None if job.settings.start_at_ns is None else CommonStart.at(job.settings.start_at_ns)
+    return None if job.settings.start_at_ns is None else CommonStart.at_wall_time(job.settings.start_at_ns)
 
 
 def error_for_exit_code(document: Document) -> YcsbpyError | None:

@@ -19,7 +19,7 @@ from ycsbpy.jobs.journal import RecoveryJournal
 from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operations
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
-from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner, Search, run_in_process
+from ycsbpy.runner.phase_runner import CapacitySearchRunner, PhaseRequest, PhaseRunner, run_in_process
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.workload.gaps import RecordGaps
 from ycsbpy.workload.legacy import hide_name_collisions, settings_of
@@ -95,7 +95,7 @@ class Job:
     needs_existing_data: bool = False
     phase_runner: PhaseRunner = run_in_process
     """The function that runs each measured phase, in this process or on workers."""
-    capacity_search: Search | None = None
+    capacity_search: CapacitySearchRunner | None = None
     """A capacity search, which runs several phases instead of the single measured phase."""
     json_file: str = ""
     html_file: str = ""

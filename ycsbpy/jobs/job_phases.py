@@ -61,7 +61,7 @@ async def run_phases(
     """
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
-    measured = replace(measured, begins_empty=running.table_starts_empty)
+    measured = replace(measured, starts_with_empty_table=running.table_starts_empty)
     seed_value_generator(job, workload)
     if problem := noop_update_warning(job, driver):
         running.problems.append(problem)

@@ -14,7 +14,7 @@ from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_pipe_or_device
 from ycsbpy.report.storage.journal_folder import JournalFolder, journal_path_prefixes
-from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.pacing import make_relative_schedule
 from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, find_problems
 from ycsbpy.wording import format_seconds
 
@@ -159,10 +159,10 @@ class RecoveryJournal(NullObserver):
 def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     """Build the phase summary that is recovered if the process is killed: the results so far, marked as incomplete."""
     due = 0
-    if (times := plan.trace_schedule or due_times(plan)) is not None:
+    if (times := plan.trace_schedule or make_relative_schedule(plan)) is not None:
         due = plan.shard.operations_in_shard(times.due_before(max(0, counts.elapsed_ns - _LATE_OPERATION_GRACE_NS)))
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
-    phase = plan.summary(counts.finalize_aborted(planned=plan.operations, due=due))
+    phase = plan.build_summary(counts.finalize_aborted(planned=plan.shard_operation_count, due=due))
     text = f"killed after {format_seconds(phase.seconds)} or more; later operations are missing"
     if plan.slos:
         text += ", and SLOs are not evaluated"

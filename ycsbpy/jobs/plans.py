@@ -10,7 +10,7 @@ from ycsbpy.config.outages import load_retry_delays, max_load_outage, max_timed_
 from ycsbpy.config.settings import RunSettings, allows_eviction
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
-from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.pacing import make_relative_schedule
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         phase=Phase.LOAD if job.command == "load" else Phase.RUN,
         count=settings.operations,
         clients=shard.operations_in_shard(settings.threadcount),
-        all_clients=0 if shard.is_unsharded else settings.threadcount,
+        total_client_count=0 if shard.is_unsharded else settings.threadcount,
         allows_workers=workers_unsupported_error(job) is None
         and job.preload_record_count is None,  # replay has no --workers
         target=settings.target,
@@ -43,7 +43,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         stops_if_empty=not (job.needs_existing_data or job.config.as_go_ycsb or allows_eviction(job.config)),
         slos=tuple(one for one in job.slos if shard.is_unsharded or one.of_target or one.figure != "rate"),
         shard=shard,
-        abort_after=settings.abort_seconds,
+        slo_abort_after_s=settings.abort_seconds,
         stages=settings.stages,
         arrival_seed=job.seed if settings.arrivals == "poisson" else None,
         catch_up=settings.catch_up,
@@ -53,9 +53,9 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     if job.command == "load":
         measured = with_load_steps(_with_load_retries(measured, job), job.workload)
     elif settings.max_seconds or settings.stages:
-        measured = replace(measured, max_outage=max_timed_run_outage(job.config))
+        measured = replace(measured, max_outage_s=max_timed_run_outage(job.config))
     if settings.stages:
-        times = due_times(measured)
+        times = make_relative_schedule(measured)
         assert times is not None
         length = times.end_ns / NS_PER_SECOND
         planned = times.due_before(times.end_ns) * settings.batch
@@ -82,7 +82,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
 
 def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:
     retries = replace(plan.insert_retries, backoff=load_retry_delays(job.config))
-    return replace(plan, insert_retries=retries, max_outage=max_load_outage(job.config))
+    return replace(plan, insert_retries=retries, max_outage_s=max_load_outage(job.config))
 
 
 def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:

@@ -71,7 +71,7 @@ def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series]
 class PhaseCounts:
     """The cumulative counters of a phase. ``Summary`` has the same fields, and documents them."""
 
-    # From the plan: see ``PhasePlan.summary``.
+    # From the plan: see ``PhasePlan.build_summary``.
     phase: str = first_nonempty_field("")
     clients: int = summed_field(default=0)
     target: float | None = optional_merged_field(operator.add)

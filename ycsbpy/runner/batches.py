@@ -69,7 +69,7 @@ class BatchedWorkload(Workload):
         rows = self._rows[number] = generate_batch(self._workload, phase, number, self._size, self._count)
         return Operation(number, OpKind(rows[0].kind).batch, rows[0].key)
 
-    def rows(self, operation: Operation) -> list[Operation]:
+    def operations_in_batch(self, operation: Operation) -> list[Operation]:
         """Return the single-record operations in a batch."""
         return self._rows[operation.number]
 
@@ -77,7 +77,7 @@ class BatchedWorkload(Workload):
         """Keep the result of each record until ``completed`` is called, and return the result of the batch."""
         self._results[operation.number] = results
         if self._workload.absent_share:
-            is_absent, rows = self._workload.asks_for_absent, self.rows(operation)
+            is_absent, rows = self._workload.asks_for_absent, self.operations_in_batch(operation)
             results = [
                 Result(Outcome.OK) if result.outcome is Outcome.NOT_FOUND and is_absent(row) else result
                 for row, result in zip(rows, results, strict=True)

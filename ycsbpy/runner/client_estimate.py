@@ -55,9 +55,9 @@ _MIN_WINDOW_OPERATIONS = 20
 _MAX_BASELINE_WINDOWS = 60
 _MIN_STALL_LATENCY_NS = NS_PER_SECOND
 """A latency this high counts as a stall, which makes the mean unrepresentative."""
-_SLOWDOWN_FACTOR = 1.5
+_SLOWDOWN_LATENCY_RATIO = 1.5
 """The cluster has slowed down if the mean service time exceeds its initial value by this factor."""
-_FAILURE_SUFFIXES = ("-FAILED", "-UNKNOWN")
+_FAILED_SERIES_SUFFIXES = ("-FAILED", "-UNKNOWN")
 _BUSY_CLIENTS_FRACTION = 0.8
 _MAX_STALL_FRACTION = 0.1
 """The fraction of a phase for which the server may be unresponsive. Beyond it, the mean latency is too distorted to
@@ -65,7 +65,7 @@ recommend a client count."""
 _SCRIPT_BOUND_FRACTION = 0.75
 """The fraction of operation time spent in a scenario's own code or sleeps above which the script, not the database,
 limits each client's rate."""
-_SLOW_WRITE_NS = 4_000_000
+_SLOW_WRITE_EXTRA_LATENCY_NS = 4_000_000
 """A write that takes this much longer than a read may be waiting for a slow disk or replica."""
 _SLOW_WRITES_FRACTION = 0.4
 """The fraction of total latency above which slow writes are a likely bottleneck. ycsbpy then recommends more clients
@@ -135,7 +135,7 @@ def has_slow_writes(summary: Summary) -> bool:
     median_ns = {kind: counts.value_at_percentile(50) for kind, counts in completed.items() if counts.total}
     writes = [kind for kind in median_ns if _is_write(summary, kind)]
     read_ns = min((ns for kind, ns in median_ns.items() if kind not in writes), default=0)
-    slow = [kind for kind in writes if median_ns[kind] - read_ns >= _SLOW_WRITE_NS]
+    slow = [kind for kind in writes if median_ns[kind] - read_ns >= _SLOW_WRITE_EXTRA_LATENCY_NS]
     waited_ns = sum((median_ns[kind] - read_ns) * completed[kind].total for kind in slow)
     return not _is_script_bound(summary) and waited_ns > _SLOW_WRITES_FRACTION * _total_service_ns(summary)
 
@@ -152,7 +152,9 @@ def has_stall_or_slowdown(summary: Summary) -> bool:
     if not rate or not mean_ns:
         return False
     completed = [
-        part.service for name, part in summary.series.items() if name != TOTAL and not name.endswith(_FAILURE_SUFFIXES)
+        part.service
+        for name, part in summary.series.items()
+        if name != TOTAL and not name.endswith(_FAILED_SERIES_SUFFIXES)
     ]
     count = max(1, sum(counts.total for counts in completed))
     median_ns = sum(counts.value_at_percentile(50) * counts.total for counts in completed) / count
@@ -165,7 +167,7 @@ def has_stall_or_slowdown(summary: Summary) -> bool:
     early_ns = next(
         filter(None, map(_reliable_mean_service_ns, islice(summary.windows, _MAX_BASELINE_WINDOWS))), math.inf
     )
-    return mean_ns > _SLOWDOWN_FACTOR * early_ns
+    return mean_ns > _SLOWDOWN_LATENCY_RATIO * early_ns
 
 
 class ClientCountCheck:
@@ -178,19 +180,19 @@ class ClientCountCheck:
         self._current_summary = current_summary
         self._has_checked = False
 
-    def check_window(self, window: Window) -> None:
+    def warn_if_too_few_clients(self, window: Window) -> None:
         """Warn if the latency in this measurement window shows that there are too few clients for the target rate. Only
         the first window with a reliable mean is checked."""
         if self._has_checked or not (service_ns := _reliable_mean_service_ns(window)):
             return
         self._has_checked = True
-        problem = self._find_problem(service_ns)
+        problem = self._detect_too_few_clients(service_ns)
         if problem is not None and self._would_more_clients_help(window):
             self._observer.problem(problem)
 
-    def _find_problem(self, service_ns: float) -> Problem | None:
+    def _detect_too_few_clients(self, service_ns: float) -> Problem | None:
         plan, shards = self._plan, self._plan.shard.count  # the user sets the clients of all load generators
-        highest = max([rate for _, rate in plan.target_points], default=plan.shard_target or 0.0)
+        highest = max([rate for _, rate in plan.target_rate_curve], default=plan.shard_target_rate or 0.0)
         batch = records_per_call(self._current_summary()) if plan.steps else plan.batch
         rate = highest / batch
         enough = (

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 __all__ = ["CommonStart", "format_start_time"]
 
-PHASE_GAP_NS = NS_PER_SECOND
+PAUSE_AFTER_WARMUP_NS = NS_PER_SECOND
 """The time between a warm-up and the measured phase, in which each load generator ends its last operations and connects
 again."""
 
@@ -35,7 +35,7 @@ class CommonStart:
         self._next_ns: int | None = None
 
     @classmethod
-    def at(cls, wall_ns: int) -> CommonStart:
+    def at_wall_time(cls, wall_ns: int) -> CommonStart:
         """Create a common start at a wall-clock time. The machines' clocks must be synchronized."""
 
         async def first(clock: Clock) -> int:
@@ -65,7 +65,7 @@ class CommonStart:
     async def wait(self, plan: PhasePlan, clock: Clock) -> int:
         """Wait for the phase's scheduled start, and return that scheduled time."""
         start_ns = await self._get_first_start(clock) if self._next_ns is None else self._next_ns
-        self._next_ns = start_ns + round((plan.seconds or 0) * NS_PER_SECOND) + PHASE_GAP_NS
+        self._next_ns = start_ns + round((plan.seconds or 0) * NS_PER_SECOND) + PAUSE_AFTER_WARMUP_NS
         await clock.sleep_until_ns(start_ns)
         return start_ns
 

@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
     from ycsbpy.drivers.engine_adapter import EngineAdapter
     from ycsbpy.measure.sinks import Sinks
-    from ycsbpy.runner.engine import EngineCountsReader, ReadyEngine
-    from ycsbpy.runner.look_ahead import LookAhead
+    from ycsbpy.runner.engine import ConnectedEngine, EngineCountsReader
+    from ycsbpy.runner.look_ahead import OperationPregenerator
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
@@ -40,10 +40,10 @@ class ConnectedClients:
     plan: PhasePlan
     workload: Workload
     driver: Driver | SyncDriver
-    adapter: EngineAdapter | None
+    engine_adapter: EngineAdapter | None
     stop: StopSignal
-    engine: ReadyEngine | None = None
-    look_ahead: LookAhead | None = None
+    engine: ConnectedEngine | None = None
+    pregenerator: OperationPregenerator | None = None
     """Generates operations in Python for the native engine; ``None`` if the engine generates them itself."""
     python_fallback_reason: str = ""
 
@@ -52,20 +52,22 @@ class ConnectedClients:
         Raises ``NotSupportedError`` if the settings require the native engine."""
         check_python_fallback_allowed(reason, self.workload, self.plan)
         self.python_fallback_reason = reason
-        if self.look_ahead is not None:
-            self.workload = self.look_ahead.remaining_workload()
+        if self.pregenerator is not None:
+            self.workload = self.pregenerator.remaining_workload()
         driver = unwrapped(self.driver)
-        connect = self.workload._ycsbpy_connect(self.driver, self.plan.phase, self.plan.busy_clients)  # noqa: SLF001
+        connect = self.workload._ycsbpy_connect(self.driver, self.plan.phase, self.plan.active_client_count)  # noqa: SLF001
         if not await self.stop.unless_requested(connect) and capabilities_of(driver).has_expect_clients_method:
-            await self.stop.unless_requested(_announce_client_count(driver, self.plan.busy_clients))
+            await self.stop.unless_requested(_announce_client_count(driver, self.plan.active_client_count))
 
     async def start_engine_for_python_clients(self) -> EngineCountsReader | None:
         """Start a native engine that sends the requests of the Python clients, if the driver supports this."""
-        if self.adapter is None:
+        if self.engine_adapter is None:
             return None
         from ycsbpy.runner.engine import start_call_engine
 
-        return await start_call_engine(self.adapter, self.workload.table, self.stop, self.plan.busy_clients)
+        return await start_call_engine(
+            self.engine_adapter, self.workload.table, self.stop, self.plan.active_client_count
+        )
 
 
 @asynccontextmanager
@@ -88,7 +90,9 @@ async def connected_clients(
     reason = engine_unsupported_reason(driver, workload, plan)
     async with AsyncExitStack() as stack:
         with report_elapsed_time(
-            notify, f"connecting {format_count(plan.all_clients or plan.clients, 'client')}:", _FIRST_PROGRESS_DELAY_S
+            notify,
+            f"connecting {format_count(plan.total_client_count or plan.clients, 'client')}:",
+            _FIRST_PROGRESS_DELAY_S,
         ):
             if adapter is not None and not reason:
                 reason = await _connect_engine(clients, adapter, sinks, stack, prefill=prefill)
@@ -102,22 +106,22 @@ async def _connect_engine(
 ) -> str:
     """Connect the clients in the native engine. Return the reason if the engine cannot run them, or else an empty
     string."""
-    from ycsbpy.runner.engine import ready_engine
+    from ycsbpy.runner.engine import connect_native_engine
 
     plan, workload, ahead = clients.plan, clients.workload, None
     if statements := workload._ycsbpy_single_statements(clients.driver, plan.phase):  # noqa: SLF001  ours
         await clients.stop.unless_requested(workload._ycsbpy_before_phase(clients.driver, plan.phase))  # noqa: SLF001
-        adapter = clients.adapter = adapter.create_statement_adapter(statements)
+        adapter = clients.engine_adapter = adapter.create_statement_adapter(statements)
     if workload.native_source is None:
-        from ycsbpy.runner.look_ahead import LookAhead
+        from ycsbpy.runner.look_ahead import OperationPregenerator
 
-        ahead = clients.look_ahead = LookAhead(plan, workload, clients.driver, adapter, statements)
+        ahead = clients.pregenerator = OperationPregenerator(plan, workload, clients.driver, adapter, statements)
         if prefill and (unsupported_reason := ahead.check_first_operations()):
             return unsupported_reason
     queue = None if ahead is None else ahead.queue
     try:
         clients.engine = await stack.enter_async_context(
-            ready_engine(plan, workload, adapter, clients.stop, sinks, queue)
+            connect_native_engine(plan, workload, adapter, clients.stop, sinks, queue)
         )
     except NeedsPythonError as error:
         if statements:  # no fallback: a scenario in Python uses the same login

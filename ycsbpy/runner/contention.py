@@ -24,7 +24,7 @@ __all__ = [
 ]
 
 _MIN_CONFLICT_FRACTION = 0.1
-_MIN_CONFLICTS = 5
+_MIN_CONFLICTS_TO_REPORT = 5
 _MIN_WASTED_TIME_FRACTION = 0.01
 """Conflicts that waste less than this fraction of the total time do not limit the throughput."""
 _CONFLICT_ERRORS = CONFLICT_ERRORS | {"locked"}
@@ -47,7 +47,7 @@ def describe_contention(summary: Summary) -> str:
         if lost.wasted_ns >= _MIN_WASTED_TIME_FRACTION * all_ns:
             return lost.text
     conflicts, done = count_conflicts(summary), summary.accounting.done
-    if conflicts >= max(_MIN_CONFLICTS, _MIN_CONFLICT_FRACTION * done):
+    if conflicts >= max(_MIN_CONFLICTS_TO_REPORT, _MIN_CONFLICT_FRACTION * done):
         return f"{done:,} operations met {conflicts:,} locks and conflicts"
     locks_ns = sum(sums.get("locks_ns", 0) for sums in summary.times.values())
     if locks_ns > _MIN_CONFLICT_FRACTION * all_ns > 0:
@@ -68,7 +68,7 @@ def conflict_costs(summary: Summary) -> list[ConflictCost]:
             (counts.lost_swaps, counts.swaps, "swap", "were lost"),
             (counts.repeated_transactions, attempts, "transaction attempt", "had a conflict and were retried"),
         ):
-            if lost >= max(_MIN_CONFLICTS, _MIN_CONFLICT_FRACTION * tried):
+            if lost >= max(_MIN_CONFLICTS_TO_REPORT, _MIN_CONFLICT_FRACTION * tried):
                 text = f"{lost / tried:.0%} of {name}'s {format_count(tried, what)} {ending}"
                 found.append(ConflictCost(name, calls_ns * lost / tried, text))
     return sorted(found, key=lambda lost: -lost.wasted_ns)

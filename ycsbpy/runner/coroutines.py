@@ -18,7 +18,7 @@ from ycsbpy.runner.driver_calls import (
     result_from_exception,
     with_custom_calls,
 )
-from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
+from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, ClientsResult
 from ycsbpy.runner.python_delays import EventLoopWatch
 from ycsbpy.runner.read_modify_write import with_read_update_timing
 from ycsbpy.scenario.client_count import override_client_count
@@ -29,7 +29,7 @@ from ycsbpy.workload.base import Workload
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
     from ycsbpy.ops import Result
-    from ycsbpy.runner.driver_calls import MethodTable
+    from ycsbpy.runner.driver_calls import DispatchTable
     from ycsbpy.runner.phase_state import PhaseState
 
 __all__ = ["run_coroutines"]
@@ -46,7 +46,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     """
     plan = phase.plan
     driver_methods = with_read_update_timing(make_dispatch_table(driver, phase.workload), phase)
-    with override_client_count(plan.all_clients or plan.clients):
+    with override_client_count(plan.total_client_count or plan.clients):
         methods = with_custom_calls(driver_methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):
         if isinstance(step := getattr(method, "__self__", None), ScenarioFunctionCaller):
@@ -55,7 +55,9 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
         custom_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
         methods = phase.retries.wrap_async(methods, custom_kinds)
     clients = _CoroutineClients(phase, methods)
-    tasks = [clients.start(number) for number in plan.shard.job_operation_numbers(0, plan.busy_clients)]
+    tasks = [
+        clients.start_client_task(number) for number in plan.shard.job_operation_numbers(0, plan.active_client_count)
+    ]
     watchdog = asyncio.create_task(clients.stop_at_deadline()) if phase.dispenser.schedule else None
 
     def on_stop() -> None:
@@ -77,14 +79,14 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
 class _CoroutineClients(ClientLoop):
     """Runs the clients of one phase as asyncio tasks."""
 
-    def __init__(self, phase: PhaseState, methods: MethodTable) -> None:
+    def __init__(self, phase: PhaseState, methods: DispatchTable) -> None:
         self._phase = phase
         self._is_aborted = False
         self._cancelled_by_others: set[object] = set()
         """The tasks of the clients whose last operation was cancelled by a driver or by the user's code."""
         completed = phase.workload.completed
         does_nothing = getattr(completed, "__func__", None) is Workload.completed
-        super().__init__(phase, methods, None if does_nothing else completed, phase.checks.check, NOT_STARTED)
+        super().__init__(phase, methods, None if does_nothing else completed, phase.checks.check, NOT_STARTED_RESULT)
 
     async def stop_at_deadline(self) -> None:
         """Stop the phase at its time limit, and wake the sleeping clients. At a low target rate, they could otherwise
@@ -96,15 +98,15 @@ class _CoroutineClients(ClientLoop):
             for task in list(self.sleeping_clients):
                 task.cancel()
 
-    def start(self, number: int) -> asyncio.Task[None]:
+    def start_client_task(self, number: int) -> asyncio.Task[None]:
         """Start one client's task. A scenario's client is wrapped in ``DirectResumeCoroutine``, which makes awaiting
         native engine calls cheaper."""
-        client = self.run_one(number)
+        client = self.run_client(number)
         if self._phase.call_counters and all(hasattr(asyncio, name) for name in _ASYNCIO_PRIVATE_FUNCTIONS):
             return asyncio.create_task(DirectResumeCoroutine(client))
         return asyncio.create_task(client)
 
-    async def run_one(self, number: int) -> None:
+    async def run_client(self, number: int) -> None:
         """Run one client: take operations and call the driver until the phase ends.
 
         ``EventLoopWatch`` looks for this function in stack traces to find where the user's code begins.

@@ -63,7 +63,7 @@ class OperationDispenser(OperationDispenserBase):
         planned = due if self.count is None else self.count
         return UnstartedCounts(planned, due - self.operations_begun, planned - due)
 
-    def backlog_waits(self) -> Iterable[tuple[int, int]]:
+    def overdue_wait_times(self) -> Iterable[tuple[int, int]]:
         """Return ``(wait_ns, count)`` pairs for the operations that were due but still waiting when the phase ended.
 
         Operations that were dropped earlier are excluded.
@@ -73,4 +73,4 @@ class OperationDispenser(OperationDispenserBase):
         numbers = self.shard.job_operation_numbers(
             self.operations_begun + self.dropped, self.count_unstarted().dropped - self.dropped
         )
-        return self.schedule.backlog_waits(numbers, self.stopped_ns)
+        return self.schedule.overdue_wait_times(numbers, self.stopped_ns)

@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
 
 __all__ = [
-    "INTERRUPTED",
-    "MethodTable",
+    "INTERRUPTED_ERROR_NAME",
+    "DispatchTable",
     "get_custom_calls",
     "interrupted_result",
     "make_dispatch_table",
@@ -27,20 +27,20 @@ __all__ = [
     "with_custom_calls",
 ]
 
-INTERRUPTED = "interrupted"
+INTERRUPTED_ERROR_NAME = "interrupted"
 """The error name of operations that were interrupted in flight."""
 
-MethodTable = tuple["Callable[[Operation], Any]", ...]
+DispatchTable = tuple["Callable[[Operation], Any]", ...]
 """The function that calls the driver for each operation kind, indexed by ``OpKind``. Each returns a coroutine or a
 ``Result``."""
 
 _READ_KINDS = (OpKind.READ, OpKind.SCAN, OpKind.BATCH_READ)
 
 
-def make_dispatch_table(driver: Driver | SyncDriver, workload: Workload) -> MethodTable:
+def make_dispatch_table(driver: Driver | SyncDriver, workload: Workload) -> DispatchTable:
     """Return a dispatch table with one function per operation kind, which calls the matching driver method."""
     if isinstance(workload, BatchedWorkload):
-        return _batch_methods(driver, workload)
+        return _make_batch_dispatch_table(driver, workload)
     update = driver.insert if workload.blind_updates else driver.update
     methods = bind_driver_methods(
         workload.table, driver.read, update, driver.insert, driver.scan, driver.read_modify_write, driver.delete
@@ -51,8 +51,8 @@ def make_dispatch_table(driver: Driver | SyncDriver, workload: Workload) -> Meth
 
 
 def with_custom_calls(
-    methods: MethodTable, driver: Driver | SyncDriver, workload: Workload, phase: Phase
-) -> MethodTable:
+    methods: DispatchTable, driver: Driver | SyncDriver, workload: Workload, phase: Phase
+) -> DispatchTable:
     """Add the workload's custom calls to a table of driver methods."""
     by_kind = {**dict(enumerate(methods)), **get_custom_calls(driver, workload, phase)}
     return tuple(by_kind.get(kind, _raise_unhandled_kind) for kind in range(len(workload.kind_names)))
@@ -83,7 +83,7 @@ def _not_found_if_empty(result: Result) -> Result:
     return result
 
 
-def _batch_methods(driver: Driver | SyncDriver, workload: BatchedWorkload) -> MethodTable:
+def _make_batch_dispatch_table(driver: Driver | SyncDriver, workload: BatchedWorkload) -> DispatchTable:
     calls = {
         OpKind.BATCH_READ: driver.batch_read,
         OpKind.BATCH_UPDATE: driver.batch_insert if workload.blind_updates else driver.batch_update,
@@ -94,10 +94,10 @@ def _batch_methods(driver: Driver | SyncDriver, workload: BatchedWorkload) -> Me
     table = workload.table
 
     async def call_async(op: Operation, call: Callable[..., Awaitable[Sequence[Result]]]) -> Result:
-        return workload.record_results(op, await call(table, workload.rows(op)))
+        return workload.record_results(op, await call(table, workload.operations_in_batch(op)))
 
     def blocking(op: Operation, call: Callable[..., Sequence[Result]]) -> Result:
-        return workload.record_results(op, call(table, workload.rows(op)))
+        return workload.record_results(op, call(table, workload.operations_in_batch(op)))
 
     finish: Callable[..., Any] = call_async if isinstance(driver, Driver) else blocking
 
@@ -120,7 +120,7 @@ def require_result(returned: object) -> Result:
 
 def interrupted_result(kind: int) -> Result:
     """Return the result for an operation interrupted in flight: failed for a read, unknown for a write."""
-    return Result(Outcome.FAILED if kind in _READ_KINDS else Outcome.UNKNOWN, error=INTERRUPTED)
+    return Result(Outcome.FAILED if kind in _READ_KINDS else Outcome.UNKNOWN, error=INTERRUPTED_ERROR_NAME)
 
 
 def result_from_exception(kind: int, error: BaseException) -> Result:

@@ -2,7 +2,7 @@
 
 Python passes the plan to the engine, and reads its counts once per window. Running operations wait for the interpreter
 only for rare queries to the database's adapter. The engine generates built-in workloads itself; Python generates other
-workloads ahead of time (``look_ahead``).
+workloads ahead of time (``pregenerator``).
 
 If the clients run in Python, the phase may get an engine that only executes their calls (``start_call_engine``).
 """
@@ -23,7 +23,7 @@ from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.blocking import run_to_completion
-from ycsbpy.runner.pacing import CATCH_UP_POLICIES, due_times
+from ycsbpy.runner.pacing import CATCH_UP_POLICIES, make_relative_schedule
 from ycsbpy.runner.phase_state import ClientsResult
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["EngineCountsReader", "ReadyEngine", "ready_engine", "start_call_engine"]
+__all__ = ["ConnectedEngine", "EngineCountsReader", "connect_native_engine", "start_call_engine"]
 
 _CONNECT_TIMEOUT_S = 2.0
 """How long the phase waits for connections before it begins without them."""
@@ -49,14 +49,14 @@ gets no response within three seconds."""
 
 
 @asynccontextmanager
-async def ready_engine(
+async def connect_native_engine(
     plan: PhasePlan,
     workload: Workload,
     adapter: EngineAdapter,
     stop: StopSignal,
     sinks: Sinks,
     queue: OperationQueue | None = None,
-) -> AsyncIterator[ReadyEngine]:
+) -> AsyncIterator[ConnectedEngine]:
     """Create a native engine for a phase, and connect it to the database servers.
 
     The engine takes its operations from ``queue``, if given. If ``stop`` is requested, connecting is cancelled and the
@@ -65,7 +65,7 @@ async def ready_engine(
     native = _make_engine(plan, adapter, workload, sinks, queue)
     try:
         await _connect_unless_stopped(native, stop)
-        yield ReadyEngine(native, stop)
+        yield ConnectedEngine(native, stop)
     finally:
         _cancel_engine(native)
 
@@ -106,7 +106,7 @@ class EngineCounts(NamedTuple):
     violation_example: str
     errors: Sequence[tuple[int, int, str, int, str]]
     """The operation kind, outcome, name, count and an example message of each error."""
-    lost_stores: Sequence[LostStore]
+    unreachable_stores: Sequence[LostStore]
     store_metrics: Mapping[int, StoreWindow]
     """The latencies and failures of the requests to each TiKV store since the previous snapshot, by store id."""
     latency_breakdown: Sequence[tuple[int, str, int]] = ()
@@ -119,13 +119,13 @@ class EngineCounts(NamedTuple):
 class EngineResult(NamedTuple):
     """The result of a phase in the engine.
 
-    ``dropped`` counts operations that were too late to start. ``stopped_by`` is empty if the phase was not stopped.
+    ``dropped_operations`` counts operations that were too late to start. ``stop_reason`` is empty if the phase was not stopped.
     """
 
     clients: ClientsResult
     started_operations: int
-    dropped: int
-    stopped_by: str
+    dropped_operations: int
+    stop_reason: str
     stopped_ns: int
 
 
@@ -136,7 +136,7 @@ class EngineCountsReader:
     def __init__(self, engine: PhaseEngine) -> None:
         self._engine = engine
 
-    def attempts(self) -> Attempts:
+    def request_counts(self) -> Attempts:
         return Attempts(int(self._engine.totals()["requests"]), self._engine.attempts())
 
     def collect_latencies_and_counters(self, recorder: Recorder, inner_recorder: Recorder) -> EngineCounts:
@@ -162,8 +162,8 @@ class EngineCountsReader:
         return self._engine.addresses()
 
 
-class ReadyEngine(EngineCountsReader):
-    """A native engine that is connected to the database and ready to run a phase. Created by ``ready_engine``."""
+class ConnectedEngine(EngineCountsReader):
+    """A native engine that is connected to the database and ready to run a phase. Created by ``connect_native_engine``."""
 
     def __init__(self, native: NativeEngine, stop: StopSignal) -> None:
         super().__init__(native.engine)
@@ -211,13 +211,13 @@ class ReadyEngine(EngineCountsReader):
             stopped_by, stopped_ns = "time limit", deadline_ns
         totals = engine.totals()
         begun, dropped = int(totals["begun"]), int(totals["dropped"])
-        return EngineResult(_clients_result(engine, origin_ns), begun, dropped, stopped_by, stopped_ns)
+        return EngineResult(_collect_client_stats(engine, origin_ns), begun, dropped, stopped_by, stopped_ns)
 
 
-def _clients_result(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
+def _collect_client_stats(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
     return ClientsResult(
         ended_ns=int(engine.totals()["ended_ns"]) or origin_ns,
-        attempts=EngineCountsReader(engine).attempts(),
+        attempts=EngineCountsReader(engine).request_counts(),
         client_load=ClientLoad.of(engine.thread_cpu_times()),
     )
 
@@ -231,18 +231,18 @@ def _make_engine(
         source,
         workload.table,
         threads=plan.threads,
-        clients=plan.busy_clients,
+        clients=plan.active_client_count,
         domain=int(plan.phase),
         count=plan.count,
         shard=(plan.shard.index, plan.shard.count),
-        schedule=due_times(plan),
+        schedule=make_relative_schedule(plan),
         catch_up=CATCH_UP_POLICIES[plan.catch_up],
         retries_inserts=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
         backoff_ns=[round(pause * NS_PER_SECOND) for pause in plan.insert_retries.backoff],
         transient=TRANSIENT_ERRORS,
         transient_from_start=ALWAYS_RETRIED_ERRORS,
         batch_size=plan.batch,
-        recorded_as=_kinds_to_record(plan.batch),
+        recorded_as=_recorded_operation_kinds(plan.batch),
         absent_as=len(workload.kind_names) - 1 if workload.absent_share else 0,
         samples=sinks.samples,
         samples_inner=sinks.samples_inner,
@@ -250,7 +250,7 @@ def _make_engine(
     )
 
 
-def _kinds_to_record(batch_size: int) -> list[int]:
+def _recorded_operation_kinds(batch_size: int) -> list[int]:
     """Return, for each of the six basic operation kinds, the kind under which its latency is recorded.
 
     With batches, ``READ`` becomes ``BATCH_READ``, and so on. Scans are never batched.

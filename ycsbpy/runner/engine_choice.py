@@ -27,7 +27,7 @@ def engine_unsupported_reason(driver: DriverBase, workload: Workload, plan: Phas
         reason := _why_results_are_needed(workload) or _look_ahead_unsupported_reason(workload, plan)
     ):
         return reason
-    if plan.insert_retries.limit:
+    if plan.insert_retries.max_retries:
         return "the engine leaves retries of inserts to Python"
     if (adapter := engine_adapter_of(driver)) is None:
         return f"the driver is {driver.name}"

@@ -25,7 +25,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.runner.batches import generate_batch
-from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.pacing import make_relative_schedule
 from ycsbpy.runner.python_delays import GenerationLagWatch
 from ycsbpy.workload.base import Workload
 
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.phase_state import PhaseState
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["LookAhead"]
+__all__ = ["OperationPregenerator"]
 
 MAX_QUEUE_BYTES = 4 << 20
 """The queue size at which generation pauses: about 40,000 reads, or 3,000 YCSB inserts."""
@@ -55,7 +55,7 @@ class _OrderDependentInsertsError(Exception):
     """Raised to stop generating operations in advance, because generating the same insert twice gave different keys."""
 
 
-class LookAhead:
+class OperationPregenerator:
     """Generates a phase's operations in advance into ``queue``, from which the native engine takes them."""
 
     def __init__(
@@ -69,7 +69,7 @@ class LookAhead:
         """Create the operation queue. If ``statements`` is given, the queue holds a scenario's SQL statements instead
         of the workload's operations."""
         self._plan, self._workload = plan, workload
-        self._times = plan.trace_schedule or due_times(plan)
+        self._times = plan.trace_schedule or make_relative_schedule(plan)
         self.queue = OperationQueue(
             adapter.record_constraints(),
             capabilities_of(driver).data_limits,
@@ -102,7 +102,7 @@ class LookAhead:
         operation, the engine would run out of work and end the phase early.
         """
         plan = self._plan
-        count = _UNLIMITED_COUNT if plan.operations is None else plan.operations
+        count = _UNLIMITED_COUNT if plan.shard_operation_count is None else plan.shard_operation_count
         if self._times is None or plan.seconds is None:
             return count
         return min(
@@ -205,7 +205,7 @@ class LookAhead:
             )
         except _OrderDependentInsertsError:
             pass  # ``_unsupported_reason`` reports it
-        except Exception as error:  # noqa: BLE001  ``fallback_reason`` raises it, if the phase gets that far
+        except Exception as error:  # noqa: BLE001  ``python_fallback_reason`` raises it, if the phase gets that far
             self._error = error
         self._is_generation_done = (
             self._error is not None or bool(self._unsupported_reason()) or queue.count == self._count
@@ -224,7 +224,7 @@ class LookAhead:
 
     # -- after the engine has ended
 
-    def fallback_reason(self, state: PhaseState) -> str:
+    def python_fallback_reason(self, state: PhaseState) -> str:
         """Return why Python clients must take over now that the native engine has stopped, or an empty string if the
         phase is over.
 

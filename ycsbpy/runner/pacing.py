@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.trace_schedule import TraceSchedule
 
-__all__ = ["CATCH_UP_POLICIES", "LATE_THRESHOLD_NS", "Schedule", "due_times"]
+__all__ = ["CATCH_UP_POLICIES", "LATE_THRESHOLD_NS", "Schedule", "make_relative_schedule"]
 
 CATCH_UP_POLICIES = {"burst": native.CATCH_UP_BURST, "paced": native.CATCH_UP_PACED, "none": native.CATCH_UP_NONE}
 """Maps each catch-up policy to its native constant. Operations more than ``LATE_THRESHOLD_NS`` behind schedule are sent at once
@@ -34,7 +34,7 @@ _MAX_BACKLOG_BUCKETS = 1000
 _INT64_LIMIT = 2**63
 
 
-def due_times(plan: PhasePlan) -> native.Schedule | _VariableBatchSchedule | None:
+def make_relative_schedule(plan: PhasePlan) -> native.Schedule | _VariableBatchSchedule | None:
     """Return when the operations of a phase are due, counted from its start; ``None`` without a target rate."""
     if len(plan.steps) > 1 and plan.batch > 1:
         record_schedule = _native_schedule(replace(plan, batch=1))
@@ -96,7 +96,7 @@ class Schedule:
         """Count the operations that are due before ``now_ns``."""
         return self.times.due_before(now_ns - self.start_ns)
 
-    def backlog_waits(self, numbers: range, end_ns: int) -> Iterator[tuple[int, int]]:
+    def overdue_wait_times(self, numbers: range, end_ns: int) -> Iterator[tuple[int, int]]:
         """Yield how long the unsent operations ``numbers`` had been overdue at ``end_ns``, as ``(wait_ns, count)``
         pairs, longest first.
 

@@ -1,6 +1,6 @@
 """The interface for running a phase, either in this process (``run_in_process``) or on workers (``fleet``).
 
-Monitoring is added by wrapping one ``PhaseRunner`` in another. A ``Search`` calls a ``PhaseRunner`` once per step.
+Monitoring is added by wrapping one ``PhaseRunner`` in another. A ``CapacitySearchRunner`` calls a ``PhaseRunner`` once per step.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
-__all__ = ["PhaseRequest", "PhaseRunner", "Search", "run_in_process"]
+__all__ = ["CapacitySearchRunner", "PhaseRequest", "PhaseRunner", "run_in_process"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +49,7 @@ PhaseRunner = Callable[[PhaseRequest], Awaitable[Summary]]
 """A function that runs a phase and returns its summary. Failed operations and early stops are reported in the summary,
 not raised."""
 
-Search = Callable[[PhaseRunner, PhaseRequest], Awaitable[Summary]]
+CapacitySearchRunner = Callable[[PhaseRunner, PhaseRequest], Awaitable[Summary]]
 """A function that runs a phase repeatedly with different settings, such as rising rates in a capacity search, and
 returns the summary to report."""
 

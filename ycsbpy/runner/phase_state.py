@@ -16,7 +16,7 @@ from ycsbpy.measure.script_errors import ScriptErrorResult
 from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batch_support
 from ycsbpy.runner.dispenser import OperationDispenser
-from ycsbpy.runner.pacing import Schedule, due_times
+from ycsbpy.runner.pacing import Schedule, make_relative_schedule
 from ycsbpy.runner.retries import InsertRetries
 
 if TYPE_CHECKING:
@@ -34,9 +34,9 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["NOT_STARTED", "ClientsResult", "PhaseState", "ResultChecker"]
+__all__ = ["NOT_STARTED_RESULT", "ClientsResult", "PhaseState", "ResultChecker"]
 
-NOT_STARTED = Result(Outcome.FAILED, error="not_started")
+NOT_STARTED_RESULT = Result(Outcome.FAILED, error="not_started")
 """The result of an operation that was generated but not started, because the phase ended first."""
 
 
@@ -81,10 +81,10 @@ class PhaseState:
         now_ns = clock.now_ns()
         self.origin_ns = now_ns if origin_ns is None else origin_ns
         self.started_wall_ns = clock.wall_ns() - (now_ns - self.origin_ns)
-        times = plan.trace_schedule or due_times(plan)
+        times = plan.trace_schedule or make_relative_schedule(plan)
         schedule = None if times is None else Schedule(times, self.origin_ns)
         deadline = None if plan.seconds is None else self.origin_ns + round(plan.seconds * NS_PER_SECOND)
-        self.dispenser = OperationDispenser(plan.operations, schedule, deadline, plan.shard, plan.catch_up)
+        self.dispenser = OperationDispenser(plan.shard_operation_count, schedule, deadline, plan.shard, plan.catch_up)
         paced = schedule is not None
         sinks.begin(self.started_wall_ns, self.origin_ns, paced=paced)
         self.recorder: Recorder = new_latency_recorder(
@@ -100,7 +100,7 @@ class PhaseState:
         """The database call statistics of each scenario operation, by operation name."""
         self.scenario_clients: list[ClientContext] = []
         self.retries: InsertRetries | None = None
-        if plan.insert_retries.limit or plan.insert_retries.backoff:
+        if plan.insert_retries.max_retries or plan.insert_retries.backoff:
             self.retries = InsertRetries(plan, workload, clock, deadline)
 
     def set_python_workload(self, workload: Workload) -> None:
@@ -145,11 +145,11 @@ def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
         key_calls = {}
     events, expected = dict(tally.events), dict(tally.expected)
     return CallCounts(
-        **_total_counters(tally), events=events, expected=expected, statements=statements, key_calls=key_calls
+        **_sum_call_counters(tally), events=events, expected=expected, statements=statements, key_calls=key_calls
     )
 
 
-def _total_counters(tally: CallCounters) -> dict[str, Any]:
+def _sum_call_counters(tally: CallCounters) -> dict[str, Any]:
     """Return the database call counters of one scenario operation, with the keys and bytes of all its statements added
     in."""
     sums = dict(tally.sums)

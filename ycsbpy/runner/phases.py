@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.common_start import CommonStart
     from ycsbpy.runner.connected_clients import ConnectedClients
-    from ycsbpy.runner.engine import EngineCountsReader, ReadyEngine
+    from ycsbpy.runner.engine import ConnectedEngine, EngineCountsReader
     from ycsbpy.runner.phase_state import ClientsResult
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
@@ -116,7 +116,7 @@ async def check_clients_connect(
 
 
 async def _wait_for_start(
-    start: CommonStart | None, plan: PhasePlan, clock: Clock, stop: StopSignal, engine: ReadyEngine | None
+    start: CommonStart | None, plan: PhasePlan, clock: Clock, stop: StopSignal, engine: ConnectedEngine | None
 ) -> tuple[int | None, int]:
     """Wait for the start time that all load generators share.
 
@@ -164,7 +164,7 @@ class _PhaseRun:
         )
         self._slo_monitor = SloMonitor(state.plan, state.stop, self._target_rate_at)
         self._client_count_check = ClientCountCheck(
-            state.plan, observer, lambda: self._plan.summary(self._snapshot_with_histograms())
+            state.plan, observer, lambda: self._plan.build_summary(self._snapshot_with_histograms())
         )
         followers: list[WindowSink] = [self._slo_monitor] if state.plan.slos else []
         self._lost_stores: Sequence[LostStore] = ()
@@ -195,20 +195,20 @@ class _PhaseRun:
             with suppress(asyncio.CancelledError):
                 await ticker
         self._fetch_engine_counters()
-        self._collector.close_window(self._state.clock.now_ns(), self._dispenser.backlog_waits(), self._stores)
-        return self._summary(result)
+        self._collector.close_window(self._state.clock.now_ns(), self._dispenser.overdue_wait_times(), self._stores)
+        return self._build_summary(result)
 
     async def _run_clients(self) -> ClientsResult:
         if self._engine is None:
             return await self._run_in_python()
-        state, look_ahead = self._state, self._connected.look_ahead
+        state, look_ahead = self._state, self._connected.pregenerator
         running = partial(self._engine.run, state.origin_ns, state.dispenser.deadline_ns, state.clock)
         ended = await (running() if look_ahead is None else look_ahead.run_and_feed_engine(running, state))
-        state.dispenser.operations_begun, state.dispenser.dropped = ended.started_operations, ended.dropped
-        if look_ahead is not None and (reason := look_ahead.fallback_reason(state)):
+        state.dispenser.operations_begun, state.dispenser.dropped = ended.started_operations, ended.dropped_operations
+        if look_ahead is not None and (reason := look_ahead.python_fallback_reason(state)):
             return await self._continue_in_python(reason, ended.clients)
-        if ended.stopped_by:
-            state.dispenser.stop(ended.stopped_by, ended.stopped_ns)
+        if ended.stop_reason:
+            state.dispenser.stop(ended.stop_reason, ended.stopped_ns)
         return ended.clients
 
     async def _continue_in_python(self, reason: str, in_engine: ClientsResult) -> ClientsResult:
@@ -230,7 +230,11 @@ class _PhaseRun:
         if isinstance(state.driver, SyncDriver):
             return await run_threads(state)
         result = await run_coroutines(state, state.driver)
-        return result if self._counting_engine is None else replace(result, attempts=self._counting_engine.attempts())
+        return (
+            result
+            if self._counting_engine is None
+            else replace(result, attempts=self._counting_engine.request_counts())
+        )
 
     def _fetch_engine_counters(self) -> None:
         """Fetch the native engine's counters since the last call. Clients in Python update ``PhaseState`` directly."""
@@ -240,14 +244,14 @@ class _PhaseRun:
         if self._engine is not None:
             self._dispenser.operations_begun, checks = counts.started_operations, self._state.checks
             checks.violations, checks.violation_example = counts.integrity_violations, counts.violation_example
-        adapter = self._connected.adapter
+        adapter = self._connected.engine_adapter
         assert adapter is not None
         for kind, outcome, name, count, example in counts.errors:
             self._state.errors.set_count(
                 kind, outcome, name, count, example, is_script_error=adapter.is_script_error(name)
             )
         self._calls_in_engine = adapter.call_counts()
-        self._lost_stores, self._stores = counts.lost_stores, counts.store_metrics
+        self._lost_stores, self._stores = counts.unreachable_stores, counts.store_metrics
         self._sampled_keys = counts.sampled_keys
         for kind, name, more in counts.latency_breakdown:
             sums = self._latency_breakdown.setdefault(self._state.workload.kind_names[kind], {})
@@ -263,27 +267,27 @@ class _PhaseRun:
             due = next_window if next_interval is None else min(next_window, next_interval)
             await asyncio.sleep(0)  # the clients get their turn even if printing takes longer than an interval
             await self._state.clock.sleep_until_ns(due)
-            self._close_window(self._state.clock.now_ns())
+            self._finish_measurement_window(self._state.clock.now_ns())
             now = self._state.clock.now_ns()
             if next_interval is not None and now >= next_interval:
-                self._observer.interval(self._close_interval())
+                self._observer.interval(self._finish_report_interval())
                 now = self._state.clock.now_ns()
                 next_interval += (1 + (now - next_interval) // interval) * interval
             if now >= next_window:
                 next_window += (1 + (now - next_window) // window) * window
 
-    def _close_interval(self) -> Interval:
-        interval, records = self._collector.close_interval(), self._records_by_kind()
+    def _finish_report_interval(self) -> Interval:
+        interval, records = self._collector.close_interval(), self._records_by_load_step()
         sizes = mean_batch_sizes(self._interval_records.take_delta(records), interval.window)
-        target = mean_target_rate(self._plan.target_points, interval.start_ns, interval.end_ns)
+        target = mean_target_rate(self._plan.target_rate_curve, interval.start_ns, interval.end_ns)
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
 
-    def _close_window(self, now: int) -> None:
+    def _finish_measurement_window(self, now: int) -> None:
         """Close the current measurement window, run the monitors on it, and report progress."""
         self._fetch_engine_counters()
         window = self._collector.close_window(now, stores=self._stores)
         if self._dispenser.schedule:
-            self._client_count_check.check_window(window)
+            self._client_count_check.warn_if_too_few_clients(window)
         counts = self._snapshot_counters()
         self._monitor.poll(now, counts.by_kind, counts.begun, counts.errors, self._lost_stores, counts.attempts)
         middle = now - self._state.origin_ns if window is None else (window.start_ns + window.end_ns) // 2
@@ -291,7 +295,7 @@ class _PhaseRun:
             Progress(
                 phase=self._plan.phase,
                 ended=self._state.recorder.recorded,
-                planned=self._plan.operations,
+                planned=self._plan.shard_operation_count,
                 elapsed_ns=now - self._state.origin_ns,
                 seconds=self._plan.seconds,
                 errors=len(self._state.errors),
@@ -307,7 +311,7 @@ class _PhaseRun:
             )
         )
 
-    def _records_by_kind(self) -> Mapping[str, int]:
+    def _records_by_load_step(self) -> Mapping[str, int]:
         return self._state.workload._ycsbpy_records_by_kind()  # noqa: SLF001  ours
 
     def _target_rate_at(self, offset_ns: int) -> float | None:
@@ -336,7 +340,7 @@ class _PhaseRun:
             return 0
         if plan.target and plan.arrival_seed is None and plan.trace_schedule is None:
             return round(plan.count / plan.target * NS_PER_SECOND)
-        return min(schedule.times.due_ns(plan.all_operations), schedule.times.end_ns)
+        return min(schedule.times.due_ns(plan.total_operation_count), schedule.times.end_ns)
 
     def _has_variable_rate(self) -> bool:
         """Whether the target rate varies, because of stages, random arrivals or a trace."""
@@ -346,7 +350,7 @@ class _PhaseRun:
     def _last_batch_shortfall(self) -> int:
         """Return how many records the last batch lacked to reach ``batch.size``; 0 if it was not sent."""
         plan = self._plan
-        if plan.count is None or self._dispenser.operations_begun != plan.operations:
+        if plan.count is None or self._dispenser.operations_begun != plan.shard_operation_count:
             return 0
         last = -(-plan.count // plan.batch) - 1
         return (last + 1) * plan.batch - plan.count if last % plan.shard.count == plan.shard.index else 0
@@ -355,7 +359,7 @@ class _PhaseRun:
         """Return the phase's counters so far, without the histograms."""
         state, by_kind = self._state, self._collector.outcome_counts_by_operation()
         ended = sum(by_kind.values(), Accounting())
-        attempts = None if self._counting_engine is None else self._counting_engine.attempts()
+        attempts = None if self._counting_engine is None else self._counting_engine.request_counts()
         return PhaseCounts(
             begun=self._dispenser.operations_begun,
             started_wall_ns=state.started_wall_ns,
@@ -366,14 +370,14 @@ class _PhaseRun:
             errors=state.errors.counts(),
             integrity_violations=state.checks.violations,
             integrity_example=state.checks.violation_example,
-            attempts=attempts if state.retries is None else state.retries.attempts(ended.done, attempts),
+            attempts=attempts if state.retries is None else state.retries.request_counts(ended.done, attempts),
             times={kind: dict(sums) for kind, sums in self._latency_breakdown.items()},
             calls={**state.call_counts(), **self._calls_in_engine},
-            records_by_kind=self._records_by_kind(),
+            records_by_kind=self._records_by_load_step(),
             sql_scenario=state.workload._ycsbpy_sql_scenario,  # noqa: SLF001  ours
             tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
             engine=self._engine_name,
-            why_python=self._connected.python_fallback_reason if self._connected.adapter else "",
+            why_python=self._connected.python_fallback_reason if self._connected.engine_adapter else "",
         )
 
     def _snapshot_with_histograms(self) -> PhaseCounts:
@@ -385,7 +389,7 @@ class _PhaseRun:
             windows=collector.windows,
         )
 
-    def _summary(self, result: ClientsResult) -> Summary:
+    def _build_summary(self, result: ClientsResult) -> Summary:
         counts, retries = self._snapshot_with_histograms(), self._state.retries
         accounting = replace(counts.accounting, **self._dispenser.count_unstarted()._asdict())
         if not accounting.adds_up:  # a bug in ycsbpy: report no wrong numbers
@@ -396,16 +400,16 @@ class _PhaseRun:
             scheduled_ns=self._schedule_duration_ns() if self._has_variable_rate() else 0,
             accounting=accounting,
             stopped_by=self._dispenser.stopped_by,
-            attempts=result.attempts if retries is None else retries.attempts(accounting.done, result.attempts),
+            attempts=result.attempts if retries is None else retries.request_counts(accounting.done, result.attempts),
             client_load=result.client_load,
             short_batch=self._last_batch_shortfall(),
             stores={} if self._counting_engine is None else self._counting_engine.store_addresses(),
         )
-        summary = self._plan.summary(counts)
+        summary = self._plan.build_summary(counts)
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
         if result.python_delay_watch is not None:
             advice = python_bottleneck_advice(self._plan, unwrapped(self._state.driver))
-            if delayed := result.python_delay_watch.problem(service_ns, advice):
+            if delayed := result.python_delay_watch.detect_python_delay(service_ns, advice):
                 summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.slos))
         seen = [

@@ -26,10 +26,10 @@ __all__ = ["InsertRetryPolicy", "PhasePlan"]
 class InsertRetryPolicy:
     """How often a failed insert is retried, and the pause before each retry in seconds (varied by up to 20%)."""
 
-    limit: int = 0
-    interval: float = 3.0
+    max_retries: int = 0
+    retry_interval_s: float = 3.0
     backoff: tuple[float, ...] = ()
-    """The pauses in seconds before a load's retries of transient errors; the last pause repeats. Used only if ``limit``
+    """The pauses in seconds before a load's retries of transient errors; the last pause repeats. Used only if ``max_retries``
     is 0."""
 
 
@@ -65,7 +65,7 @@ class PhasePlan:
     expects_all_records: bool = False
     slos: tuple[Objective, ...] = ()
     shard: Shard = UNSHARDED
-    abort_after: float = 0.0
+    slo_abort_after_s: float = 0.0
     """The phase is aborted after missing an SLO for this many seconds; 0 means never."""
     stages: tuple[Stage, ...] = ()
     arrival_seed: int | None = None
@@ -82,36 +82,36 @@ class PhasePlan:
     allows_workers: bool = True
     """Whether this phase could be split with ``--workers``. Used only to choose the advice when the client is the
     bottleneck."""
-    all_clients: int = 0
+    total_client_count: int = 0
     """The total client count of all shards; 0 if the phase is not sharded."""
     steps: tuple[LoadStepSize, ...] = ()
     """The size of each load step, if this phase loads a scenario. The plan's ``count`` is then the total of their
     records, and ``batch`` the largest of their batch sizes."""
     stops_if_empty: bool = False
     """Whether the phase ends early if no operation finds its record. Applies only with ``expects_all_records``."""
-    begins_empty: bool = False
+    starts_with_empty_table: bool = False
     """Whether the run starts without records, and so can only find those that it inserts."""
-    max_outage: float | None = None
+    max_outage_s: float | None = None
     """The longest database outage to tolerate, in seconds without a successful operation.
 
     After the phase's first success, this limit applies instead of ``give_up_after``. The exception is a load that has
     had a non-transient error.
     """
 
-    def summary(self, counts: PhaseCounts) -> Summary:
+    def build_summary(self, counts: PhaseCounts) -> Summary:
         """Build a phase's summary from its counters and this plan."""
         planned = replace(
             counts,
             phase=self.phase.name.lower(),
             clients=self.clients,
-            target=self.shard_target,
-            targets=self.target_points,
+            target=self.shard_target_rate,
+            targets=self.target_rate_curve,
             batch=self.batch,
         )
         return summary_of(planned)
 
     @property
-    def target_points(self) -> tuple[tuple[float, float], ...]:
+    def target_rate_curve(self) -> tuple[tuple[float, float], ...]:
         """This shard's target rate over time, as ``(seconds, records per second)`` points joined by straight lines;
         empty without stages."""
         points: list[tuple[float, float]] = []
@@ -123,25 +123,29 @@ class PhasePlan:
         return tuple(dict.fromkeys(points))
 
     @property
-    def operations(self) -> int | None:
+    def shard_operation_count(self) -> int | None:
         """The number of operations that this load generator does; ``None`` for no limit."""
-        return None if self.count is None else self.shard.operations_in_shard(self.all_operations)
+        return None if self.count is None else self.shard.operations_in_shard(self.total_operation_count)
 
     @property
-    def all_operations(self) -> int:
+    def total_operation_count(self) -> int:
         """The total number of operations across all shards, for a phase with a ``count``."""
         if self.steps:
             return sum(step.batch_count for step in self.steps)
         return -(-(self.count or 0) // self.batch)
 
     @property
-    def shard_target(self) -> float | None:
+    def shard_target_rate(self) -> float | None:
         """This load generator's fraction of the target rate, per second. If the rate changes over time, this is its
         average."""
         whole = mean_rate(self.stages) if self.stages else self.target
         return None if whole is None else whole / self.shard.count
 
     @property
-    def busy_clients(self) -> int:
+    def active_client_count(self) -> int:
         """The number of clients that have at least one operation."""
-        return self.clients if self.operations is None else min(self.clients, max(1, self.operations))
+        return (
+            self.clients
+            if self.shard_operation_count is None
+            else min(self.clients, max(1, self.shard_operation_count))
+        )

@@ -57,7 +57,7 @@ def useful_process_count(plan: PhasePlan, driver: DriverBase) -> int:
 
 def _process_limits_for_plan(plan: PhasePlan) -> Iterator[int]:
     seconds = plan.seconds or math.inf
-    if highest_rate := max((rate for _, rate in plan.target_points), default=plan.target):
+    if highest_rate := max((rate for _, rate in plan.target_rate_curve), default=plan.target):
         yield math.ceil(highest_rate / _RATE_PER_PROCESS)
         if plan.count is not None:
             seconds = min(seconds, plan.count / highest_rate)

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.engine_adapter import EngineAdapter
 
-__all__ = ["EventLoopWatch", "GenerationLagWatch", "GilContentionWatch", "saturation_problem"]
+__all__ = ["EventLoopWatch", "GenerationLagWatch", "GilContentionWatch", "detect_thread_saturation"]
 
 _SAMPLE_INTERVAL_S = 0.02
 _MIN_REPORTED_DELAY_NS = 200_000_000
@@ -93,20 +93,20 @@ class EventLoopWatch:
         self._stopped.set()
         self._thread.join()
 
-    def problem(self, service_ns: int, advice: str) -> Problem | None:
+    def detect_python_delay(self, service_ns: int, advice: str) -> Problem | None:
         """Return a warning if a blocked or CPU-bound event loop delayed the operations.
 
         ``service_ns`` is the sum of all latencies. ``advice`` is the remedy to include in the warning.
         """
         if (
-            (blocked := self._blocking_problem(advice))
+            (blocked := self._detect_blocking_user_code(advice))
             or self.load is None
             or self.load.cpu * self._elapsed_ns < _MIN_REPORTED_DELAY_NS
         ):
             return blocked
-        return saturation_problem(self.load, self._response_wait_ns / max(1, service_ns), advice)
+        return detect_thread_saturation(self.load, self._response_wait_ns / max(1, service_ns), advice)
 
-    def _blocking_problem(self, advice: str) -> Problem | None:
+    def _detect_blocking_user_code(self, advice: str) -> Problem | None:
         """Return a problem if user code blocked the event loop for too long."""
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
         # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
@@ -153,7 +153,7 @@ class GilContentionWatch:
         """Record the calling thread's CPU time. Each client thread calls this before it exits."""
         self._exit_times.append(_thread_times())
 
-    def problem(self, service_ns: int, advice: str) -> Problem | None:
+    def detect_python_delay(self, service_ns: int, advice: str) -> Problem | None:
         """Return a problem if GIL contention delayed the operations."""
         cpu_ns = sum(cpu for _, cpu, _ in self._exit_times)
         if not self._has_server or cpu_ns < _MIN_REPORTED_DELAY_NS:
@@ -163,7 +163,7 @@ class GilContentionWatch:
             busy = 0
         if self._samples >= _MIN_GIL_SAMPLES:
             busy = max(busy, self._gil_waits / self._samples)
-        return saturation_problem(ClientLoad(1, busy, 0), 0, advice)
+        return detect_thread_saturation(ClientLoad(1, busy, 0), 0, advice)
 
     def _sample_gil_waits(self) -> None:
         while not self._stopped.is_set():
@@ -194,7 +194,7 @@ class GenerationLagWatch:
         times = zip(_thread_times(), self._before, strict=True)
         self._elapsed_ns, _cpu_ns, self._without_cpu_ns = (now - then for now, then in times)
 
-    def problem(self, service_ns: int, advice: str) -> Problem | None:
+    def detect_python_delay(self, service_ns: int, advice: str) -> Problem | None:
         """Return a problem if Python generated operations too slowly. Time spent waiting for a CPU is discounted."""
         elapsed = max(1, self._elapsed_ns)
         max_fraction = _MAX_STALLED_FRACTION if self._is_paced else _MAX_BLOCKED_FRACTION
@@ -208,7 +208,9 @@ class GenerationLagWatch:
         )
 
 
-def saturation_problem(load: ClientLoad, wait_fraction: float, advice: str = "use --workers auto") -> Problem | None:
+def detect_thread_saturation(
+    load: ClientLoad, wait_fraction: float, advice: str = "use --workers auto"
+) -> Problem | None:
     """Return a warning if the Python thread was so busy that it delayed operations.
 
     ``wait_fraction`` is the fraction of the latency that responses spent waiting for the thread, or 0 if unknown. If

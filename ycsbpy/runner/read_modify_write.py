@@ -16,13 +16,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.drivers.base import SyncDriver
-    from ycsbpy.runner.driver_calls import MethodTable
+    from ycsbpy.runner.driver_calls import DispatchTable
     from ycsbpy.runner.phase_state import PhaseState
 
 __all__ = ["with_read_update_timing"]
 
 
-def with_read_update_timing(methods: MethodTable, phase: PhaseState) -> MethodTable:
+def with_read_update_timing(methods: DispatchTable, phase: PhaseState) -> DispatchTable:
     """Return the driver methods with a read-modify-write that also times its read and its update separately.
 
     The times go to ``phase.inner_recorder``. If the driver reads and writes in one call, the methods are unchanged.

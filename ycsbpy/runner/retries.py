@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
     from ycsbpy.clock import Clock
-    from ycsbpy.runner.driver_calls import MethodTable
+    from ycsbpy.runner.driver_calls import DispatchTable
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
@@ -46,8 +46,8 @@ class InsertRetries:
 
     def __init__(self, plan: PhasePlan, workload: Workload, clock: Clock, deadline_ns: int | None = None) -> None:
         self._is_load = plan.phase == Phase.LOAD
-        self._limit = plan.insert_retries.limit
-        self._pauses_s = plan.insert_retries.backoff or (plan.insert_retries.interval,)
+        self._limit = plan.insert_retries.max_retries
+        self._pauses_s = plan.insert_retries.backoff or (plan.insert_retries.retry_interval_s,)
         self._workload = workload
         self._custom_kinds: Collection[int] = ()
         self._transient = ALWAYS_RETRIED_ERRORS
@@ -59,24 +59,24 @@ class InsertRetries:
         self.stopped = threading.Event()
         """Set when the phase stops. It ends all pauses and prevents further retries."""
 
-    def attempts(self, operations: int, engine_attempts: Attempts | None) -> Attempts | None:
+    def request_counts(self, operations: int, engine_attempts: Attempts | None) -> Attempts | None:
         """Return the phase's request counts, including retries. ``engine_attempts`` has the native engine's counts, if
         it sent the requests."""
         if not self._limit and not self._failed:
             return engine_attempts
         return (engine_attempts or Attempts(operations + self._retry_count)) + Attempts(0, dict(self._failed))
 
-    def wrap_async(self, methods: MethodTable, custom_kinds: Collection[int] = ()) -> MethodTable:
+    def wrap_async(self, methods: DispatchTable, custom_kinds: Collection[int] = ()) -> DispatchTable:
         """Wrap async driver methods with retries. ``custom_kinds`` are the operation kinds that the workload implements
         itself."""
         self._custom_kinds = custom_kinds
         return self._wrap_methods(methods, self._retry_async)
 
-    def wrap_sync(self, methods: MethodTable) -> MethodTable:
+    def wrap_sync(self, methods: DispatchTable) -> DispatchTable:
         """Wrap blocking driver methods with retries."""
         return self._wrap_methods(methods, self._retry_sync)
 
-    def _wrap_methods(self, methods: MethodTable, wrap: Callable[[Callable[[Operation], Any]], Any]) -> MethodTable:
+    def _wrap_methods(self, methods: DispatchTable, wrap: Callable[[Callable[[Operation], Any]], Any]) -> DispatchTable:
         if not self._limit:
             return tuple(map(wrap, methods))
         inserts = (
@@ -89,24 +89,26 @@ class InsertRetries:
             result, retries, had_unknown_outcome = require_result(await insert(op)), 0, False
             while self._should_retry(op, result, retries):
                 await asyncio.sleep(0)  # other tasks get their turn even without a pause
-                await self._clock.sleep_until_ns(self._clock.now_ns() + round(self._pause_s(retries) * NS_PER_SECOND))
+                await self._clock.sleep_until_ns(
+                    self._clock.now_ns() + round(self._retry_delay_s(retries) * NS_PER_SECOND)
+                )
                 if self.stopped.is_set():
                     break
                 retries, had_unknown_outcome = retries + 1, had_unknown_outcome or result.outcome is Outcome.UNKNOWN
                 result = require_result(await insert(op))
                 self._count_retry()
-            return _final_result(result, had_unknown_outcome=had_unknown_outcome)
+            return _result_after_retries(result, had_unknown_outcome=had_unknown_outcome)
 
         return insert_with_retries
 
     def _retry_sync(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
         def insert_with_retries(op: Operation) -> Result:
             result, retries, had_unknown_outcome = require_result(insert(op)), 0, False
-            while self._should_retry(op, result, retries) and not self.stopped.wait(self._pause_s(retries)):
+            while self._should_retry(op, result, retries) and not self.stopped.wait(self._retry_delay_s(retries)):
                 retries, had_unknown_outcome = retries + 1, had_unknown_outcome or result.outcome is Outcome.UNKNOWN
                 result = require_result(insert(op))
                 self._count_retry()
-            return _final_result(result, had_unknown_outcome=had_unknown_outcome)
+            return _result_after_retries(result, had_unknown_outcome=had_unknown_outcome)
 
         return insert_with_retries
 
@@ -134,12 +136,12 @@ class InsertRetries:
         with self._lock:
             self._retry_count += 1
 
-    def _pause_s(self, retries: int) -> float:
+    def _retry_delay_s(self, retries: int) -> float:
         pause_s = self._pauses_s[min(retries, len(self._pauses_s) - 1)]
         return pause_s * (0.8 + 0.4 * random.random())  # noqa: S311  clients should not retry all at once
 
 
-def _final_result(result: Result, *, had_unknown_outcome: bool) -> Result:
+def _result_after_retries(result: Result, *, had_unknown_outcome: bool) -> Result:
     """Return ``UNKNOWN`` for a failure if an earlier attempt had an unknown outcome."""
     if had_unknown_outcome and result.outcome is Outcome.FAILED:
         return result._replace(outcome=Outcome.UNKNOWN)

@@ -16,8 +16,8 @@ from ycsbpy.runner.run_problems import (
     count_misses_if_table_empty,
     describe_top_retried_error,
     failed_operations_problem,
-    give_up_seconds,
     missing_records_problem,
+    stall_timeout_s,
     suspected_script_errors,
 )
 from ycsbpy.runner.script_error_watch import ScriptErrorWatch
@@ -81,20 +81,20 @@ class PhaseMonitor:
         self,
         now_ns: int,
         by_kind: Mapping[str, Accounting],
-        begun: int,
+        started_operations: int,
         errors: Sequence[ErrorCount],
         lost: Sequence[LostStore] = (),
         attempts: Attempts | None = None,
     ) -> None:
         """Check the phase's counters, report new problems, and stop the phase if necessary.
 
-        ``by_kind`` counts finished operations and ``begun`` started ones. ``lost`` lists the stores that the native
+        ``by_kind`` counts finished operations and ``started_operations`` started ones. ``lost`` lists the stores that the native
         engine cannot reach.
         """
         ended = sum(by_kind.values(), Accounting())
         use_low_rate_limits = now_ns - self._began_ns >= LOW_RATE_AFTER_NS
         if self._plan.stops_if_empty and self._is_table_empty(
-            by_kind, begun - ended.done, use_low_rate_limits=use_low_rate_limits
+            by_kind, started_operations - ended.done, use_low_rate_limits=use_low_rate_limits
         ):
             self._stop_once(MISSING_RECORDS)
         elif ended.done >= MIN_OPERATIONS_FOR_MISS_CHECK:
@@ -102,15 +102,15 @@ class PhaseMonitor:
         if failing := suspected_script_errors(self._plan, by_kind, errors):
             failures = {name: by_kind[name].done for name in failing}
             if self._script_errors.should_stop(
-                failures, begun, LOW_RATE_MIN_FAILURES if use_low_rate_limits else MIN_CONCLUSIVE_FAILURES
+                failures, started_operations, LOW_RATE_MIN_FAILURES if use_low_rate_limits else MIN_CONCLUSIVE_FAILURES
             ):
                 self._stop_once(MISTAKE)
         else:
             self._report_once(failed_operations_problem(self._plan, ended, errors, is_running=True))
-        self._measure_stall(now_ns, ended, begun)
+        self._measure_stall(now_ns, ended, started_operations)
         self._stores.update(now_ns, [*self._probe_unreachable_stores(), *lost])
         plan = self._plan
-        limit_ns = give_up_seconds(plan, ended, errors) * NS_PER_SECOND
+        limit_ns = stall_timeout_s(plan, ended, errors) * NS_PER_SECOND
         if plan.seconds and now_ns - self._began_ns > (plan.seconds + plan.give_up_after) * NS_PER_SECOND:
             limit_ns = limit_ns or plan.give_up_after * NS_PER_SECOND  # a driver may never end its last operations
         if (
@@ -144,7 +144,7 @@ class PhaseMonitor:
         if not self._stop.reason:  # a second request would interrupt the operations in flight
             self._stop.request(reason)
 
-    def _measure_stall(self, now_ns: int, ended: Accounting, begun: int) -> None:
+    def _measure_stall(self, now_ns: int, ended: Accounting, started_operations: int) -> None:
         """Update the length of the current stall: the time in which operations were in flight or failed, but none
         succeeded.
 
@@ -153,11 +153,11 @@ class PhaseMonitor:
         succeeded, errors = ended.ok + ended.not_found, ended.failed + ended.unknown
         if succeeded > self._succeeded:
             self._stalled_ns, self._last_success_ns, self._affected = 0, now_ns, 0
-        elif begun > ended.done or errors > self._errors:
+        elif started_operations > ended.done or errors > self._errors:
             self._stalled_ns += now_ns - self._last_poll_ns
             self._affected += errors - self._errors
         self._succeeded, self._errors, self._last_poll_ns = succeeded, errors, now_ns
-        self._in_flight = begun - ended.done
+        self._in_flight = started_operations - ended.done
 
     def _probe_unreachable_stores(self) -> list[LostStore]:
         """Return the TiKV stores that cannot be reached, if the phase has stalled.
@@ -169,7 +169,8 @@ class PhaseMonitor:
             return []
         affected = self._affected + self._in_flight
         return [
-            LostStore(store_id, address, self._last_success_ns, affected) for store_id, address in self._probe.latest()
+            LostStore(store_id, address, self._last_success_ns, affected)
+            for store_id, address in self._probe.poll_unreachable_stores()
         ]
 
     def _report_once(self, problem: Problem | None) -> None:
@@ -186,7 +187,7 @@ class _ReachabilityProbe:
         self._thread: threading.Thread | None = None
         self._latest: Sequence[tuple[int, str]] = ()
 
-    def latest(self) -> Sequence[tuple[int, str]]:
+    def poll_unreachable_stores(self) -> Sequence[tuple[int, str]]:
         """Return the latest list of unreachable stores, and start the next check if none is running."""
         if self._thread is None or not self._thread.is_alive():
             self._thread = threading.Thread(target=self._check_stores, daemon=True)
@@ -215,18 +216,21 @@ class _StoreOutages:
             now_lost[store.store_id] = store._replace(operations=max(store.operations, known.operations))
         for store_id in [*self._lost]:
             if store_id not in now_lost:
-                self._recovered.append(_unreachable_problem(self._lost.pop(store_id), now_ns, "was"))
+                self._recovered.append(_unreachable_store_problem(self._lost.pop(store_id), now_ns, "was"))
         for store_id, store in now_lost.items():
             if store_id not in self._lost:
-                self._observer.problem(_unreachable_problem(store, now_ns, "has been"))
+                self._observer.problem(_unreachable_store_problem(store, now_ns, "has been"))
         self._lost = now_lost
 
     def problems(self, now_ns: int) -> list[Problem]:
-        return [*self._recovered, *(_unreachable_problem(store, now_ns, "has been") for store in self._lost.values())]
+        return [
+            *self._recovered,
+            *(_unreachable_store_problem(store, now_ns, "has been") for store in self._lost.values()),
+        ]
 
 
-def _unreachable_problem(store: LostStore, now_ns: int, verb: str) -> Problem:
+def _unreachable_store_problem(store: LostStore, now_ns: int, was_or_has_been: str) -> Problem:
     seconds = max(0, now_ns - store.since_ns) / NS_PER_SECOND
     operations = f"{format_count(store.operations, 'operation')} affected"
-    text = f"store {store.store_id} at {store.address} {verb} unreachable for {seconds:.0f} s; {operations}"
+    text = f"store {store.store_id} at {store.address} {was_or_has_been} unreachable for {seconds:.0f} s; {operations}"
     return make_problem(ProblemKind.STORE_UNREACHABLE, text)

@@ -43,7 +43,7 @@ from ycsbpy.runner.client_estimate import (
     records_per_call,
 )
 from ycsbpy.runner.contention import describe_contention
-from ycsbpy.runner.driver_calls import INTERRUPTED
+from ycsbpy.runner.driver_calls import INTERRUPTED_ERROR_NAME
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import format_count, format_latency, format_rate
 
@@ -60,22 +60,22 @@ __all__ = [
     "CACHE_MISSES_HINT",
     "MIN_CONCLUSIVE_FAILURES",
     "SUMMARY_PROBLEM_KINDS",
+    "advice_for_cpu_bound_client",
     "commonest_error",
     "count_misses_if_table_empty",
-    "cpu_advice",
     "describe_top_error",
     "describe_top_retried_error",
     "drop_more_clients_advice",
     "failed_operations_problem",
     "find_problems",
     "find_script_errors",
-    "give_up_seconds",
     "is_client_bound",
     "late_start_problem",
     "missed_target_problem",
     "missing_records_problem",
     "non_insert_counts",
     "refer_to_few_clients_warning",
+    "stall_timeout_s",
     "suspected_script_errors",
     "with_diagnosis",
 ]
@@ -119,10 +119,10 @@ _MISSED_TARGET_REASON_BY_PROBLEM: dict[str, str] = {
 """The explanation to show for a missed target rate when a load generator was lost, missing or out of step, by the kind
 of that problem."""
 
-MAX_LAG_FRACTION = 0.02
-MAX_LAG_NS = 100_000_000
+MAX_SCHEDULE_LAG_FRACTION = 0.02
+MAX_SCHEDULE_LAG_NS = 100_000_000
 """How far a phase may fall behind schedule before its target rate counts as missed. The lag must also exceed
-``MAX_LAG_FRACTION`` of the phase."""
+``MAX_SCHEDULE_LAG_FRACTION`` of the phase."""
 
 _MAX_EXCEPTION_CHARS = 160
 
@@ -219,7 +219,7 @@ def count_misses_if_table_empty(plan: PhasePlan, by_kind: Mapping[str, Accountin
     Operations that never return not-found, such as blind updates, are ignored.
     """
     missing = sum((outcomes for outcomes in by_kind.values() if outcomes.not_found), Accounting())
-    return missing.not_found if plan.begins_empty or not missing.ok else 0
+    return missing.not_found if plan.starts_with_empty_table or not missing.ok else 0
 
 
 def _nothing_found_problem(summary: Summary) -> Problem | None:
@@ -298,7 +298,7 @@ def describe_top_error(errors: Sequence[ErrorCount], calls: Mapping[str, CallCou
     The suffix includes advice, or the source line of a scenario's exception. Advice on transaction conflicts is given
     only with ``calls``, the scenario's database call statistics.
     """
-    first = commonest_error(count for count in errors if count.error != INTERRUPTED)
+    first = commonest_error(count for count in errors if count.error != INTERRUPTED_ERROR_NAME)
     if first is None:
         return ""
     text = first.error + _ADVICE_BY_ERROR.get(first.error, "")
@@ -345,16 +345,18 @@ def _wrong_data_problem(summary: Summary) -> Problem | None:
     return make_problem(ProblemKind.WRONG_DATA, text, DataIntegrityError.exit_code)
 
 
-def give_up_seconds(plan: PhasePlan, outcomes: Accounting, errors: Sequence[ErrorCount]) -> float:
+def stall_timeout_s(plan: PhasePlan, outcomes: Accounting, errors: Sequence[ErrorCount]) -> float:
     """Return how long a phase may continue without a successful operation; 0 for no limit."""
-    has_permanent_error = any(one.error not in TRANSIENT_ERRORS and one.error != INTERRUPTED for one in errors)
+    has_permanent_error = any(
+        one.error not in TRANSIENT_ERRORS and one.error != INTERRUPTED_ERROR_NAME for one in errors
+    )
     if (
-        plan.max_outage is None
+        plan.max_outage_s is None
         or not outcomes.ok + outcomes.not_found
         or (plan.phase == Phase.LOAD and has_permanent_error)
     ):
         return plan.give_up_after
-    return plan.max_outage
+    return plan.max_outage_s
 
 
 def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequence[Problem]) -> Problem | None:
@@ -368,7 +370,7 @@ def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequen
         symptoms = (ProblemKind.CONNECTIONS_LOST, ProblemKind.CONNECTIONS_RENEWED, ProblemKind.SERVER_LEFT_OUT)
         causes = [problem for problem in live_problems if problem.kind not in symptoms]
         why = f"; {causes[0].text}" if causes else describe_top_error(summary.errors, summary.calls)
-        limit_s = give_up_seconds(plan, outcomes, summary.errors) or plan.give_up_after
+        limit_s = stall_timeout_s(plan, outcomes, summary.errors) or plan.give_up_after
         text = (
             f"nothing succeeded for {limit_s:g} s{why or describe_top_retried_error(summary.attempts)}; "
             "see --give-up-after"
@@ -449,7 +451,7 @@ def _find_missed_target(summary: Summary, live_problems: Sequence[Problem] = ())
             late_ns = min(late_ns, summary.elapsed_ns - outcomes.ok * records_per_call(summary) * record_ns)
     else:
         late_ns = summary.elapsed_ns - outcomes.done * records_per_call(summary) * record_ns - summary.last_service_ns
-    if late_ns < max(MAX_LAG_NS, MAX_LAG_FRACTION * summary.elapsed_ns):
+    if late_ns < max(MAX_SCHEDULE_LAG_NS, MAX_SCHEDULE_LAG_FRACTION * summary.elapsed_ns):
         return None
     if absent := next(
         (
@@ -472,7 +474,7 @@ def is_client_bound(summary: Summary) -> bool:
     return any(load.is_limit if load is not None else cpu >= PYTHON_BOUND_UTILIZATION for load, cpu in clients)
 
 
-def cpu_advice(summary: Summary) -> str:
+def advice_for_cpu_bound_client(summary: Summary) -> str:
     """Return what a CPU-bound load generator needs for a higher rate: more cores, threads, processes or machines.
 
     More processes are advised only if Python is the limit, because the native engine can use all cores from one
@@ -515,7 +517,10 @@ def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCau
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # the lag far exceeds the time spent on requests
     if is_client_bound(summary) and not has_measured_cause:
-        return ProblemCause.CLIENT_CPU, f"this client's CPU was the bottleneck: give it {cpu_advice(summary)}"
+        return (
+            ProblemCause.CLIENT_CPU,
+            f"this client's CPU was the bottleneck: give it {advice_for_cpu_bound_client(summary)}",
+        )
     if late_by_themselves:
         why = "it began late, was paused, or lacked a free core"
         return ProblemCause.SENT_LATE, f"this client sent late, not because of the cluster: {why}"

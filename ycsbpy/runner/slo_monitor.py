@@ -50,7 +50,7 @@ class SloMonitor:
         done = count_responses(series) * batch
         target = self._target_at((start_ns + end_ns) // 2)
         if self._plan.stages:
-            target = mean_target_rate(self._plan.target_points, start_ns, end_ns)
+            target = mean_target_rate(self._plan.target_rate_curve, start_ns, end_ns)
         is_due = target is None or target * seconds >= batch
         metrics = PeriodMetrics(series, found / seconds, done / seconds / target if target and is_due else None)
         self.verdicts = tuple(slo.judge(metrics) for slo in self._plan.slos)
@@ -60,12 +60,14 @@ class SloMonitor:
         missed = [verdict for verdict in self.verdicts if not verdict.met and (verdict.value is not None or is_stalled)]
         if not missed:
             self._last_met_ns = end_ns
-        elif self._plan.abort_after and end_ns - self._last_met_ns >= self._plan.abort_after * NS_PER_SECOND:
+        elif (
+            self._plan.slo_abort_after_s and end_ns - self._last_met_ns >= self._plan.slo_abort_after_s * NS_PER_SECOND
+        ):
             self._abort(missed[0])
 
     def _abort(self, verdict: Verdict) -> None:
         if self._stop.reason:
             return
-        text = f"an SLO was missed for {self._plan.abort_after:g} s (--slo-abort); in the end, {verdict.text}"
+        text = f"an SLO was missed for {self._plan.slo_abort_after_s:g} s (--slo-abort); in the end, {verdict.text}"
         self.problem = make_problem(ProblemKind.STOPPED, text, ObjectiveMissed.exit_code)
         self._stop.request(MISSED_OBJECTIVE)

@@ -20,7 +20,7 @@ from ycsbpy.runner.driver_calls import (
     result_from_exception,
     with_custom_calls,
 )
-from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
+from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, ClientsResult
 from ycsbpy.runner.python_delays import GilContentionWatch
 from ycsbpy.runner.read_modify_write import with_read_update_timing
 from ycsbpy.runner.stop import INTERRUPT
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.ops import Operation, Result
-    from ycsbpy.runner.driver_calls import MethodTable
+    from ycsbpy.runner.driver_calls import DispatchTable
     from ycsbpy.runner.phase_state import PhaseState
     from ycsbpy.workload.base import Workload
 
@@ -50,7 +50,9 @@ async def run_threads(phase: PhaseState) -> ClientsResult:
         with suppress(RuntimeError):  # the phase was cancelled, and its event loop is closed
             loop.call_soon_threadsafe(lambda: None if done.cancelled() else done.set_result(None))
 
-    copies = (copy_table_override(phase.workload, phase.workload.for_thread()) for _ in range(phase.plan.busy_clients))
+    copies = (
+        copy_table_override(phase.workload, phase.workload.for_thread()) for _ in range(phase.plan.active_client_count)
+    )
     clients = [_ThreadClient(phase, workload) for workload in copies]
     shared = _SharedThreadState(phase, len(clients), all_ended)
     threads = [threading.Thread(target=client.run, args=(shared,), daemon=True) for client in clients]
@@ -83,7 +85,7 @@ class _InFlightCall(NamedTuple):
     """An operation in flight, when it was due, and when it started."""
 
     operation: Operation
-    intended_ns: int
+    scheduled_start_ns: int
     start_ns: int
 
 
@@ -172,7 +174,7 @@ class _ThreadClient:
                     begins = dispenser.allowed_start_ns(number, intended, now_ns())
                 if begins is None:
                     phase.give_up(operation, intended)
-                    workload.completed(phase_kind, operation, NOT_STARTED)
+                    workload.completed(phase_kind, operation, NOT_STARTED_RESULT)
                     continue
                 self._sleep_until(shared, begins)
             if self._key_order_slot is not None and self._key_order_slot.must_wait:
@@ -181,7 +183,7 @@ class _ThreadClient:
             with shared.lock:
                 begins = dispenser.try_begin_operation(start)
             if not begins:
-                workload.completed(phase_kind, operation, NOT_STARTED)
+                workload.completed(phase_kind, operation, NOT_STARTED_RESULT)
                 return
             self._call_driver(shared, methods, _InFlightCall(operation, intended, start))
 
@@ -193,7 +195,7 @@ class _ThreadClient:
             if shared.stopped.wait(left / NS_PER_SECOND):
                 return
 
-    def _call_driver(self, shared: _SharedThreadState, methods: MethodTable, call: _InFlightCall) -> None:
+    def _call_driver(self, shared: _SharedThreadState, methods: DispatchTable, call: _InFlightCall) -> None:
         operation = call.operation
         self._in_flight.append(call)
         try:
@@ -214,5 +216,5 @@ class _ThreadClient:
             if result.outcome or self.workload.checks:
                 result = shared.checks.check(self.workload, operation, result)
             shared.ended_ns = max(shared.ended_ns, end)
-        phase.recorder.record(operation.kind, result.outcome, call.intended_ns, call.start_ns, end)
+        phase.recorder.record(operation.kind, result.outcome, call.scheduled_start_ns, call.start_ns, end)
         self.workload.completed(phase.plan.phase, operation, result)

@@ -29,27 +29,27 @@ class TraceSchedule:
         self._seconds, self._count = seconds, len(seconds)
         self._first: float = seconds[0]
         self._scale = NS_PER_SECOND / speed
-        last = self._offset_ns(seconds[self._count - 1])
+        last = self._timestamp_to_offset_ns(seconds[self._count - 1])
         pause = max(1, last // (self._count - 1))
         self._length = last + pause  # the first operation follows the last one after an average pause
 
-    def _offset_ns(self, at: float) -> int:
+    def _timestamp_to_offset_ns(self, at: float) -> int:
         return round((at - self._first) * self._scale)
 
     @property
-    def rate(self) -> float:
+    def mean_ops_per_second(self) -> float:
         """The average number of operations per second."""
         return self._count * NS_PER_SECOND / self._length
 
     def due_ns(self, number: int) -> int:
         """Return when an operation is due, relative to the start of the phase."""
         cycles, index = divmod(number, self._count)
-        return cycles * self._length + self._offset_ns(self._seconds[index])
+        return cycles * self._length + self._timestamp_to_offset_ns(self._seconds[index])
 
     def due_before(self, offset_ns: int) -> int:
         """Count the operations that are due before ``offset_ns``."""
         cycles, rest = divmod(max(0, offset_ns), self._length)
-        return cycles * self._count + bisect_left(self._seconds, rest, key=self._offset_ns)
+        return cycles * self._count + bisect_left(self._seconds, rest, key=self._timestamp_to_offset_ns)
 
     def gap_before(self, number: int) -> int:
         """Return the nanoseconds between an operation and the previous one."""

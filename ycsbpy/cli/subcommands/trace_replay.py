@@ -24,7 +24,7 @@ from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
-from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.pacing import make_relative_schedule
 from ycsbpy.workload.trace import generate_trace_lines
 
 if TYPE_CHECKING:
@@ -69,7 +69,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     if job.settings.seed is None:
         echo.notify(f"--seed {job.seed} repeats these operations")
     plan = phase_plans(job, load_first=False)[-1]
-    times = due_times(plan)
+    times = make_relative_schedule(plan)
     if (
         plan.arrival_seed is not None
         and plan.target

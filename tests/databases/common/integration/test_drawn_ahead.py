@@ -246,7 +246,7 @@ def test_a_slow_draw_is_said_and_lengthens_no_service_time(server, table, target
     The reads are drawn after that wait. However busy the machine is, one client does them between its end and the end
     of the run. If their service times included the wait, they would not fit in there.
     """
-    monkeypatch.setattr(look_ahead.LookAhead, "prefill_queue", lambda _: None)
+    monkeypatch.setattr(look_ahead.OperationPregenerator, "prefill_queue", lambda _: None)
     wait_ended_ns = []
 
     def operation(number):

@@ -27,7 +27,7 @@ from ycsbpy.measure.summary import Accounting, Attempts, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.report.export.raw_latencies import RawLatencyWriter
 from ycsbpy.runner.common_start import CommonStart
-from ycsbpy.runner.pacing import due_times
+from ycsbpy.runner.pacing import make_relative_schedule
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -439,7 +439,7 @@ def test_waiting_counts_one_stall(tmp_path: Path) -> None:
 def test_the_engine_has_the_schedule_of_the_python_runners_and_drops_late_operations(tmp_path: Path) -> None:
     """Poisson arrivals at a rising rate, and a store that stands still for 0.3 s."""
     load: dict[str, Any] = {"stages": parse_stages(["1s:2000"]), "arrival_seed": SEED, "catch_up": "none"}
-    times = due_times(PhasePlan(Phase.RUN, None, **load))
+    times = make_relative_schedule(PhasePlan(Phase.RUN, None, **load))
     assert times is not None
     count = times.due_before(times.end_ns)
 
@@ -606,7 +606,7 @@ def test_the_clock_starts_when_the_regions_are_known() -> None:
     run(test())
 
 
-@pytest.mark.parametrize("start", [None, CommonStart.at(0)])
+@pytest.mark.parametrize("start", [None, CommonStart.at_wall_time(0)])
 def test_a_stop_ends_the_preparation(start: CommonStart | None) -> None:
     async def test() -> None:
         async with ScriptedCluster() as cluster:

@@ -89,7 +89,7 @@ def test_pings_are_answered_while_the_phase_waits_for_its_start() -> None:
             await store.start()
             await cluster.relays[1].stop()
             cluster.relays[1] = store  # type: ignore[assignment]  # PD names it from now on
-            start = CommonStart.at(clock.wall_ns() + 3_000_000_000)
+            start = CommonStart.at_wall_time(clock.wall_ns() + 3_000_000_000)
             plan = PhasePlan(phase=Phase.RUN, count=COUNT, clients=CLIENTS)
             summary = await run_phase(plan, CoreWorkload.from_config(config, 7), driver, clock, start=start)
             await driver.close()
