@@ -47,7 +47,7 @@ from ycsbpy.report.storage.file_messages import wrong_extension_warning
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.definition import Scenario
-from ycsbpy.scenario.workers_property import AUTO
+from ycsbpy.scenario.workers_property import AUTO_WORKERS
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.table_override import override_table
 
@@ -281,7 +281,7 @@ def verify_data(
         call.run,
         logs=names,
         driver=driver,
-        on_workers=workers not in (None, 1, AUTO),
+        on_workers=workers not in (None, 1, AUTO_WORKERS),
     )
     if result.error is not None:
         raise result.error

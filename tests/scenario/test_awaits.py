@@ -5,7 +5,7 @@ import warnings
 import pytest
 
 import ycsbpy
-from ycsbpy.scenario.unawaited import unawaited_line
+from ycsbpy.scenario.unawaited import find_missing_await_location
 
 HOOK = "_warn_unawaited_coroutine"
 PYTHONS_OWN = getattr(warnings, HOOK)
@@ -76,4 +76,4 @@ async def forgets_a_command(db, draw):
 
 @pytest.mark.parametrize("step", [forgets_a_statement, forgets_a_command])
 def test_the_line_of_an_own_call_without_await_is_found(step):
-    assert unawaited_line(step) == (__file__, step.__code__.co_firstlineno + 2)
+    assert find_missing_await_location(step) == (__file__, step.__code__.co_firstlineno + 2)

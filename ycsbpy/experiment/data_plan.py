@@ -242,7 +242,7 @@ class DataPlan:
 def _count_load_records(config: Config) -> int:
     """Return the number of records that a load writes."""
     if isinstance(config, ScenarioConfig):
-        return sum(len(step.record_numbers) for step in config.numbered_steps())
+        return sum(len(step.record_numbers) for step in config.load_step_ranges())
     return config.optional_integer("insertcount") or config.integer("recordcount") - config.integer("insertstart")
 
 

@@ -255,7 +255,7 @@ class SweepCase:
     @property
     def row_deleting_operations(self) -> list[str]:
         """The variant's operations that delete rows which later runs need."""
-        declared = self.config.scenario._traits.shrinking if isinstance(self.config, ScenarioConfig) else ()  # noqa: SLF001
+        declared = self.config.scenario._traits.deleting_operations if isinstance(self.config, ScenarioConfig) else ()  # noqa: SLF001
         return [name for name in self.job.workload.operation_names(Phase.RUN) if name in declared]
 
     @cached_property
@@ -264,7 +264,7 @@ class SweepCase:
         operations = set(self.job.workload.operation_names(Phase.RUN))
         if not isinstance(self.config, ScenarioConfig):
             return not operations <= _SIZE_PRESERVING_OPERATIONS
-        growing = self.config.scenario._traits.growing  # noqa: SLF001  hidden from users
+        growing = self.config.scenario._traits.inserting_operations  # noqa: SLF001  hidden from users
         return growing is None or bool(operations.intersection(growing) or self.row_deleting_operations)
 
     def needs_reload_after(self, reload: str) -> bool:

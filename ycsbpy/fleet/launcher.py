@@ -19,7 +19,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.report.document import non_problem_warnings, replace_document_fields
 from ycsbpy.runner.engine_choice import engine_unsupported_reason
 from ycsbpy.runner.process_count import max_auto_processes, useful_process_count
-from ycsbpy.scenario.workers_property import AUTO, WORKERS_PROPERTY, workers_setting
+from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, workers_setting
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -54,7 +54,12 @@ def make_worker_executor(workers_spec: str | None) -> JobExecutor:
         try:
             return await run_job_async(job, notify=notify_and_record, workers=workers, **options)
         except ClusterError as error:  # such as a server that has no connections to spare for further processes
-            if workers.workers_spec != AUTO or job.command != "run" or workers.pool is None or workers.pool.has_started:
+            if (
+                workers.workers_spec != AUTO_WORKERS
+                or job.command != "run"
+                or workers.pool is None
+                or workers.pool.has_started
+            ):
                 raise
             notify("warning: several processes could not begin, so one tries")
             warning = f"--workers auto: one process ran all clients, because several could not begin: {error}"
@@ -69,14 +74,14 @@ def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
     workers."""
     workers = _WorkerLauncher((workers_setting(job.config) or "1") if workers_spec is None else workers_spec)
     workers_spec = workers.workers_spec
-    if workers_spec != AUTO and not workers.are_remote:
+    if workers_spec != AUTO_WORKERS and not workers.are_remote:
         if not (workers_spec.isascii() and workers_spec.isdecimal()):
             raise UsageError(
                 f"--workers {workers_spec}: write a number, auto, or a scheduler's address like tcp://10.0.0.1:8786"
             )
         if len(workers_spec) > len(str(MAX_SHARDS)) or not 1 <= int(workers_spec) <= MAX_SHARDS:
             raise UsageError(f"--workers {workers_spec}: there can be 1 to {MAX_SHARDS}")
-    if workers_spec not in (AUTO, "1") and (unsupported_reason := workers_unsupported_error(job)) is not None:
+    if workers_spec not in (AUTO_WORKERS, "1") and (unsupported_reason := workers_unsupported_error(job)) is not None:
         raise unsupported_reason
     return workers
 
@@ -109,7 +114,7 @@ class _WorkerLauncher:
 
             links = await stack.enter_async_context(dask_workers(self.workers_spec))
             count = self._limit_worker_count(running, len(links))
-        elif self.workers_spec == AUTO:
+        elif self.workers_spec == AUTO_WORKERS:
             count = _auto_worker_count(running, database)
         else:
             count = self._limit_worker_count(running, int(self.workers_spec))
@@ -186,7 +191,9 @@ def _adjust_job_for_workers(job: Job, count: int, workers_spec: str) -> Job:
     if clients > job.settings.threadcount:
         config = config.with_value("threadcount", str(clients), Origin.WORKERS_FLAG)
     if workers_setting(config) not in (None, workers_spec):
-        config = config.with_value(WORKERS_PROPERTY, AUTO if workers_spec == AUTO else str(count), Origin.WORKERS_FLAG)
+        config = config.with_value(
+            WORKERS_PROPERTY, AUTO_WORKERS if workers_spec == AUTO_WORKERS else str(count), Origin.WORKERS_FLAG
+        )
     return replace(job, config=config, settings=replace(job.settings, threadcount=clients))
 
 

@@ -66,7 +66,7 @@ def _start_first_worker(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
     because only the parent handles Ctrl-C.
     """
     imported = [name for name in list(sys.modules) if name.startswith(_PRELOAD_PACKAGES)]
-    with ScenarioModules.deactivated():
+    with ScenarioModules.temporarily_deactivate():
         start = [[str(entry) for entry in sys.path], sys.argv, sockets, [*imported, *_PRELOAD_MODULES]]
     blocked = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
     try:

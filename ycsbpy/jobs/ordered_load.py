@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
     from ycsbpy.scenario.load import ScenarioLoad
-    from ycsbpy.scenario.step_order import StepOrder
+    from ycsbpy.scenario.step_order import LoadStepBarrier
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
@@ -51,7 +51,7 @@ async def enforce_load_step_order(running: RunningJob, workload: Workload) -> As
             await opening
 
 
-async def _start_load_steps_in_order(running: RunningJob, load: ScenarioLoad, order: StepOrder) -> None:
+async def _start_load_steps_in_order(running: RunningJob, load: ScenarioLoad, order: LoadStepBarrier) -> None:
     await order.wait_for_clients()
     try:
         for kind, size in zip(load.step_operation_kinds, load.sizes, strict=True):
@@ -66,7 +66,7 @@ async def _start_load_steps_in_order(running: RunningJob, load: ScenarioLoad, or
             if running.stop.reason:
                 return
     finally:
-        order.release_all()
+        order.release_waiting_clients()
 
 
 async def finish_load(running: RunningJob, driver: DriverBase, table: Table | None, summary: Summary) -> None:

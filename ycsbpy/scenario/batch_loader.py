@@ -90,13 +90,13 @@ class BatchLoader:
     """Writes the records of one of a scenario's load steps in batches. Each batch is measured as one operation, and is
     identified by its first record number."""
 
-    records: range
+    record_range: range
     batch_size: int
     seed: int
     step_first_record: int
     """The number of records in all earlier load steps. Adding it to a record number of this step gives the number used
     in the log of committed batches."""
-    log: LoadLog | None
+    committed_batch_log: LoadLog | None
     before_batch: Callable[[], Awaitable[None]]
     _attempts_by_batch: dict[int, _BatchAttempts] = field(default_factory=dict)
     _txns_since_conflict: int = 0
@@ -122,7 +122,11 @@ class BatchLoader:
             await self.before_batch()
             attempts = self._attempts_by_batch.setdefault(draw.number, _BatchAttempts(draw.number))
             retries, attempts.count = attempts.count, attempts.count + 1
-            batch, log, max_records = self._batch_records(draw.number), self.log, self.batch_size
+            batch, log, max_records = (
+                self._record_range_of_batch(draw.number),
+                self.committed_batch_log,
+                self.batch_size,
+            )
             if retries and log is not None:
                 log = await db._track_command(
                     self._reload_log_after_txn_ends(db._calls, log, attempts.last_txn_first_record)
@@ -137,12 +141,12 @@ class BatchLoader:
                     )
                     rest = rest[await db._track_multi_call_helper(db._run_transaction(attempt, (), mode), 1) :]
             del self._attempts_by_batch[draw.number]
-            if skipped := len(batch) - sum(map(len, self._uncommitted_ranges(batch, self.log))):
+            if skipped := len(batch) - sum(map(len, self._uncommitted_ranges(batch, self.committed_batch_log))):
                 db.count(SKIPPED_RECORDS_EVENT, skipped)
 
         async def one_by_one(db: Db, draw: Draw) -> None:
-            is_transaction = bool(step.transaction) and not table.is_raw
-            for number in self._batch_records(draw.number):
+            is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
+            for number in self._record_range_of_batch(draw.number):
                 if is_transaction:
                     await db._track_multi_call_helper(
                         db._run_transaction(load_record, (number,), table.transaction_options(step.transaction)), 1
@@ -170,8 +174,10 @@ class BatchLoader:
             self.max_transaction_records = min(self.batch_size, 2 * self.max_transaction_records)
         transaction = db._calls
         try:
-            if self.log is not None:
-                transaction.sql(*self.log.batch_start_sql(self.step_first_record + records.start)).close()
+            if self.committed_batch_log is not None:
+                transaction.sql(
+                    *self.committed_batch_log.batch_start_sql(self.step_first_record + records.start)
+                ).close()
                 transaction.end_record()
             count = await RecordLoadLoop(db, function, source, records, self)
             await db._track_command(
@@ -185,11 +191,14 @@ class BatchLoader:
     async def _flush_and_log_records(self, transaction: Any, records: range) -> None:
         """Flush the buffered inserts, and write the transaction's record range to the log of committed batches."""
         await transaction.flush_inserts()
-        if self.log is not None and not (await transaction.sql(*self.log.batch_end_sql(records))).changed:
+        if (
+            self.committed_batch_log is not None
+            and not (await transaction.sql(*self.committed_batch_log.batch_end_sql(records))).changed
+        ):
             raise UsageError("a statement has rolled back a batch of the load; leave transactions to ycsbpy")
 
-    def _batch_records(self, first: int) -> range:
-        return range(first, min(first + self.batch_size, self.records.stop))
+    def _record_range_of_batch(self, first: int) -> range:
+        return range(first, min(first + self.batch_size, self.record_range.stop))
 
     async def _reload_log_after_txn_ends(self, session: Any, log: LoadLog, first: int) -> LoadLog:
         """Wait until the server has committed or rolled back a failed transaction, then reload the log of committed

@@ -10,13 +10,13 @@ from __future__ import annotations
 import itertools
 import math
 
-__all__ = ["StripedOrder"]
+__all__ = ["StripedBatchOrder"]
 
 _MAX_STRIPES = 512
 _GOLDEN_RATIO = 0.618
 
 
-class StripedOrder:
+class StripedBatchOrder:
     """Reorders a load's ``count`` batches to spread the writes over the key space, by visiting contiguous key ranges
     (stripes) round-robin.
 

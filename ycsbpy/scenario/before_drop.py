@@ -45,8 +45,8 @@ class _BlockedStatement(NamedTuple):
     """A statement that failed because of dependent objects and will be retried, with the server's error message."""
 
     text: str
-    values: tuple[object, ...]
-    reason: str
+    bind_values: tuple[object, ...]
+    error_message: str
 
 
 class _BeforeDropDb(Db):
@@ -112,7 +112,7 @@ class _BeforeDropDb(Db):
 
 async def _resend_blocked_statements(blocked: list[_BlockedStatement], db: Db) -> None:
     for statement in blocked:
-        await db.sql(statement.text, *statement.values)
+        await db.sql(statement.text, *statement.bind_values)
 
 
 async def drop_with_hooks(
@@ -150,7 +150,7 @@ async def drop_with_hooks(
             notify(f"skipped in before_drop: {reason}")
         if db.blocked:
             raise RunError(
-                f"the tables are dropped, but before_drop has failed: {db.blocked[0].reason}; "
+                f"the tables are dropped, but before_drop has failed: {db.blocked[0].error_message}; "
                 "let before_drop remove those objects too, and repeat the drop"
             )
 

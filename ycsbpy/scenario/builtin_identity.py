@@ -35,15 +35,15 @@ class BuiltinIdentity(NamedTuple):
     checksum: str
     """The scenario's stable checksum. Change it if the generated requests change. Until 0.5.0, it was the file's
     checksum."""
-    table_parameters: tuple[str, ...] = ()
+    manifest_parameters: tuple[str, ...] = ()
     """The load parameters that every release has stored in this scenario's table manifests.
 
-    Do not add new parameters here. If a manifest lacks a newer parameter, its value in ``legacy_values`` or its default
+    Do not add new parameters here. If a manifest lacks a newer parameter, its value in ``legacy_parameter_values`` or its default
     is assumed.
     """
     legacy_checksum_0_4: str = ""
     """The scenario's checksum in version 0.4.0, if its source file differed but generated the same requests."""
-    legacy_values: tuple[tuple[str, str], ...] = ()
+    legacy_parameter_values: tuple[tuple[str, str], ...] = ()
     """The ``(parameter, value)`` pairs that reproduce the load of earlier releases, which lacked these parameters."""
     legacy_checksum_0_6: str = ""
     """The checksum under which ycsbpy 0.6.0 stored this scenario's results, if its SQL has changed since. It lets a
@@ -59,7 +59,7 @@ BUILTIN_IDENTITIES = {
         "e0d34c9f",
         ("tables",),
         legacy_checksum_0_4="8fcf0ee2",
-        legacy_values=(
+        legacy_parameter_values=(
             ("auto_inc", "false"),
             ("index_first", "true"),
             ("parallel_tables", "false"),
@@ -67,7 +67,9 @@ BUILTIN_IDENTITIES = {
         ),
     ),
     "sessions": BuiltinIdentity("afee23d9", ("lifetime", "size")),
-    "tpcb": BuiltinIdentity("8f6f8ff2", legacy_checksum_0_4="c1bbaeab", legacy_values=(("index_first", "true"),)),
+    "tpcb": BuiltinIdentity(
+        "8f6f8ff2", legacy_checksum_0_4="c1bbaeab", legacy_parameter_values=(("index_first", "true"),)
+    ),
     "tpcc": BuiltinIdentity("c3a9e517", ("customers", "items", "warehouses"), legacy_checksum_0_6="7451d53a"),
 }
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
 from ycsbpy.measure.statement_progress import report_elapsed_time
-from ycsbpy.scenario.db import Db, database_failure, is_script_error
+from ycsbpy.scenario.db import Db, is_script_error, result_if_database_failed
 from ycsbpy.scenario.hooks import call_and_raise_unhandled, unmeasured_db
 from ycsbpy.scenario.step_executor import bind_parameters, exception_text
 
@@ -45,7 +45,7 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, not
             errors.append(DataIntegrityError(f"the table {printable(config.text('table'))} is empty; load it first"))
             break
         except (Exception, SystemExit) as error:  # noqa: BLE001  the other checks still run
-            if (failure := database_failure(db)) and not is_script_error(db):
+            if (failure := result_if_database_failed(db)) and not is_script_error(db):
                 errors.append(ClusterError(f"{name} could not read the data: {failure.detail or failure.error}"))
             elif isinstance(error, AssertionError):
                 errors.append(DataIntegrityError(f"{name} does not hold: {exception_text(step, error)}"))
@@ -85,7 +85,7 @@ async def _run_check_on_nonempty_table(db: Db, check: Function) -> object:
         return await call_and_raise_unhandled(db, check)
     finally:
         is_cancelled = isinstance(sys.exception(), asyncio.CancelledError)
-        if db._calls.uses_keys and not is_cancelled and not database_failure(db):  # noqa: SLF001
+        if db._calls.uses_keys and not is_cancelled and not result_if_database_failed(db):  # noqa: SLF001
             await _raise_if_table_empty(db)
 
 

@@ -26,7 +26,7 @@ from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, load_scenario
 from ycsbpy.scenario.signatures import check_signature
 from ycsbpy.scenario.step_executor import bind_parameters, call_sync_step
-from ycsbpy.scenario.workers_property import AUTO, WORKERS_PROPERTY, workers_property, workers_setting
+from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, workers_property, workers_setting
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -88,8 +88,8 @@ class ScenarioConfig(LoadConfig):
     def legacy_table_properties(self) -> Mapping[str, str]:
         if (identity := find_builtin_identity(self.source)) is None:
             return {}
-        added = (name for name in self.table_properties() if name not in identity.table_parameters)
-        earlier = dict(identity.legacy_values)
+        added = (name for name in self.table_properties() if name not in identity.manifest_parameters)
+        earlier = dict(identity.legacy_parameter_values)
         return {name: earlier.get(name, self.properties[name].default or "") for name in added}
 
     def parameter_roles(self) -> Mapping[str, list[str]]:
@@ -135,7 +135,7 @@ class ScenarioConfig(LoadConfig):
     def _with_batch_size(self, command: Command) -> Config:
         config = replace(self, is_load=command == "load")
         if command == "load":
-            self.check_load()
+            self.validate_load_settings()
         if not self._declared_scenario.loads_in_blocks:
             return config
         if command != "load" and not self.is_default("batch.size"):
@@ -181,8 +181,8 @@ def load_config_with_scenario(
     scenario = load_scenario(source) if isinstance(source, Script) else source
     extra = [*extra, *_scenario_properties(scenario, _checksum_of(source))]
     if all(entry.name != WORKERS_PROPERTY for entry in extra):
-        extra.append(workers_property(is_stateless=scenario._traits.stateless))  # noqa: SLF001  ours
-    config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
+        extra.append(workers_property(is_stateless=scenario._traits.is_stateless))  # noqa: SLF001  ours
+    config = _with_scenario_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
     if named[0] in OLTP_TEST_BY_SYSBENCH_NAME and config.rank("test") < Rank.OPTION:
         test = Setting(OLTP_TEST_BY_SYSBENCH_NAME[str(named[0])], f"-P {named[0]}", Rank.OPTION)
         config = replace(config, settings={**config.settings, "test": test})
@@ -209,7 +209,12 @@ def upgrade_legacy_settings(settings: Mapping[str, str]) -> dict[str, str]:
     defaults = {
         entry.name: entry.default or "" for entry in _scenario_properties(load_scenario(Script.read(builtin)), checksum)
     }
-    return {**defaults, **dict(BUILTIN_IDENTITIES[builtin].legacy_values), **settings, CHECKSUM_PROPERTY: checksum}
+    return {
+        **defaults,
+        **dict(BUILTIN_IDENTITIES[builtin].legacy_parameter_values),
+        **settings,
+        CHECKSUM_PROPERTY: checksum,
+    }
 
 
 def _checksum_of(source: Script | Scenario) -> str | None:
@@ -244,7 +249,7 @@ def _with_sysbench_names(entry: Property) -> Property:
     return replace(entry, aliases=aliases) if entry.name == "test" else entry
 
 
-def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]) -> Config:
+def _with_scenario_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]) -> Config:
     """Apply the scenario's default properties. They rank above the per-user configuration file, but below other files
     and flags."""
     values = dict(scenario.properties)
@@ -295,7 +300,7 @@ def _validate_config(config: Config, scenario: Scenario) -> None:
             raise config.error(name, reason)
     if (
         workers := workers_setting(config) or "1"
-    ) != AUTO and not workers.isdecimal():  # a file must not name a scheduler
+    ) != AUTO_WORKERS and not workers.isdecimal():  # a file must not name a scheduler
         raise config.error(WORKERS_PROPERTY, f'"{printable(workers)}" is neither a number nor auto')
     if scenario.atomic and config.text("tikv.type") != "raw":
         raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
@@ -322,7 +327,7 @@ def _config_warnings(config: Config, scenario: Scenario) -> list[str]:
     if unused:
         text = f"the scenario does not use {', '.join(unused)}"
         warnings.append(no_effect_warning(unused, "the scenario does not use it", text))
-    if scenario._traits.external and config.text("table") != scenario.properties["table"]:  # noqa: SLF001  ours
+    if scenario._traits.external_table_parameters and config.text("table") != scenario.properties["table"]:  # noqa: SLF001  ours
         warnings.append(f"--table names only the scenario's metadata; {traits.table_selection_advice(scenario)}")
     if scenario.schema_steps and not scenario.loads_in_blocks:
         warnings.append(

@@ -17,15 +17,15 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.script import Script
 
-__all__ = ["advise_databases"]
+__all__ = ["suggest_compatible_databases"]
 
-_SQL_ADVICE = "PostgreSQL or MySQL", "postgres://USER@HOST/DATABASE"
-_REDIS_ADVICE = "Redis", "redis://HOST"
-_MONGODB_ADVICE = "MongoDB", "mongodb://HOST/DATABASE"
+_SQL_NAME_AND_EXAMPLE_URL = "PostgreSQL or MySQL", "postgres://USER@HOST/DATABASE"
+_REDIS_NAME_AND_EXAMPLE_URL = "Redis", "redis://HOST"
+_MONGODB_NAME_AND_EXAMPLE_URL = "MongoDB", "mongodb://HOST/DATABASE"
 _GENERIC_ADVICE = "it needs PostgreSQL, MySQL, Redis or MongoDB"
 
 
-def advise_databases(script: Script | None, config: Config) -> str:
+def suggest_compatible_databases(script: Script | None, config: Config) -> str:
     """Suggest databases that can run the scenario, with an example command line.
 
     The choice is based on the first statement or command in a dry run. The dry run needs a fresh import of the
@@ -47,11 +47,15 @@ def advise_databases(script: Script | None, config: Config) -> str:
 def _find_suitable_database(scenario: Scenario, config: Config) -> tuple[str, str] | None:
     dry_run = DryRun(scenario, config, seed=0)
     operations = (dry_run.simulate(step, Phase.LOAD, [0])[0] for step in scenario.operations.values())
-    for done in chain(dry_run.sample_load(), operations):
+    for done in chain(dry_run.simulate_load_sample(), operations):
         for call in done.calls:
             if call.name == "sql":
-                return _SQL_ADVICE
+                return _SQL_NAME_AND_EXAMPLE_URL
             if call.name == "command":
                 (args,) = call.arguments
-                return _MONGODB_ADVICE if args and isinstance(args[0], Mapping) else _REDIS_ADVICE
+                return (
+                    _MONGODB_NAME_AND_EXAMPLE_URL
+                    if args and isinstance(args[0], Mapping)
+                    else _REDIS_NAME_AND_EXAMPLE_URL
+                )
     return None

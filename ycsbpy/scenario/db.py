@@ -18,7 +18,13 @@ from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback, flatten_exceptions, match_expected_error
+from ycsbpy.scenario.expected import (
+    NOTHING_TO_ROLL_BACK_MESSAGE,
+    ROLLBACK_COUNTER_NAME,
+    Rollback,
+    flatten_exceptions,
+    match_expected_error,
+)
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
@@ -30,10 +36,10 @@ __all__ = [
     "Db",
     "MissingAwaitError",
     "TableHandle",
-    "database_failure",
     "is_expected_outcome",
     "is_script_error",
     "raise_unhandled_errors",
+    "result_if_database_failed",
 ]
 
 ResultT = TypeVar("ResultT")
@@ -59,21 +65,21 @@ class MissingAwaitError(UsageError):
 class TableHandle:
     """The database access object and the transaction settings behind a scenario's ``db``.
 
-    A transaction is retried up to ``retries`` times, within the time limit ``seconds``. ``access`` is a
+    A transaction is retried up to ``max_retries`` times, within the time limit ``timeout_s``. ``access`` is a
     ``SessionFactory`` if the database uses per-client sessions (``has_sessions``), and otherwise a key-value
     ``Access``.
     """
 
     access: Any
-    is_raw: bool
+    is_raw_kv_mode: bool
     has_transactions: bool
     pessimistic: bool
-    retries: int
-    seconds: float
+    max_retries: int
+    timeout_s: float
     has_sessions: bool = False
     database: str = ""
     is_dry_run: bool = False
-    expected: frozenset[str] = frozenset()
+    expected_errors: frozenset[str] = frozenset()
     """The error names from ``expect=``, which do not fail the operation."""
 
     def transaction_options(self, requested: bool | str) -> dict[str, object]:
@@ -84,8 +90,8 @@ class TableHandle:
             isolation = "" if requested is True else requested
             self.access.check_isolation_supported(isolation)
             mode: dict[str, object] = {"pessimistic": pessimistic, "isolation": isolation}
-            if self.access.continues_after_errors and self.expected - {ROLLBACK}:
-                mode["is_expected"] = partial(match_expected_error, expected=self.expected)
+            if self.access.continues_after_errors and self.expected_errors - {ROLLBACK_COUNTER_NAME}:
+                mode["is_expected"] = partial(match_expected_error, expected=self.expected_errors)
             return mode
         if requested in ISOLATION_LEVELS and not self.is_dry_run:
             raise NotSupportedError(
@@ -171,7 +177,7 @@ class Db(DbCalls):
         except AttributeError:
             database = self._table.database
             raise NotSupportedError(f"{database} has no commands; db.command needs Redis or MongoDB") from None
-        if self._failure is not None and _is_expected(self, self._failure):
+        if self._failure is not None and _is_expected_error(self, self._failure):
             raise aborted_transaction_error(self._failure)
         return self._track_command(command(words))
 
@@ -188,18 +194,18 @@ class Db(DbCalls):
         On an SQL server, ``isolation`` sets the isolation level, such as ``"serializable"``."""
         table = self._table
         if hasattr(self._calls, "end_record"):  # a load's batch is already one transaction
-            return self._track_multi_call_helper(_forbid_rollback(work(self, *arguments)), 0)
+            return self._track_multi_call_helper(_run_without_rollback_support(work(self, *arguments)), 0)
         if self._outer is not None:
             raise UsageError("transactions cannot be nested")
         if isolation and isolation not in ISOLATION_LEVELS:
             raise UsageError(f"isolation must be one of {', '.join(ISOLATION_LEVELS)}, not {isolation!r:.40}")
-        if not table.is_raw:
+        if not table.is_raw_kv_mode:
             kind = "pessimistic" if pessimistic else "optimistic"
             mode = table.transaction_options(isolation or pessimistic is None or kind)
             return self._track_multi_call_helper(self._run_transaction(work, arguments, mode), 1)
         if not table.has_transactions:
             raise UsageError("db.transaction needs transactional data; write Scenario(…, transactions=True)")
-        return self._track_multi_call_helper(_forbid_rollback(work(self, *arguments)), 0)
+        return self._track_multi_call_helper(_run_without_rollback_support(work(self, *arguments)), 0)
 
     def count(self, event: str, amount: int = 1) -> None:
         """Increment a custom counter of this operation, such as ``"out of stock"``. Do not await this call. A retried
@@ -238,7 +244,7 @@ class Db(DbCalls):
             self._possible_write_count -= writes
         if not isinstance(error, AccessError):
             return
-        if not _is_expected(self, error):
+        if not _is_expected_error(self, error):
             self._failure = _unexpected_failure(self) or error
             return
         _count_expected_error(self, error)
@@ -258,7 +264,7 @@ class Db(DbCalls):
             raise error
         for leaf in flatten_exceptions(error):
             if isinstance(leaf, Rollback):
-                leaf._is_done = True
+                leaf._was_rolled_back = True
         if is_expected_outcome(self, error):
             for leaf in flatten_exceptions(error):
                 _count_expected_error(self, leaf)
@@ -275,7 +281,7 @@ class Db(DbCalls):
         began_s, conflicts = time.monotonic(), 0
         while True:
             failed_ns, seconds = time.monotonic_ns(), time.monotonic() - began_s
-            if _is_expected(self, error) or not await _back_off(self._table, error, conflicts, seconds):
+            if _is_expected_error(self, error) or not await _back_off(self._table, error, conflicts, seconds):
                 raise error
             self._call_counters.count_retried_statement(time.monotonic_ns() - failed_ns)
             try:
@@ -284,13 +290,13 @@ class Db(DbCalls):
                 error, conflicts = next_error, conflicts + 1
 
 
-async def _back_off(table: TableHandle, error: AccessError, conflicts: int, seconds: float) -> bool:
+async def _back_off(table: TableHandle, error: AccessError, conflicts: int, elapsed_s: float) -> bool:
     """Sleep for a random backoff before retrying a conflict, and return True.
 
     Return False at once if the error is not a conflict, or if the retry count or the elapsed time has reached its
     limit.
     """
-    if not error.is_conflict or conflicts == table.retries or seconds > table.seconds:
+    if not error.is_conflict or conflicts == table.max_retries or elapsed_s > table.timeout_s:
         return False
     max_ms = MAX_BACKOFFS_MS[min(conflicts, len(MAX_BACKOFFS_MS) - 1)]
     await asyncio.sleep(random.uniform(0, max_ms) / 1000)  # noqa: S311  no secret
@@ -316,12 +322,12 @@ def is_expected_outcome(db: Db, error: BaseException) -> bool:
     """Whether an exception is an expected outcome, so that the operation still counts as successful."""
     if _unexpected_failure(db) or (db._outer or db)._unawaited_error is not None:
         return False
-    return all(_is_expected(db, leaf) for leaf in flatten_exceptions(error))
+    return all(_is_expected_error(db, leaf) for leaf in flatten_exceptions(error))
 
 
 def _is_intended_rollback(db: Db, error: BaseException) -> bool:
     """Whether an exception is a deliberate ``Rollback`` or an expected error."""
-    return all(isinstance(leaf, Rollback) or _is_expected(db, leaf) for leaf in flatten_exceptions(error))
+    return all(isinstance(leaf, Rollback) or _is_expected_error(db, leaf) for leaf in flatten_exceptions(error))
 
 
 async def _roll_back_and_verify(db: Db, error: BaseException) -> None:
@@ -333,12 +339,12 @@ async def _roll_back_and_verify(db: Db, error: BaseException) -> None:
         raise failure
 
 
-def _is_expected(db: Db, error: BaseException) -> bool:
-    return bool(match_expected_error(error, db._table.expected))
+def _is_expected_error(db: Db, error: BaseException) -> bool:
+    return bool(match_expected_error(error, db._table.expected_errors))
 
 
 def _unexpected_failure(db: Db) -> AccessError | None:
-    return None if db._failure is None or _is_expected(db, db._failure) else db._failure
+    return None if db._failure is None or _is_expected_error(db, db._failure) else db._failure
 
 
 def _count_expected_error(db: Db, error: BaseException) -> None:
@@ -352,11 +358,11 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
         counts = db._call_counters.expected
     else:
         counts = db._pending_expected_errors = db._pending_expected_errors or {}
-    name = match_expected_error(error, db._table.expected)
+    name = match_expected_error(error, db._table.expected_errors)
     counts[name] = counts.get(name, 0) + 1
 
 
-async def _forbid_rollback(work: Awaitable[ResultT]) -> ResultT:
+async def _run_without_rollback_support(work: Awaitable[ResultT]) -> ResultT:
     """Run a ``db.transaction`` body without a transaction of its own, and raise ``UsageError`` if it requests a
     ``Rollback``.
 
@@ -365,10 +371,10 @@ async def _forbid_rollback(work: Awaitable[ResultT]) -> ResultT:
     try:
         return await work
     except Rollback:
-        raise UsageError(NOTHING_TO_ROLL_BACK) from None
+        raise UsageError(NOTHING_TO_ROLL_BACK_MESSAGE) from None
 
 
-def database_failure(db: Db, error: AccessError | None = None) -> Result | None:
+def result_if_database_failed(db: Db, error: AccessError | None = None) -> Result | None:
     """Return the result to record for an operation whose database call failed, or ``None`` if no call failed.
 
     ``error`` is the transaction's error, if any. The outcome is ``UNKNOWN`` if some of the operation's writes may have

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "DEFAULT_TXN_RETRIES",
-    "MAX_STEP_RECORDS",
+    "MAX_RECORDS_PER_LOAD_STEP",
     "Function",
     "Scenario",
     "Step",
@@ -41,15 +41,15 @@ Mode = (
     bool | Literal["optimistic", "pessimistic", "read uncommitted", "read committed", "repeatable read", "serializable"]
 )
 
-MAX_STEP_RECORDS = 2**56
+MAX_RECORDS_PER_LOAD_STEP = 2**56
 """The maximum number of records in one load step."""
 DEFAULT_TXN_RETRIES = 100
 """The maximum number of transaction retries, unless ``txn.retries`` is set."""
 
 _NAME_PATTERN = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,39}")
 _PROPERTY_KIND_BY_TYPE = {bool: Kind.BOOL, int: Kind.INT, float: Kind.FLOAT, str: Kind.TEXT}
-_MAX_OPERATIONS = _MAX_LOAD_STEPS = 100
-_SEED_STRIDE = 0x9E37_79B9_7F4A_7C15
+_MAX_DECLARED_OPERATIONS = _MAX_LOAD_STEPS = 100
+_SEED_OFFSET_PER_LOAD_STEP = 0x9E37_79B9_7F4A_7C15
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,16 +80,16 @@ class Step:
 class Traits:
     """Optional hints that a scenario declares about itself. ``Scenario.traits`` documents the fields."""
 
-    stateless: bool = False
-    external: Sequence[str] = ()
-    find_size: Step | None = None
-    key_ranges: Step | None = None
+    is_stateless: bool = False
+    external_table_parameters: Sequence[str] = ()
+    table_size_detector: Step | None = None
+    key_ranges_function: Step | None = None
     batch_sizes: Mapping[str, int] = field(default_factory=dict)
-    partial_load: Mapping[str, bool | float | str] = field(default_factory=dict)
-    growing: Collection[str] | None = None
-    shrinking: Collection[str] = ()
-    tpmc: str = ""
-    validate: Step | None = None
+    partial_load_overrides: Mapping[str, bool | float | str] = field(default_factory=dict)
+    inserting_operations: Collection[str] | None = None
+    deleting_operations: Collection[str] = ()
+    tpmc_operation: str = ""
+    parameter_validator: Step | None = None
 
 
 async def _write_nothing(_db: object, _draw: object) -> None:
@@ -185,10 +185,10 @@ class Scenario:
         """Derive a separate random seed for each load step, so that record N of two steps does not get the same random
         values."""
         index = self.load_steps.index(step) if step in self.load_steps else 0
-        return (seed + index * _SEED_STRIDE) % 2**64 if index else seed
+        return (seed + index * _SEED_OFFSET_PER_LOAD_STEP) % 2**64 if index else seed
 
     @property
-    def _writing_before_run_steps(self) -> list[Step]:
+    def _before_run_hooks_that_write(self) -> list[Step]:
         """The ``before_run`` hooks that write to the database."""
         return [step for step in self.lookups.values() if step.writes]
 
@@ -311,13 +311,13 @@ class Scenario:
         def add(function: Function) -> Function:
             step = _make_step(function, ("db", "draw"), name, transaction=False)
             _check_name(step.name, "an operation")
-            step = self._with_transaction(self._with_weight(step, weight), transaction)
+            step = self._with_transaction_mode(self._with_weight(step, weight), transaction)
             step = replace(step, expected=validate_expected_errors(expect, step.name))
             if step.name.upper() == TOTAL:
                 raise UsageError(f"{step.name}: results use this name for all operations together; choose another")
             _add_step(self.operations, step)
-            if len(self.operations) > _MAX_OPERATIONS:
-                raise UsageError(f"a scenario can have at most {_MAX_OPERATIONS} operations")
+            if len(self.operations) > _MAX_DECLARED_OPERATIONS:
+                raise UsageError(f"a scenario can have at most {_MAX_DECLARED_OPERATIONS} operations")
             return function
 
         return add if function is None else add(function)
@@ -329,7 +329,7 @@ class Scenario:
         default_value = validate_weight(self._call_with_defaults(function), step.name)
         return replace(step, weight=default_value, weight_function=function)
 
-    def _with_transaction(self, step: Step, transaction: Mode | Callable[..., Mode]) -> Step:
+    def _with_transaction_mode(self, step: Step, transaction: Mode | Callable[..., Mode]) -> Step:
         if not callable(transaction):
             return replace(step, transaction=validate_transaction_mode(transaction, step.name))
         function = _make_sync_step(f"the transaction of {step.name}", transaction)
@@ -495,16 +495,18 @@ class Scenario:
         if not all(isinstance(size, int) and size > 0 for size in batch_sizes.values()):
             raise UsageError("traits: each of batch_sizes must be a whole number, 1 or more")
         self._traits = Traits(
-            stateless=stateless,
-            external=external,
-            find_size=None if find_size is None else _make_step(find_size, ("db", "given"), "", transaction=False),
-            key_ranges=_wrap_optional_function("key_ranges", key_ranges),
+            is_stateless=stateless,
+            external_table_parameters=external,
+            table_size_detector=None
+            if find_size is None
+            else _make_step(find_size, ("db", "given"), "", transaction=False),
+            key_ranges_function=_wrap_optional_function("key_ranges", key_ranges),
             batch_sizes=batch_sizes,
-            partial_load=partial_load,
-            growing=growing,
-            shrinking=shrinking,
-            tpmc=tpmc,
-            validate=_wrap_optional_function("validate", validate),
+            partial_load_overrides=partial_load,
+            inserting_operations=growing,
+            deleting_operations=shrinking,
+            tpmc_operation=tpmc,
+            parameter_validator=_wrap_optional_function("validate", validate),
         )
 
 
@@ -537,7 +539,7 @@ def validate_weight(weight: object, name: str) -> float:
 
 
 def _parse_record_count(count: Count | None, name: str) -> int | Step | None:
-    if count is None or (isinstance(count, int) and 0 <= count <= MAX_STEP_RECORDS):
+    if count is None or (isinstance(count, int) and 0 <= count <= MAX_RECORDS_PER_LOAD_STEP):
         return count
     if not callable(count) or inspect.iscoroutinefunction(count):
         raise UsageError(

@@ -10,7 +10,7 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.simulation import ALL_APIS, DryRun, may_have_failed_without_server
+from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRun, may_have_failed_without_server
 from ycsbpy.scenario.step_executor import table_names
 from ycsbpy.wording import format_count
 
@@ -49,7 +49,7 @@ def dry_run_lines(
     Raises ``RunError`` after the last line if an operation failed.
     """
     weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
-    yield from _header_lines(scenario, config, workload, supported_apis)
+    yield from _format_header(scenario, config, workload, supported_apis)
     dry_run, shown = DryRun(scenario, config, workload.seed or 0, supported_apis, check_command), []
     for step in scenario.schema_steps.values():
         created = dry_run.simulate_hook(step)
@@ -61,18 +61,20 @@ def dry_run_lines(
     for part, operations in loaded:
         wanted = _MAX_SHOWN_OPERATIONS if "load" in commands else 0
         shown += [(one, part) for index, one in enumerate(operations) if index < wanted or one.result.outcome]
-    in_memory = [one for _, operations in loaded for one in operations if one.number is not None]
+    in_memory = [one for _, operations in loaded for one in operations if one.operation_number is not None]
     if "run" in commands and any(one.written_pairs for one in in_memory):
         planned = len(records) - int(config.has_after_load)
         yield f"data     in memory, with {len(in_memory):,} of {format_count(planned, 'record')}"
     if "run" in commands:
-        shown += [(dry_run.simulate_hook(step), "once before the run") for step in scenario._writing_before_run_steps]  # noqa: SLF001
+        shown += [
+            (dry_run.simulate_hook(step), "once before the run") for step in scenario._before_run_hooks_that_write
+        ]  # noqa: SLF001
         for number, name in _example_operations(workload):
             share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
             shown += [(one, share) for one in dry_run.simulate(scenario.operations[name], Phase.RUN, [number])]
     if "load" in commands:
         shown += [(dry_run.simulate_hook(step), "before a drop") for step in scenario._drop_steps.values()]  # noqa: SLF001
-    yield from _example_lines(shown)
+    yield from _format_example_operations(shown)
 
 
 def _simulate_load(
@@ -82,8 +84,8 @@ def _simulate_load(
     pairs."""
     max_records = _MAX_LOADED_RECORDS if is_for_run or config.has_sequential_steps else _MAX_SHOWN_OPERATIONS
     parts, lacks_records = [], False
-    for numbered in config.numbered_steps():
-        step, numbers = numbered.step, numbered.relative_range(records)
+    for numbered in config.load_step_ranges():
+        step, numbers = numbered.step, numbered.to_step_relative_range(records)
         done = dry_run.simulate(step, Phase.LOAD, numbers[:_MAX_SHOWN_OPERATIONS])
         if len(done) < len(numbers) and any(one.written_pairs for one in done) and not done[-1].result.outcome:
             done += dry_run.simulate(step, Phase.LOAD, numbers[len(done) : max_records])  # later calls may read them
@@ -100,25 +102,25 @@ def _simulate_load(
 def _ignore_missing_data_failure(operation: SimulatedOperation) -> SimulatedOperation:
     """Clear an operation's failure if it may be due to records that the dry run did not load."""
     if may_have_failed_without_server(operation):
-        return operation._replace(result=Result(Outcome.OK), needs_server=True)
+        return operation._replace(result=Result(Outcome.OK), needs_real_server=True)
     return operation
 
 
-def _header_lines(
+def _format_header(
     scenario: Scenario, config: LoadConfig, workload: Workload, supported_apis: Collection[str]
 ) -> Iterator[str]:
     """Yield the header of the dry-run output: the scenario's tables, parameters, load steps and checks."""
     data = "raw" if config.text("tikv.type") == "raw" else "transactional"
     if tables := table_names(scenario, config):
         yield f"tables   {printable(', '.join(tables), 400)}"
-    elif "sql" in supported_apis and supported_apis != ALL_APIS:
+    elif "sql" in supported_apis and supported_apis != ALL_DATABASE_APIS:
         yield f"table    {workload.table}, created by the first key-value call, if there is one"
     elif "keys" in supported_apis:
         yield f"table    {workload.table}, {data} data"
     for name, parameter in scenario.parameters.items():
         yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
     if config.has_sequential_steps:
-        for step, numbers in config.numbered_steps():
+        for step, numbers in config.load_step_ranges():
             yield f"step     {step.name}, {format_count(len(numbers), 'record')}"
     if scenario.checks:
         yield f"checks   {', '.join(scenario.checks)}"
@@ -129,13 +131,13 @@ def _header_lines(
         yield "unused   on_connect, because this database has no connections for SQL"
 
 
-def _example_lines(shown: list[tuple[SimulatedOperation, str]]) -> Iterator[str]:
+def _format_example_operations(shown: list[tuple[SimulatedOperation, str]]) -> Iterator[str]:
     """Yield a heading and the database calls for each example operation. Raises ``RunError`` at the end if any
     failed."""
     for operation, part in shown:
-        number_text = "" if operation.number is None else f", number {operation.number}"
+        number_text = "" if operation.operation_number is None else f", number {operation.operation_number}"
         yield f"\n{operation.name} ({part}){number_text}"
-        yield from _operation_lines(operation)
+        yield from _format_operation(operation)
     yield ""
     if failed := [operation.name for operation, _ in shown if operation.result.outcome]:
         raise RunError(f"failed in the dry run: {', '.join(dict.fromkeys(failed))}")
@@ -154,25 +156,25 @@ def _example_operations(workload: Workload) -> Iterator[tuple[int, str]]:
             return
 
 
-def _operation_lines(operation: SimulatedOperation) -> Iterator[str]:
+def _format_operation(operation: SimulatedOperation) -> Iterator[str]:
     for call in operation.calls[:_MAX_SHOWN_CALLS]:
-        if call.name == "rollback" and operation.needs_server:  # a real server might not have caused it
+        if call.name == "rollback" and operation.needs_real_server:  # a real server might not have caused it
             continue
         options = "".join(f", {name}" if on is True else f", {name} {on}" for name, on in call.options.items() if on)
-        for index, line in enumerate(_call_lines(call)):
+        for index, line in enumerate(_format_database_call(call)):
             if index == 0:
                 yield f"  {call.name:11} {line}".rstrip() + options
             else:
                 yield f"{'':14}{line}"
     if len(operation.calls) > _MAX_SHOWN_CALLS:
         yield f"  and {format_count(len(operation.calls) - _MAX_SHOWN_CALLS, 'more call')}"
-    if operation.needs_server:
+    if operation.needs_real_server:
         yield "  what follows depends on the server's responses"
     if operation.result.outcome:
         yield f"  failed: {safe_text(operation.result.detail or operation.result.error)}"
 
 
-def _call_lines(call: RecordedCall) -> list[str]:
+def _format_database_call(call: RecordedCall) -> list[str]:
     """Format a database call and its result, with one line per key."""
     match call.name, call.arguments:
         case "get", (key, *_):
@@ -197,21 +199,21 @@ def _call_lines(call: RecordedCall) -> list[str]:
             is_swapped, _ = call.response
             lines = [f"{_format_key(key)} = {_format_value(new)} if {_format_value(old)} -> {is_swapped}"]
         case "sql", (statement, parameters, *_):
-            return _statement_lines(statement, parameters)
+            return _format_sql_statement(statement, parameters)
         case "command", (args, *_):
-            return _command_lines(args)
+            return _format_command_call(args)
         case _:
             lines = []
     return _truncate_lines(lines)
 
 
-def _statement_lines(statement: str, parameters: Iterable[object]) -> list[str]:
+def _format_sql_statement(statement: str, parameters: Iterable[object]) -> list[str]:
     lines = textwrap.wrap(printable(" ".join(statement.split()), 2000), _TEXT_WIDTH)
     values = ", ".join(f"${number} = {_format_bind_value(value)}" for number, value in enumerate(parameters, 1))
     return [*lines, *textwrap.wrap(values, _TEXT_WIDTH, max_lines=_MAX_LINES_PER_CALL, placeholder=" …")]
 
 
-def _command_lines(arguments: Sequence[object]) -> list[str]:
+def _format_command_call(arguments: Sequence[object]) -> list[str]:
     """Format the arguments of ``db.command``: a MongoDB document, or a Redis command or pipeline."""
     match arguments:
         case [Mapping() as document, *_]:
@@ -238,15 +240,15 @@ def _format_bind_value(value: object) -> str:
     return repr(value) if isinstance(value, str | bytes) else str(value)
 
 
-def _abbreviate_values(part: object) -> object:
+def _abbreviate_values(node: object) -> object:
     """Abbreviate the long values in a MongoDB document, so that all fields fit in the output."""
-    if isinstance(part, Mapping):
-        return {name: _abbreviate_values(value) for name, value in part.items()}
-    if isinstance(part, list):
-        return [_abbreviate_values(value) for value in part]
-    if isinstance(part, str) and len(part) > _SHOWN_KEY_BYTES:
-        return f"{part[:_SHOWN_VALUE_BYTES]}…"
-    return f"{len(part):,} bytes" if isinstance(part, bytes) and len(part) > _SHOWN_VALUE_BYTES else part
+    if isinstance(node, Mapping):
+        return {name: _abbreviate_values(value) for name, value in node.items()}
+    if isinstance(node, list):
+        return [_abbreviate_values(value) for value in node]
+    if isinstance(node, str) and len(node) > _SHOWN_KEY_BYTES:
+        return f"{node[:_SHOWN_VALUE_BYTES]}…"
+    return f"{len(node):,} bytes" if isinstance(node, bytes) and len(node) > _SHOWN_VALUE_BYTES else node
 
 
 def _format_command(args: Iterable[object]) -> str:

@@ -13,17 +13,19 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
 __all__ = [
-    "NOTHING_TO_ROLL_BACK",
-    "ROLLBACK",
+    "NOTHING_TO_ROLL_BACK_MESSAGE",
+    "ROLLBACK_COUNTER_NAME",
     "Rollback",
     "flatten_exceptions",
     "match_expected_error",
     "validate_expected_errors",
 ]
 
-ROLLBACK = "rollback"
+ROLLBACK_COUNTER_NAME = "rollback"
 """The name under which deliberate rollbacks are counted in results."""
-NOTHING_TO_ROLL_BACK = "Rollback works only in a transaction of an operation, not in a load step or with tikv.type=raw"
+NOTHING_TO_ROLL_BACK_MESSAGE = (
+    "Rollback works only in a transaction of an operation, not in a load step or with tikv.type=raw"
+)
 
 _DUPLICATE_KEY = "duplicate_key"
 _DUPLICATE_KEY_ALIASES = (
@@ -53,7 +55,7 @@ class Rollback(Exception):  # noqa: N818  it is no error
     """Raise this in a transaction of an operation to roll it back on purpose. The operation is successful, and the
     result counts it as an expected ``rollback``."""
 
-    _is_done = False
+    _was_rolled_back = False
     """Whether a transaction was actually rolled back in response to this exception."""
 
 
@@ -76,7 +78,7 @@ def validate_expected_errors(names: Sequence[str], operation: str) -> frozenset[
 def match_expected_error(error: BaseException, expected: Collection[str]) -> str:
     """Return the name in ``expected`` that matches an exception, or an empty string if the exception is unexpected."""
     if isinstance(error, Rollback):
-        return ROLLBACK if error._is_done and ROLLBACK in expected else ""  # noqa: SLF001  hidden from users
+        return ROLLBACK_COUNTER_NAME if error._was_rolled_back and ROLLBACK_COUNTER_NAME in expected else ""  # noqa: SLF001  hidden from users
     if not isinstance(error, AccessError) or error.result.outcome is not Outcome.FAILED:
         return ""
     if not all(match_expected_error(other, expected) for other in error.other_errors):

@@ -13,7 +13,7 @@ from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import READ_ONLY_HOOK_MESSAGE
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.cancellation import fail_on_inner_cancellation
-from ycsbpy.scenario.db import Db, TableHandle, database_failure, is_script_error, raise_unhandled_errors
+from ycsbpy.scenario.db import Db, TableHandle, is_script_error, raise_unhandled_errors, result_if_database_failed
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
 from ycsbpy.scenario.step_executor import bind_parameters, exception_text, make_table_handle
 
@@ -41,7 +41,7 @@ def unmeasured_db(
     sessions = table.access.copy_for_hooks(only_reads=only_reads)
     session = sessions.session()
     try:
-        yield db_type(replace(table, access=sessions, seconds=sessions.seconds), session)
+        yield db_type(replace(table, access=sessions, timeout_s=sessions.seconds), session)
     finally:
         session.release()
 
@@ -81,7 +81,7 @@ async def call_hook_with_db(db: Db, step: Step, scenario: Scenario, config: Conf
     except ClusterError as error:  # a query of the guard has failed
         raise ClusterError(f"{step.name} has failed: {error}") from error
     except (Exception, SystemExit) as error:
-        if (failure := database_failure(db)) and not is_script_error(db):
+        if (failure := result_if_database_failed(db)) and not is_script_error(db):
             raise ClusterError(f"{step.name} has failed: {failure.detail or failure.error}") from error
         raise RunError(f"{step.name} has failed: {exception_text(step, error)}") from error
 
@@ -92,7 +92,7 @@ async def connect_clients(scenario: Scenario, config: Config, table: TableHandle
     Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
     """
     steps = tuple(scenario._connect_steps.values())  # noqa: SLF001  hidden from users
-    table.access.set_on_connect(_OnConnect(steps, scenario, config, table) if steps else None)
+    table.access.set_on_connect(_OnConnectHookRunner(steps, scenario, config, table) if steps else None)
     try:
         await table.access.connect(clients)
     except ClusterError as error:
@@ -105,20 +105,20 @@ async def connect_clients(scenario: Scenario, config: Config, table: TableHandle
 
 
 @dataclass(frozen=True, slots=True)
-class _OnConnect:
+class _OnConnectHookRunner:
     """Runs a scenario's ``on_connect`` hooks on a new database session.
 
     Instances with the same hooks and configuration compare equal. This lets a later phase reuse connections that are
     already set up.
     """
 
-    steps: tuple[Step, ...]
+    hooks: tuple[Step, ...]
     scenario: Scenario
     config: Config
     table: TableHandle = field(compare=False)
 
     async def __call__(self, session: Session) -> None:
-        for step in self.steps:
+        for step in self.hooks:
             await call_hook_with_db(Db(self.table, session), step, self.scenario, self.config)
 
 
@@ -126,12 +126,12 @@ class _OnConnect:
 class _ReadOnlyAccess:
     """A table access wrapper that rejects writes and forwards all other calls."""
 
-    target: Any
+    wrapped_access: Any
 
     def begin(self, *, pessimistic: bool) -> _ReadOnlyAccess:
-        return _ReadOnlyAccess(self.target.begin())
+        return _ReadOnlyAccess(self.wrapped_access.begin())
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith(("put", "delete", "compare")):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
-        return getattr(self.target, name)
+        return getattr(self.wrapped_access, name)

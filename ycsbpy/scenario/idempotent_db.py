@@ -99,15 +99,15 @@ class IdempotentDb(Db):
 
     def _check_idempotent(self, call: object, noun: str) -> None:
         if not self._table.is_idempotent(call):
-            self._reject(NOT_IDEMPOTENT_ERROR, f"this {noun} may not be safe to send twice")
+            self._reject_non_idempotent_call(NOT_IDEMPOTENT_ERROR, f"this {noun} may not be safe to send twice")
 
     def _reject_if_value_changes(self, value_read: bytes | None, value: bytes) -> None:
         if value_read is not None and value_read != value:
-            self._reject(
+            self._reject_non_idempotent_call(
                 READ_MODIFY_WRITE_ERROR, "this call changes a value that it has read, which is not safe to do twice"
             )
 
-    def _reject(self, error: str, reason: str) -> NoReturn:
+    def _reject_non_idempotent_call(self, error: str, reason: str) -> NoReturn:
         """Raise ``StatementError`` for a non-idempotent call. Loading the current record fails even if the scenario's
         code catches the exception."""
         rejection = StatementError(Outcome.FAILED, error, reason, is_script_error=True)

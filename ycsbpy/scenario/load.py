@@ -18,10 +18,10 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.load_steps import LoadStepSize, operations_to_records
 from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_loader import BatchLoader
-from ycsbpy.scenario.batch_order import StripedOrder
+from ycsbpy.scenario.batch_order import StripedBatchOrder
 from ycsbpy.scenario.idempotent_db import IdempotentTable
 from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle
-from ycsbpy.scenario.step_order import StepOrder
+from ycsbpy.scenario.step_order import LoadStepBarrier
 from ycsbpy.scenario.workload import ScenarioWorkload
 
 if TYPE_CHECKING:
@@ -45,16 +45,16 @@ class _LoadStepTask:
     """The records that one load step still has to write, and its progress."""
 
     step: Step
-    kind: int
+    operation_kind: int
     step_first_record: int
     """The number of records in all earlier load steps, which is this step's offset within the whole load."""
-    records: range
+    records_to_load: range
     batch_size: int
-    operations: range
+    operation_numbers: range
     """The step's operation numbers within the load phase."""
     loaded_records: int = 0
     """The number of records that the step has written successfully."""
-    batch_order: StripedOrder | None = None
+    batch_order: StripedBatchOrder | None = None
     """The order in which the step's batches are sent; ``None`` for key order."""
 
 
@@ -90,7 +90,7 @@ class ScenarioLoad(ScenarioWorkload):
     ``Operation.number`` is the first record that the operation writes, counted from the start of its load step.
     """
 
-    _log: LoadLog | None = None
+    _committed_batch_log: LoadLog | None = None
     _is_idempotent: Callable[[object], bool] | None = None
     _can_roll_back = True
     """False if a failed transaction may leave rows behind, as it does in MyISAM."""
@@ -98,11 +98,11 @@ class ScenarioLoad(ScenarioWorkload):
 
     def __init__(self, scenario: Scenario, config: LoadConfig, seed: int) -> None:
         super().__init__(scenario, config, seed)
-        self._tasks = self._plan_tasks()
-        self._first_operations = [task.operations.start for task in self._tasks]
-        self._by_kind = {task.kind: task for task in self._tasks}
+        self._tasks = self._plan_load_steps()
+        self._first_operations = [task.operation_numbers.start for task in self._tasks]
+        self._by_kind = {task.operation_kind: task for task in self._tasks}
         self.sizes = self._ycsbpy_load_steps = tuple(
-            LoadStepSize(task.step.name, len(task.records), task.batch_size) for task in self._tasks
+            LoadStepSize(task.step.name, len(task.records_to_load), task.batch_size) for task in self._tasks
         )
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else UNSHARDED
         self._in_flight: dict[tuple[int, int], int] = {}
@@ -110,20 +110,20 @@ class ScenarioLoad(ScenarioWorkload):
         self._record_loaders: dict[int, _RecordLoader] = {}
         self._next_operation = shard.index
         self._first_failed = math.inf
-        self.order: StepOrder | None = None
+        self.order: LoadStepBarrier | None = None
         if len(self._tasks) > 1:
             shares = {
-                task.kind: shard.operations_in_shard(task.operations.stop)
-                - shard.operations_in_shard(task.operations.start)
+                task.operation_kind: shard.operations_in_shard(task.operation_numbers.stop)
+                - shard.operations_in_shard(task.operation_numbers.start)
                 for task in self._tasks
             }
-            self.key_order = self.order = StepOrder(shares)
+            self.key_order = self.order = LoadStepBarrier(shares)
 
-    def _plan_tasks(self) -> list[_LoadStepTask]:
-        steps = self.config.numbered_steps()
+    def _plan_load_steps(self) -> list[_LoadStepTask]:
+        steps = self.config.load_step_ranges()
         tasks, first_operation = [], 0
         for kind, numbered in enumerate(steps, len(self.kind_names) - len(steps)):
-            if records := numbered.relative_range(self.records):
+            if records := numbered.to_step_relative_range(self.records):
                 batch_size = self.config.batch_size_of(numbered)
                 operations = range(first_operation, first_operation + len(records[::batch_size]))
                 tasks.append(
@@ -140,31 +140,32 @@ class ScenarioLoad(ScenarioWorkload):
     @property
     def has_written_all(self) -> bool:
         """Whether all operations of this shard have succeeded."""
-        return self._contiguous_successes() == self._shard.operations_in_shard(
-            sum(len(task.operations) for task in self._tasks)
+        return self._count_leading_successful_operations() == self._shard.operations_in_shard(
+            sum(len(task.operation_numbers) for task in self._tasks)
         )
 
     def draw(self, phase: int, number: int) -> Operation:
         if phase != Phase.LOAD:  # explain shows a run too
             return super().draw(phase, number)
         task = self._tasks[bisect_right(self._first_operations, number) - 1]
-        index = number - task.operations.start
+        index = number - task.operation_numbers.start
         first_record = (
-            task.records.start + (task.batch_order.batch_at(index) if task.batch_order else index) * task.batch_size
+            task.records_to_load.start
+            + (task.batch_order.batch_at(index) if task.batch_order else index) * task.batch_size
         )
-        self._in_flight[task.kind, first_record] = number
+        self._in_flight[task.operation_kind, first_record] = number
         self._next_operation = number + self._shard.count
-        return Operation(first_record, task.kind, b"")
+        return Operation(first_record, task.operation_kind, b"")
 
     def completed(self, phase: int, operation: Operation, result: Result) -> None:
         task, first_record = self._by_kind[operation.kind], operation.number
-        number = self._in_flight.pop((task.kind, first_record))
+        number = self._in_flight.pop((task.operation_kind, first_record))
         if result.outcome:
             self._first_failed = min(self._first_failed, number)
         else:
             task.loaded_records += self._count_new_records(task, first_record)
         if self.order is not None:
-            self.order.record_completion(task.kind, is_ok=not result.outcome)
+            self.order.record_completion(task.operation_kind, is_ok=not result.outcome)
 
     def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
         """Whether a failed load operation can be retried without writing records twice.
@@ -173,7 +174,7 @@ class ScenarioLoad(ScenarioWorkload):
         written. A single record is retried only if its writes are idempotent.
         """
         if (loader := self._record_loaders.get(operation.kind)) is None:
-            return self._can_roll_back and (self._log is not None or result.outcome is Outcome.FAILED)
+            return self._can_roll_back and (self._committed_batch_log is not None or result.outcome is Outcome.FAILED)
         if result.outcome is Outcome.UNKNOWN:
             loader.unknown_results.setdefault(operation.number, result)
         return operation.number not in loader.non_idempotent_records
@@ -186,34 +187,36 @@ class ScenarioLoad(ScenarioWorkload):
     async def compact_batch_log(self) -> None:
         """Merge adjacent record ranges in the log of committed batches. Only shard 0 does this, and a failure is
         harmless."""
-        if self._log is not None and self._shard.index == 0:
+        if self._committed_batch_log is not None and self._shard.index == 0:
             with suppress(ClusterError, TimeoutError):
                 async with asyncio.timeout(_LOG_COMPACTION_TIMEOUT_S):
-                    await self._log.compact()
+                    await self._committed_batch_log.compact()
 
     def _count_new_records(self, task: _LoadStepTask, first_record: int) -> int:
         """Count the records of a batch, excluding those that an earlier load committed."""
-        end = min(first_record + task.batch_size, task.records.stop)
-        if self._log is None:
+        end = min(first_record + task.batch_size, task.records_to_load.stop)
+        if self._committed_batch_log is None:
             return end - first_record
         return sum(
             map(
                 len,
-                self._log.unloaded_ranges(range(task.step_first_record + first_record, task.step_first_record + end)),
+                self._committed_batch_log.unloaded_ranges(
+                    range(task.step_first_record + first_record, task.step_first_record + end)
+                ),
             )
         )
 
     def loaded_operations(self) -> int:
-        return self._contiguous_successes() * self.config.integer("batch.size")
+        return self._count_leading_successful_operations() * self.config.integer("batch.size")
 
-    def loaded_until(self) -> int:
+    def first_unloaded_record(self) -> int:
         """Return the record number, counted across all load steps, below which this shard has written all of its
         records."""
         return self.records.start + operations_to_records(
             self.sizes, self._checkpointable_operations(self._first_unfinished_operation() - self._shard.index)
         )
 
-    def _contiguous_successes(self) -> int:
+    def _count_leading_successful_operations(self) -> int:
         """Count this shard's successful operations up to the first failed or unfinished one, in key order."""
         return self._shard.operations_in_shard(self._checkpointable_operations(self._first_unfinished_operation()))
 
@@ -227,7 +230,7 @@ class ScenarioLoad(ScenarioWorkload):
         A checkpoint means that all records before it exist. A load step that sends its batches out of key order is
         therefore excluded until it has finished; meanwhile, the log of committed batches tracks its progress.
         """
-        striped = (task.operations for task in self._tasks if task.batch_order is not None)
+        striped = (task.operation_numbers for task in self._tasks if task.batch_order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)
 
     def _ycsbpy_records_by_kind(self) -> Mapping[str, int]:
@@ -249,14 +252,21 @@ class ScenarioLoad(ScenarioWorkload):
         """Read the log of already committed batches, and choose the order in which to send the batches."""
         self._can_roll_back = not await scenario_tables.why_not_durable(self.tables)
         if not self.config.boolean("ignoremanifest"):
-            self._log = await scenario_tables.read_load_log(self.table)
-        has_key_ranges = self.scenario._traits.key_ranges is not None  # noqa: SLF001  hidden from users
-        if has_key_ranges and scenario_tables.stores_in_key_order and self._log is not None and self._can_roll_back:
+            self._committed_batch_log = await scenario_tables.read_load_log(self.table)
+        has_key_ranges = self.scenario._traits.key_ranges_function is not None  # noqa: SLF001  hidden from users
+        if (
+            has_key_ranges
+            and scenario_tables.stores_in_key_order
+            and self._committed_batch_log is not None
+            and self._can_roll_back
+        ):
             keeps_shards = (
                 not self.config.has_sequential_steps
             )  # each shard of such a load checks and resumes its own batches
             for task in self._tasks:
-                task.batch_order = StripedOrder(len(task.operations), self._shard.count, keeps_shards=keeps_shards)
+                task.batch_order = StripedBatchOrder(
+                    len(task.operation_numbers), self._shard.count, keeps_shards=keeps_shards
+                )
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         table = make_table_handle(self.scenario, self.config, driver)
@@ -264,15 +274,20 @@ class ScenarioLoad(ScenarioWorkload):
             table = IdempotentTable.from_table(table, self._is_idempotent)
         calls: dict[int, Callable[[Operation], Awaitable[Result]]] = {}
         for task in self._tasks:
-            counted = replace(table, access=table.access.for_operation_kind(task.kind))
+            counted = replace(table, access=table.access.for_operation_kind(task.operation_kind))
             function = bind_parameters(task.step, self.scenario, self.config)
             seed = self.scenario._step_seed(task.step, self.seed)  # noqa: SLF001  hidden from users
             if self.scenario.loads_in_blocks:
                 loader = BatchLoader(
-                    task.records, task.batch_size, seed, task.step_first_record, self._log, self._compact_log_if_due
+                    task.records_to_load,
+                    task.batch_size,
+                    seed,
+                    task.step_first_record,
+                    self._committed_batch_log,
+                    self._compact_log_if_due,
                 )
-                calls[task.kind] = loader.make_executor(task.step, function, counted).execute
+                calls[task.operation_kind] = loader.make_executor(task.step, function, counted).execute
             else:
-                self._record_loaders[task.kind] = _RecordLoader(task.step, function, counted, seed)
-                calls[task.kind] = self._record_loaders[task.kind].load
+                self._record_loaders[task.operation_kind] = _RecordLoader(task.step, function, counted, seed)
+                calls[task.operation_kind] = self._record_loaders[task.operation_kind].load
         return calls

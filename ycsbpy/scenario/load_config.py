@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy.scenario.definition import Scenario
-    from ycsbpy.scenario.load_steps import NumberedStep
+    from ycsbpy.scenario.load_steps import LoadStepRange
     from ycsbpy.scenario.script import Script
 
 __all__ = ["LoadConfig"]
@@ -47,12 +47,12 @@ class LoadConfig(ConfigWithWorkload):
         """Return the scenario as this configuration runs it: without unneeded load steps and hooks, and with its
         transaction modes resolved."""
 
-    def numbered_steps(self) -> list[NumberedStep]:
+    def load_step_ranges(self) -> list[LoadStepRange]:
         """Return the load steps in order, with their record ranges. Raises ``UsageError`` if a ``count`` function
         fails."""
-        from ycsbpy.scenario.load_steps import numbered_steps
+        from ycsbpy.scenario.load_steps import load_step_ranges
 
-        return numbered_steps(self.scenario, self)
+        return load_step_ranges(self.scenario, self)
 
     @property
     def has_after_load(self) -> bool:
@@ -75,7 +75,7 @@ class LoadConfig(ConfigWithWorkload):
 
     def default_batch_size(self) -> int:
         """Return the default ``batch.size``, which is the largest batch size among the load steps."""
-        largest = max(map(self._unscaled_batch_size, self.numbered_steps()))
+        largest = max(map(self._unscaled_batch_size, self.load_step_ranges()))
         if not self._declared_batch_sizes():
             return largest
         clients = min(
@@ -83,7 +83,7 @@ class LoadConfig(ConfigWithWorkload):
         )
         return max(1, largest * _MAX_CLIENTS_AT_FULL_BATCH_SIZE // clients)
 
-    def batch_size_of(self, numbered: NumberedStep) -> int:
+    def batch_size_of(self, numbered: LoadStepRange) -> int:
         """Return a load step's batch size.
 
         If the user set ``batch.size``, every step uses that size. Otherwise the default ``batch.size`` applies to the
@@ -92,10 +92,10 @@ class LoadConfig(ConfigWithWorkload):
         size = self.integer("batch.size")
         if self.has_explicit_batch_size():
             return size
-        largest = max(map(self._unscaled_batch_size, self.numbered_steps()))
+        largest = max(map(self._unscaled_batch_size, self.load_step_ranges()))
         return max(1, self._unscaled_batch_size(numbered) * size // largest)
 
-    def _unscaled_batch_size(self, numbered: NumberedStep) -> int:
+    def _unscaled_batch_size(self, numbered: LoadStepRange) -> int:
         from ycsbpy.scenario.batch_loader import batch_size_for
 
         return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.record_numbers))
@@ -111,7 +111,7 @@ class LoadConfig(ConfigWithWorkload):
     @property
     def can_detect_table_size(self) -> bool:
         """Whether the scenario can read the size of tables that have no manifest."""
-        return self.scenario._traits.find_size is not None  # noqa: SLF001  ours
+        return self.scenario._traits.table_size_detector is not None  # noqa: SLF001  ours
 
     def has_detected_table_size(self) -> bool:
         return any(self.origin(name) is Origin.DETECTED_SIZE for name in self.settings)
@@ -122,18 +122,18 @@ class LoadConfig(ConfigWithWorkload):
     def _format_load_position(self, number: int) -> str:
         if not self.has_sequential_steps:
             return super()._format_load_position(number)
-        for step, numbers in self.numbered_steps():
+        for step, numbers in self.load_step_ranges():
             if number in numbers:
                 index = number - numbers.start
                 return f"record {index:,} of {step.name}" if index else f"the first missing record of {step.name}"
         return "after_load"
 
     def _total_load_count(self) -> int:
-        if not (steps := self.numbered_steps()):
+        if not (steps := self.load_step_ranges()):
             return super()._total_load_count()
         return steps[-1].record_numbers.stop + int(self.has_after_load)
 
-    def check_load(self) -> None:
+    def validate_load_settings(self) -> None:
         """Raise ``UsageError`` if there is nothing to load, or if a load with sequential steps is split over several
         commands.
 

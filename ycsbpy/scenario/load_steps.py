@@ -10,7 +10,7 @@ from numbers import Integral
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.errors import UsageError
-from ycsbpy.scenario.definition import MAX_STEP_RECORDS
+from ycsbpy.scenario.definition import MAX_RECORDS_PER_LOAD_STEP
 from ycsbpy.scenario.script import source_location_of
 from ycsbpy.scenario.step_executor import call_sync_step
 
@@ -18,28 +18,28 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.scenario.definition import Scenario, Step
 
-__all__ = ["NumberedStep", "numbered_steps"]
+__all__ = ["LoadStepRange", "load_step_ranges"]
 
 
-class NumberedStep(NamedTuple):
+class LoadStepRange(NamedTuple):
     """A load step with its range of record numbers. Records are numbered consecutively across all steps of a load."""
 
     step: Step
     record_numbers: range
 
-    def relative_range(self, wanted: range) -> range:
+    def to_step_relative_range(self, wanted: range) -> range:
         """Intersect ``wanted`` with this load step's records, and renumber the result so that the step's first record
         is 0."""
         first = self.record_numbers.start
         return range(len(self.record_numbers))[max(0, wanted.start - first) : max(0, wanted.stop - first)]
 
 
-def numbered_steps(scenario: Scenario, config: Config) -> list[NumberedStep]:
+def load_step_ranges(scenario: Scenario, config: Config) -> list[LoadStepRange]:
     """Return the load steps in order, with their record ranges. Raises ``UsageError`` if a ``count`` function fails."""
     steps, first = [], 0
     for step in scenario.load_steps:
         end = first + _count_records(step, scenario, config)
-        steps.append(NumberedStep(step, range(first, end)))
+        steps.append(LoadStepRange(step, range(first, end)))
         first = end
     return steps
 
@@ -50,7 +50,7 @@ def _count_records(step: Step, scenario: Scenario, config: Config) -> int:
     if isinstance(step.count, int):
         return step.count
     count = call_sync_step(step.count, scenario, config)
-    if not isinstance(count, Integral) or not 0 <= int(count) <= MAX_STEP_RECORDS:
+    if not isinstance(count, Integral) or not 0 <= int(count) <= MAX_RECORDS_PER_LOAD_STEP:
         location = source_location_of(step.count.function)
         raise UsageError(f"{location}: {step.name}: count must be a whole number, 0 or more, not {count!r:.40}")
     return int(count)

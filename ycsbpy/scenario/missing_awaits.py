@@ -40,14 +40,14 @@ class _UnawaitedCoroutineHook:
         self._users = 0
         self._replacement: partial[None] | None = None
 
-    def acquire(self) -> None:
+    def install(self) -> None:
         with self._lock:
             self._users += 1
             if self._users == 1 and hasattr(warnings, _WARNING_HOOK_NAME):
                 self._replacement = partial(_on_unawaited_coroutine, getattr(warnings, _WARNING_HOOK_NAME))
                 setattr(warnings, _WARNING_HOOK_NAME, self._replacement)
 
-    def release(self) -> None:
+    def uninstall_if_last_user(self) -> None:
         with self._lock:
             self._users -= 1
             if self._users == 0 and self._replacement is not None:
@@ -59,7 +59,7 @@ class _UnawaitedCoroutineHook:
                 self._replacement = None
 
 
-_hook = _UnawaitedCoroutineHook()
+_unawaited_coroutine_hook = _UnawaitedCoroutineHook()
 
 
 @contextmanager
@@ -68,11 +68,11 @@ def detect_missing_awaits() -> Iterator[ClientContext]:
     the calling task must run one operation at a time."""
     client = ClientContext()
     token = CURRENT_CLIENT.set(client)
-    _hook.acquire()
+    _unawaited_coroutine_hook.install()
     try:
         yield client
     finally:
-        _hook.release()
+        _unawaited_coroutine_hook.uninstall_if_last_user()
         CURRENT_CLIENT.reset(token)
 
 

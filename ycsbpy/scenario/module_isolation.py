@@ -27,7 +27,7 @@ _SHARED_PACKAGES = ("__main__", "ycsbpy")
 class ScenarioModules:
     """The modules of one scenario: those from its folder, and from folders that it adds to ``sys.path``."""
 
-    _current: ClassVar[ScenarioModules | None] = None
+    _active_instance: ClassVar[ScenarioModules | None] = None
 
     def __init__(self, folder: Path) -> None:
         self._folder = str(folder)
@@ -39,7 +39,7 @@ class ScenarioModules:
         """The checksum of the local files that the scenario imported while loading; empty if there are none."""
 
     @contextmanager
-    def importing(self, script: ModuleType) -> Iterator[None]:
+    def isolate_imports(self, script: ModuleType) -> Iterator[None]:
         """Set up ``sys.path`` and ``sys.modules`` for executing the scenario's file within the ``with`` block.
 
         The scenario's folder is searched after the installed packages, but before the program's folder and the working
@@ -49,7 +49,7 @@ class ScenarioModules:
         path, keeps_bytecode = list(sys.path), sys.dont_write_bytecode
         late = [entry for entry in path if _is_program_path(entry)]
         importlib.invalidate_caches()
-        program_modules = _modules_from(
+        program_modules = _modules_imported_from(
             [entry for entry in late if Path(entry).resolve() != Path(self._folder).resolve()]
         )
         hidden = {name: sys.modules.pop(name) for name in program_modules if self._has_module(name.partition(".")[0])}
@@ -64,7 +64,7 @@ class ScenarioModules:
             if self._folder in sys.path:
                 sys.path.remove(self._folder)
             added = [entry for entry in dict.fromkeys(sys.path) if entry not in path]
-            self._paths = [entry for entry in added if not _is_installed(entry)]
+            self._paths = [entry for entry in added if not _is_stdlib_or_site_packages(entry)]
             sys.path[:] = [*path, *added]
             found = self._record_imported_modules([self._folder, *self._paths])
             sys.modules.update(hidden)
@@ -73,7 +73,7 @@ class ScenarioModules:
 
     def activate(self) -> None:
         """Make this scenario's local modules importable, replacing those of the previously active scenario."""
-        if ScenarioModules._current is not self:
+        if ScenarioModules._active_instance is not self:
             self._make_current()
             self._preexisting_names = set(sys.modules)
             sys.path += self._paths
@@ -82,10 +82,10 @@ class ScenarioModules:
 
     @classmethod
     @contextmanager
-    def deactivated(cls) -> Iterator[None]:
+    def temporarily_deactivate(cls) -> Iterator[None]:
         """Temporarily remove the active scenario's modules and ``sys.path`` entries, so that new processes do not
         inherit them."""
-        last, cls._current = cls._current, None
+        last, cls._active_instance = cls._active_instance, None
         if last is not None:
             last._deactivate()  # noqa: SLF001  of the same class
         try:
@@ -94,7 +94,7 @@ class ScenarioModules:
             if last is not None:
                 last.activate()
 
-    def have_changed(self) -> bool:
+    def have_files_changed(self) -> bool:
         return _checksum(self._files) != self.checksum
 
     def _has_module(self, name: str) -> bool:
@@ -102,7 +102,7 @@ class ScenarioModules:
         return spec is not None and spec.origin is not None
 
     def _make_current(self) -> None:
-        last, ScenarioModules._current = ScenarioModules._current, self
+        last, ScenarioModules._active_instance = ScenarioModules._active_instance, self
         if last is not None:
             last._deactivate()  # noqa: SLF001  of the same class
 
@@ -117,7 +117,7 @@ class ScenarioModules:
 
     def _record_imported_modules(self, folders: Collection[str]) -> dict[str, ModuleType]:
         """Record and return the modules that were imported from these folders while the scenario was active."""
-        loaded = _modules_from(folders)
+        loaded = _modules_imported_from(folders)
         found = {
             name: module
             for name, module in loaded.items()
@@ -127,17 +127,19 @@ class ScenarioModules:
         return found
 
 
-def _is_installed(entry: str) -> bool:
+def _is_stdlib_or_site_packages(entry: str) -> bool:
     installed = [sysconfig.get_path("stdlib"), *site.getsitepackages(), site.getusersitepackages()]
     return any(Path(entry).resolve().is_relative_to(Path(one).resolve()) for one in installed)
 
 
 def _is_program_path(entry: str) -> bool:
     """Whether this entry of ``sys.path`` is the current folder or that of the program."""
-    return (entry in ("", sys.path[0]) or Path(entry).resolve() == Path.cwd()) and not _is_installed(entry)
+    return (entry in ("", sys.path[0]) or Path(entry).resolve() == Path.cwd()) and not _is_stdlib_or_site_packages(
+        entry
+    )
 
 
-def _modules_from(folders: Collection[str]) -> dict[str, ModuleType]:
+def _modules_imported_from(folders: Collection[str]) -> dict[str, ModuleType]:
     """Return the imported modules that come from these folders, with their submodules.
 
     Packages with compiled extensions are excluded, because they cannot be loaded twice.

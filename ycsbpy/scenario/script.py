@@ -61,9 +61,9 @@ class Script:
             raise UsageError(f"{printable(name)}: {getattr(error, 'strerror', None) or error}{hint}") from None
         if len(source) > _MAX_SCRIPT_BYTES:
             raise UsageError(f"{printable(name)}: a scenario can have at most {_MAX_SCRIPT_BYTES >> 20} MiB")
-        with _lock:
+        with _script_cache_lock:
             loaded = _loaded_scripts.get((str(path), source))
-            if loaded is None or loaded.modules.have_changed():
+            if loaded is None or loaded.modules.have_files_changed():
                 loaded = _loaded_scripts[str(path), source] = _execute_script(str(path), source)
         return cls(str(path), source, loaded.modules.checksum)
 
@@ -74,7 +74,7 @@ class Script:
     def load_fresh_copy(self) -> Scenario:
         """Execute the script again and return an independent copy of its scenario, with separate globals and modules.
         Raises ``UsageError``."""
-        with _lock:
+        with _script_cache_lock:
             try:
                 return _execute_script(self.path, self.source).scenario
             finally:
@@ -87,15 +87,15 @@ class _LoadedScript(NamedTuple):
 
 
 _loaded_scripts: dict[tuple[str, bytes], _LoadedScript] = {}
-_lock = threading.RLock()
-_is_loading = ContextVar("is_loading", default=False)
+_script_cache_lock = threading.RLock()
+_is_executing_script = ContextVar("is_loading", default=False)
 """Whether the top-level code of a scenario's file is currently executing."""
 
 
 def check_no_script_is_loading() -> None:
     """Raise ``UsageError`` if a scenario file tries to start a benchmark from its top-level code while ycsbpy is
     importing it. That would import the file recursively, or deadlock."""
-    if _is_loading.get():
+    if _is_executing_script.get():
         raise UsageError(
             'this line starts a scenario whenever ycsbpy reads the file; put it under if __name__ == "__main__":'
         )
@@ -106,7 +106,7 @@ def load_scenario(script: Script) -> Scenario:
 
     As with an import, the script is executed only once. Raises ``UsageError``.
     """
-    with _lock:
+    with _script_cache_lock:
         loaded = _loaded_scripts.get((script.path, script.source))
         if (
             loaded is None or loaded.modules.checksum != script.modules_checksum
@@ -125,10 +125,10 @@ def _execute_script(file: str, source: bytes) -> _LoadedScript:
     module, modules = ModuleType(f"scenario_{Script(file, source).checksum}"), ScenarioModules(path.parent)
     module.__file__ = file
     restore_gc_for_user_code()
-    loading = _is_loading.set(True)
+    loading = _is_executing_script.set(True)
     try:
         code = compile(source, file, "exec", dont_inherit=True, optimize=0)  # checks need assert
-        with modules.importing(module):
+        with modules.isolate_imports(module):
             exec(code, vars(module))  # noqa: S102  the user has named this file
     except SyntaxError as error:
         where = f"{Path(error.filename or path).name}:{error.lineno or 1}"
@@ -136,7 +136,7 @@ def _execute_script(file: str, source: bytes) -> _LoadedScript:
     except (Exception, SystemExit) as error:
         raise UsageError(format_error_with_location(error, file)) from error
     finally:
-        _is_loading.reset(loading)
+        _is_executing_script.reset(loading)
     found = {value for value in vars(module).values() if isinstance(value, Scenario)}
     if len(found) != 1:
         raise UsageError(f'{path.name}: has {len(found)} scenarios; write one, as NAME = ycsbpy.Scenario("NAME")')

@@ -26,32 +26,32 @@ _KEY_VALUE_PROPERTIES = ("tikv.pessimistic",)
 class CallSettings(NamedTuple):
     """The transaction, retry and timeout settings for a scenario's calls on one database."""
 
-    is_raw: bool
+    is_raw_kv_mode: bool
     """Whether the database is used in raw (non-transactional) mode, where a transaction's calls run one by one. Only
     pure key-value databases have this mode."""
     pessimistic: bool
     retries: int
     timeout_s: float
     """The timeout in seconds, unless the database has its own setting."""
-    read_timestamps: bool
+    fetches_read_timestamps: bool
 
     @classmethod
     def from_config(cls, config: Config, capabilities: Capabilities) -> CallSettings:
         has_only_keys = capabilities.scenario_apis == {"keys"}
         return cls(
-            is_raw=has_only_keys and config.text("tikv.type") == "raw",
+            is_raw_kv_mode=has_only_keys and config.text("tikv.type") == "raw",
             pessimistic=config.boolean("tikv.pessimistic"),
             retries=config.integer("txn.retries")
             if has_only_keys or config.was_set("txn.retries")
             else DEFAULT_TXN_RETRIES,
             timeout_s=config.number("tikv.timeout"),
-            read_timestamps=config.boolean("scenario.readtimestamps"),
+            fetches_read_timestamps=config.boolean("scenario.readtimestamps"),
         )
 
 
 def scenario_warnings(scenario: Scenario, config: Config, database: str, capabilities: Capabilities) -> Iterator[str]:
     settings = CallSettings.from_config(config, capabilities)
-    if settings.is_raw and scenario.has_transactions:
+    if settings.is_raw_kv_mode and scenario.has_transactions:
         yield "tikv.type=raw: the scenario's transactions run as single calls, neither atomic nor isolated"
     if capabilities.needs_tikv or not capabilities.has_server:
         return
@@ -59,7 +59,7 @@ def scenario_warnings(scenario: Scenario, config: Config, database: str, capabil
         if not config.is_example(name):
             yield no_effect_warning(name, f"it is for TiKV, not for {database}")
     is_pessimistic = settings.pessimistic or any(step.transaction == "pessimistic" for step in scenario.steps)
-    if is_pessimistic and not capabilities.locks_keys and not settings.is_raw:
+    if is_pessimistic and not capabilities.locks_keys and not settings.is_raw_kv_mode:
         yield f"{database} has no locks: a pessimistic transaction does not wait, but is retried after a conflict"
 
 

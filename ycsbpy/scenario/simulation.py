@@ -31,12 +31,12 @@ if TYPE_CHECKING:
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
-__all__ = ["ALL_APIS", "DryRun", "RecordedCall", "SimulatedOperation", "may_have_failed_without_server"]
+__all__ = ["ALL_DATABASE_APIS", "DryRun", "RecordedCall", "SimulatedOperation", "may_have_failed_without_server"]
 
 _MAX_SIMULATION_S = 2.0
 _MAX_WRITTEN_BYTES = 1 << 26
 _SERVER_ONLY_APIS = ("sql", "command")
-ALL_APIS = frozenset({"keys", *_SERVER_ONLY_APIS})
+ALL_DATABASE_APIS = frozenset({"keys", *_SERVER_ONLY_APIS})
 _DEFINITE_SCRIPT_ERRORS = (
     raised_error_name("NameError"),
     raised_error_name("MissingAwaitError"),
@@ -59,11 +59,11 @@ class SimulatedOperation(NamedTuple):
     """An operation that a dry run simulated, with its database calls and its result."""
 
     name: str
-    number: int | None
+    operation_number: int | None
     """The operation's number; ``None`` for a hook that is called only once."""
     calls: list[RecordedCall]
     result: Result
-    needs_server: bool = False
+    needs_real_server: bool = False
     """Whether the simulated operation ended early because it needs a real server's response. This is not a failure."""
 
     @property
@@ -93,7 +93,7 @@ class DryRun:
         scenario: Scenario,
         config: Config,
         seed: int,
-        calls: Collection[str] = ALL_APIS,
+        calls: Collection[str] = ALL_DATABASE_APIS,
         check_command: CommandCheck | None = None,
     ) -> None:
         """Set up a dry run on an empty in-memory table. ``calls`` lists the APIs that the real database supports:
@@ -101,13 +101,13 @@ class DryRun:
         self._scenario, self._config, self._seed = scenario, config, seed
         self._calls: list[RecordedCall] = []
         table = make_table_handle(scenario, config, MemoryDriver())
-        recording = _RecordingAccess(table.access, self._calls, table.is_raw, calls, check_command)
+        recording = _RecordingAccess(table.access, self._calls, table.is_raw_kv_mode, calls, check_command)
         has_server_apis = any(call in calls for call in _SERVER_ONLY_APIS)
         # Only pure key-value databases have raw data. For an unknown database, assume what the scenario can run on.
-        may_be_raw = scenario.has_transactions if calls == ALL_APIS else not has_server_apis
-        is_raw = table.is_raw and may_be_raw
+        may_be_raw = scenario.has_transactions if calls == ALL_DATABASE_APIS else not has_server_apis
+        is_raw = table.is_raw_kv_mode and may_be_raw
         self._table = replace(
-            table, access=recording, is_raw=is_raw, database="this database", is_dry_run=has_server_apis
+            table, access=recording, is_raw_kv_mode=is_raw, database="this database", is_dry_run=has_server_apis
         )
         self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
@@ -126,9 +126,9 @@ class DryRun:
                 await step.function(db, *item, **parameters)
 
         (done,) = self.simulate(replace(step, function=function), Phase.LOAD, [0])
-        return done._replace(number=None)
+        return done._replace(operation_number=None)
 
-    def sample_load(self) -> Iterator[SimulatedOperation]:
+    def simulate_load_sample(self) -> Iterator[SimulatedOperation]:
         """Simulate the schema functions, the first record of each load step, and the ``after_load`` hooks."""
         scenario = self._scenario
         yield from map(self.simulate_hook, scenario.schema_steps.values())
@@ -140,7 +140,7 @@ class DryRun:
         function = bind_parameters(step, self._scenario, self._config)
         seed = self._scenario._step_seed(step, self._seed)  # noqa: SLF001  hidden from users
         is_batch = self._loads_in_transactions and step in self._scenario.load_steps
-        table = replace(self._table, access=replace(self._table.access, is_batch=is_batch))
+        table = replace(self._table, access=replace(self._table.access, is_in_load_batch=is_batch))
         executor = StepExecutor(step, function, table, seed, phase)
         has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
         done, size, deadline = [], 0, time.monotonic() + _MAX_SIMULATION_S
@@ -148,7 +148,7 @@ class DryRun:
             self._calls.clear()
             try:
                 with detect_missing_awaits():
-                    async with asyncio.timeout(self._table.seconds):
+                    async with asyncio.timeout(self._table.timeout_s):
                         result = await executor.execute(Operation(number, 0, b""))
             except TimeoutError:
                 result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
@@ -171,11 +171,11 @@ class _RecordingAccess:
 
     wrapped_access: Any
     calls: list[RecordedCall]
-    is_raw: bool
+    is_raw_kv_mode: bool
     supported_apis: Collection[str]
     check_command: CommandCheck | None
     is_pessimistic: bool = False
-    is_batch: bool = False
+    is_in_load_batch: bool = False
     """Whether the simulated calls are part of a batched load. If so, this object has an ``end_record`` attribute, so
     that ``Db.transaction`` joins the batch's transaction instead of starting one."""
 
@@ -186,7 +186,7 @@ class _RecordingAccess:
         )
 
     def __getattr__(self, name: str) -> Any:
-        if name == "end_record" and not self.is_batch:
+        if name == "end_record" and not self.is_in_load_batch:
             raise AttributeError(name)
         if name not in _SERVER_ONLY_APIS:
             if "keys" not in self.supported_apis and name.startswith(("get", "put", "delete", "scan", "compare")):
@@ -194,7 +194,7 @@ class _RecordingAccess:
                     raise NotSupportedError(NO_KEY_VALUE_API_MESSAGE)
                 instead = " or ".join(f"db.{call}(…)" for call in sorted(self.supported_apis))
                 raise NotSupportedError(f"this database has no key-value API; write {instead}")
-            return partial(self._call, name)
+            return partial(self._forward_and_record, name)
         if name not in self.supported_apis:
             raise AttributeError(name)
         return partial(self._record_server_call, name)
@@ -209,10 +209,10 @@ class _RecordingAccess:
             self.calls += [RecordedCall(name, (statement, ()), {}) for statement in script]
         return Rows() if name == "sql" else None
 
-    async def _call(self, name: str, *arguments: Any, **options: Any) -> Any:
-        if options.get("ttl") and "sql" in self.supported_apis and self.supported_apis != ALL_APIS:
+    async def _forward_and_record(self, name: str, *arguments: Any, **options: Any) -> Any:
+        if options.get("ttl") and "sql" in self.supported_apis and self.supported_apis != ALL_DATABASE_APIS:
             raise unsupported_call_error("ttl in sql")
-        if not self.is_raw and (name == "compare_and_swap" or options.get("ttl")):
+        if not self.is_raw_kv_mode and (name == "compare_and_swap" or options.get("ttl")):
             raise unsupported_call_error("swap" if name == "compare_and_swap" else "ttl")
         if name.endswith("_many"):
             arguments = (dict(arguments[0].items()) if name == "put_many" else list(arguments[0]),)

@@ -81,7 +81,7 @@ class _EmptyResultDb:
 class _StatementCapturingDb:
     """A fake ``db`` that captures each operation's statement and returns one row."""
 
-    _call: SqlCall
+    _captured_statement: SqlCall
 
     def __init__(self, function: Function, source: DrawSource) -> None:
         self._function, self._draw_of = function, source.draw
@@ -89,9 +89,9 @@ class _StatementCapturingDb:
         self._one_row.changed = 1
 
     async def sql(self, *call: str | int) -> Rows:
-        self._call = call
+        self._captured_statement = call
         return self._one_row
 
     def generate_statement(self, _phase: Phase, number: int) -> SqlCall:
         next(self._function(self, self._draw_of(number)).__await__(), None)  # it never has to wait
-        return self._call
+        return self._captured_statement

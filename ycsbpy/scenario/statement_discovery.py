@@ -82,12 +82,12 @@ class _RecordingDb:
             self.examples[key], self.calls_since_new_statement = (text, values), 0
         rows = Rows()
         if text.startswith("SELECT"):
-            rows.extend(self._make_rows(text, values[0]))
+            rows.extend(self._make_fake_rows(text, values[0]))
         else:
             rows.changed = 1
         return rows
 
-    def _make_rows(self, query: str, keys: object) -> list[tuple[object, ...]]:
+    def _make_fake_rows(self, query: str, keys: object) -> list[tuple[object, ...]]:
         """Return fake result rows for a query: one row, or one per key if ``keys`` is a list, with the key in its first
         columns."""
         columns = query.removeprefix("SELECT").partition("FROM")[0].split(",")

@@ -21,17 +21,17 @@ from ycsbpy.scenario.db import (
     Db,
     MissingAwaitError,
     TableHandle,
-    database_failure,
     is_expected_outcome,
     is_script_error,
+    result_if_database_failed,
 )
 from ycsbpy.scenario.definition import validate_table_names
-from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback
+from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK_MESSAGE, ROLLBACK_COUNTER_NAME, Rollback
 from ycsbpy.scenario.idempotent_db import IdempotentDb, IdempotentTable
 from ycsbpy.scenario.missing_awaits import CURRENT_CLIENT
 from ycsbpy.scenario.script import format_error_with_location, source_file_of, source_location_of
 from ycsbpy.scenario.settings import CallSettings
-from ycsbpy.scenario.unawaited import unawaited_line
+from ycsbpy.scenario.unawaited import find_missing_await_location
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -59,20 +59,22 @@ def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) ->
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no key-value API, which a scenario needs")
     settings = CallSettings.from_config(config, capabilities_of(driver))
-    access = driver.access(config.text("table"), atomic=scenario.atomic, read_timestamps=settings.read_timestamps)
+    access = driver.access(
+        config.text("table"), atomic=scenario.atomic, read_timestamps=settings.fetches_read_timestamps
+    )
     table = TableHandle(
         access,
-        is_raw=settings.is_raw,
+        is_raw_kv_mode=settings.is_raw_kv_mode,
         has_transactions=scenario.has_transactions,
         pessimistic=settings.pessimistic,
-        retries=settings.retries,
-        seconds=getattr(access, "call_seconds", None) or settings.timeout_s,
+        max_retries=settings.retries,
+        timeout_s=getattr(access, "call_seconds", None) or settings.timeout_s,
         database="TiKV" if driver.needs_tikv else driver.name,
     )
     if not isinstance(access, SessionFactory):
         return table
     access.has_scenario_tables = scenario._has_tables  # noqa: SLF001  ours
-    return replace(table, seconds=access.seconds, has_sessions=True)
+    return replace(table, timeout_s=access.seconds, has_sessions=True)
 
 
 def bind_parameters(
@@ -140,8 +142,8 @@ class StepExecutor(ScenarioFunctionCaller):
     def __init__(self, step: Step, function: Function, table: TableHandle, seed: int, phase: Phase) -> None:
         self._step = step
         if phase != Phase.LOAD:
-            table = replace(table, expected=step.expected | {ROLLBACK})
-        self._is_transaction = bool(step.transaction) and not table.is_raw
+            table = replace(table, expected_errors=step.expected | {ROLLBACK_COUNTER_NAME})
+        self._is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
         mode = table.transaction_options(step.transaction) if self._is_transaction else None
         db_type = IdempotentDb if isinstance(table, IdempotentTable) else Db
         function = fail_on_inner_cancellation(function)
@@ -156,7 +158,7 @@ class StepExecutor(ScenarioFunctionCaller):
         if is_expected_outcome(db, error):
             return _OK_RESULT
         transaction_error = error if self._is_transaction and isinstance(error, AccessError) else None
-        failure = database_failure(db, transaction_error)
+        failure = result_if_database_failed(db, transaction_error)
         if failure is None:
             return result_of_exception(self._step, error)
         if is_script_error(db, transaction_error):
@@ -179,11 +181,11 @@ def exception_text(step: Step, error: BaseException) -> str:
     if isinstance(error, MissingAwaitError):
         line = error.line
         if error.is_db_call:
-            line = unawaited_line(step.function) or line
+            line = find_missing_await_location(step.function) or line
         location = _format_location(*line) if line else source_location_of(step.function)
         return f"{location}: in {step.name}, {error}"
     if isinstance(error, Rollback):
-        return format_error_with_location(error, source_file_of(step.function), NOTHING_TO_ROLL_BACK)
+        return format_error_with_location(error, source_file_of(step.function), NOTHING_TO_ROLL_BACK_MESSAGE)
     if isinstance(error, StatementError) and error.line is not None:
         return f"{_format_location(*error.line)}: {error.result.detail}"
     if isinstance(error, AccessError):

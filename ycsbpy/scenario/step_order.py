@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Operation
 
-__all__ = ["StepOrder"]
+__all__ = ["LoadStepBarrier"]
 
 
-class StepOrder(KeyOrder):
+class LoadStepBarrier(KeyOrder):
     """A barrier that holds back the operations of each load step until the job starts that step."""
 
     def __init__(self, operations: Mapping[int, int]) -> None:
@@ -34,7 +34,7 @@ class StepOrder(KeyOrder):
 
     def place(self) -> KeyOrderSlot:
         self._has_clients.set()
-        return _StepOrderSlot(self)
+        return _LoadStepWaiter(self)
 
     def record_completion(self, kind: int, *, is_ok: bool) -> None:
         """Record that an operation of a load step has finished or will never start."""
@@ -53,14 +53,14 @@ class StepOrder(KeyOrder):
             await self._ended[kind].wait()
         return not self._has_failure
 
-    def release_all(self) -> None:
+    def release_waiting_clients(self) -> None:
         """Release all waiting clients after the phase was stopped."""
         for event in self.step_started.values():
             event.set()
 
 
-class _StepOrderSlot(KeyOrderSlot):
-    def __init__(self, order: StepOrder) -> None:
+class _LoadStepWaiter(KeyOrderSlot):
+    def __init__(self, order: LoadStepBarrier) -> None:
         super().__init__(order)
         self._opened = order.step_started
         self._kind = 0

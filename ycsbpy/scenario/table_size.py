@@ -25,7 +25,7 @@ async def with_detected_table_size(config: LoadConfig, driver: DriverBase) -> Co
     Raises ``RunError`` or ``ClusterError`` if another tool's tables cannot be read.
     """
     scenario = config.scenario
-    step = scenario._traits.find_size
+    step = scenario._traits.table_size_detector
     if step is None or config.has_detected_table_size():
         return config
     given = {name for name in config.settings if config.was_set(name) and not config.is_example(name)}

@@ -35,13 +35,13 @@ __all__ = [
 def external_tables_parameter(scenario: Scenario, config: Config) -> str:
     """Return the name of the parameter that points the scenario at tables created by another tool, such as sysbench.
     Return an empty string if no such parameter is set."""
-    return next((name for name in scenario._traits.external if not config.is_default(name)), "")
+    return next((name for name in scenario._traits.external_table_parameters if not config.is_default(name)), "")
 
 
 def table_selection_advice(scenario: Scenario) -> str:
     """Return a hint for a user who wants a scenario to use different tables. It names the ``-p`` parameters that select
     them, if there are any."""
-    parameters = (scenario.parameters[name] for name in scenario._traits.external)
+    parameters = (scenario.parameters[name] for name in scenario._traits.external_table_parameters)
     flags = " or ".join(f"-p {each.name}={each.choices[-1] if each.choices else '…'}" for each in parameters)
     return f"for another tool's tables, write {flags}" if flags else "the scenario's statements name its tables"
 
@@ -58,7 +58,7 @@ def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
     """Return the primary key ranges that the scenario declares, by table. Raises ``UsageError`` for a table that is not
     in ``tables=``."""
     scenario = config.scenario
-    if (step := scenario._traits.key_ranges) is None:
+    if (step := scenario._traits.key_ranges_function) is None:
         return {}
     ranges = cast("Mapping[str, Sequence[int]]", call_sync_step(step, scenario, config))
     if unknown := sorted(ranges.keys() - table_names(scenario, config)):
@@ -93,7 +93,7 @@ def adjust_for_partial_load(config: LoadConfig) -> Config:
     """
     if not config.partial_load_property() or not config.has_sequential_steps or config.is_resumed_load():
         return config
-    declared = config.scenario._traits.partial_load
+    declared = config.scenario._traits.partial_load_overrides
     values = {name: format_value(value) for name, value in declared.items() if not config.was_set(name)}
     adapted: Config = config
     for name, text in values.items():
@@ -113,7 +113,7 @@ def partial_load_parameters(config: Config) -> list[str]:
 def validation_warnings(config: LoadConfig, command: Command) -> list[str]:
     """Call the scenario's ``validate`` function, which may raise ``UsageError``, and return its warnings."""
     scenario = config.scenario
-    if (step := scenario._traits.validate) is None:
+    if (step := scenario._traits.parameter_validator) is None:
         return []
     step = replace(step, function=partial(step.function, command), arguments=step.arguments[1:])
     return [printable(text, 400) for text in cast("Sequence[str] | None", call_sync_step(step, scenario, config)) or ()]

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.scenario.definition import Function
 
-__all__ = ["unawaited_line"]
+__all__ = ["find_missing_await_location"]
 
 _DB_METHODS = (
     *("get", "get_many", "put", "put_many", "delete", "delete_many", "compare_and_swap", "scan"),
@@ -24,7 +24,7 @@ _DB_METHODS = (
 _FunctionNode = ast.FunctionDef | ast.AsyncFunctionDef
 
 
-def unawaited_line(function: Function) -> tuple[str, int] | None:
+def find_missing_await_location(function: Function) -> tuple[str, int] | None:
     """Return the file and line of the first unawaited ``db`` call in a function, or in its helpers in the same file."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return None if code is None else _find_unawaited_call(code)

@@ -10,9 +10,9 @@ from ycsbpy.config.values import Kind
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["AUTO", "WORKERS_PROPERTY", "workers_property", "workers_setting"]
+__all__ = ["AUTO_WORKERS", "WORKERS_PROPERTY", "workers_property", "workers_setting"]
 
-AUTO = "auto"
+AUTO_WORKERS = "auto"
 WORKERS_PROPERTY = "workers"
 """The name of the worker-count property. Every scenario has it, unless a parameter or a driver's property uses the
 name."""
@@ -30,7 +30,7 @@ def workers_property(*, is_stateless: bool) -> Property:
     """Create the ``workers`` property. It defaults to ``auto`` only for a stateless scenario, because processes do not
     share globals."""
     return _WorkersProperty(
-        WORKERS_PROPERTY, Kind.TEXT, AUTO if is_stateless else "1", _WORKERS_HELP, affects_result=False
+        WORKERS_PROPERTY, Kind.TEXT, AUTO_WORKERS if is_stateless else "1", _WORKERS_HELP, affects_result=False
     )
 
 

@@ -15,11 +15,11 @@ from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES, Phase, raised_error_name
 from ycsbpy.scenario.builtin_identity import find_builtin_identity
 from ycsbpy.scenario.checks import run_checks
-from ycsbpy.scenario.database_advice import advise_databases
+from ycsbpy.scenario.database_advice import suggest_compatible_databases
 from ycsbpy.scenario.dry_run_output import dry_run_lines
 from ycsbpy.scenario.hooks import call_hook, connect_clients
 from ycsbpy.scenario.script import Script
-from ycsbpy.scenario.simulation import ALL_APIS, DryRun
+from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRun
 from ycsbpy.scenario.single_statements import make_single_statement_operation
 from ycsbpy.scenario.statement_discovery import ROW_COUNT_ONLY_SCENARIOS, find_statements
 from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle, table_names
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ScenarioWorkload"]
 
-_FIRST_SCENARIO_KIND = len(KIND_NAMES)
+_FIRST_CUSTOM_OPERATION_KIND = len(KIND_NAMES)
 _KEY_SAMPLE_RECORDS = 20_000
 _SIZE_SAMPLE_RECORDS = 200
 
@@ -53,7 +53,7 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     describes_table = True
     seed: int
-    _supported_apis = ALL_APIS
+    _supported_apis = ALL_DATABASE_APIS
     """The APIs (``keys``, ``sql``, ``command``) that a dry run accepts; all of them until the database is known."""
     _check_command: CommandCheck | None = None
 
@@ -67,7 +67,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         self._steps = [*scenario.operations.values(), *scenario.load_steps]
         self.kind_names = (*KIND_NAMES, *(step.name for step in self._steps))
         weights = list(self.weights.values()) if any(self.weights.values()) else [1]
-        super().__init__(seed, weights, _FIRST_SCENARIO_KIND)
+        super().__init__(seed, weights, _FIRST_CUSTOM_OPERATION_KIND)
         self.needs_load = scenario.load_step is not None
         self._before_run_results: dict[str, object] = {}
         """The results of the ``before_run`` hooks, shared with reseeded copies of this workload."""
@@ -85,7 +85,7 @@ class ScenarioWorkload(OperationChooser, Workload):
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         table = make_table_handle(self.scenario, self.config, driver)
         calls = {}
-        for kind, step in enumerate(self.scenario.operations.values(), _FIRST_SCENARIO_KIND):
+        for kind, step in enumerate(self.scenario.operations.values(), _FIRST_CUSTOM_OPERATION_KIND):
             counted = replace(table, access=table.access.for_operation_kind(kind))
             if table.has_sessions:
                 counted.access.only_counts_rows = self._identity in ROW_COUNT_ONLY_SCENARIOS
@@ -104,7 +104,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         names = self.operation_names(phase)
         if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).scenario_apis:
             return None
-        step, kind = self.scenario.operations[names[0]], self.kind_names.index(names[0], _FIRST_SCENARIO_KIND)
+        step, kind = self.scenario.operations[names[0]], self.kind_names.index(names[0], _FIRST_CUSTOM_OPERATION_KIND)
         return make_single_statement_operation(self.scenario, self.config, step, kind, DrawSource(self.seed, phase))
 
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:
@@ -112,7 +112,7 @@ class ScenarioWorkload(OperationChooser, Workload):
             return
         if "sql" in capabilities_of(driver).scenario_apis:
             self._ycsbpy_sql_scenario = self.scenario.name
-            self._ycsbpy_tpmc_operation = self.scenario._traits.tpmc  # noqa: SLF001  ours
+            self._ycsbpy_tpmc_operation = self.scenario._traits.tpmc_operation  # noqa: SLF001  ours
         for name, step in self.scenario.lookups.items():
             if name not in self._before_run_results:
                 self._before_run_results[name] = await call_hook(
@@ -125,7 +125,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         if table.has_sessions:
             await connect_clients(self.scenario, self.config, table, clients)
             await self._check_table_name_resolution(driver, table.access)
-            if phase != Phase.LOAD and self.tables and self.scenario._traits.stateless:  # noqa: SLF001  ours
+            if phase != Phase.LOAD and self.tables and self.scenario._traits.is_stateless:  # noqa: SLF001  ours
                 steps = [self.scenario.operations[name] for name in self.operation_names(phase)]
                 functions = [
                     bind_parameters(step, self.scenario, self.config, self._before_run_results) for step in steps
@@ -159,7 +159,7 @@ class ScenarioWorkload(OperationChooser, Workload):
             self._supported_apis -= {"keys"}
         if self.tables and capabilities_of(driver).scenario_tables is None and driver.keeps_data:
             database = "TiKV" if driver.needs_tikv else driver.name
-            advice = advise_databases(self.script, self.config)
+            advice = suggest_compatible_databases(self.script, self.config)
             raise NotSupportedError(f"{database} has only the key-value API, and this scenario has tables; {advice}")
         for step in (*self._steps, *self.scenario._connect_steps.values()):  # noqa: SLF001  hidden from users
             bind_parameters(step, self.scenario, self.config)
@@ -174,7 +174,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         dry_run = DryRun(
             self._scenario_for_simulation, self.config, self.seed, self._supported_apis, self._check_command
         )
-        for done in dry_run.sample_load():
+        for done in dry_run.simulate_load_sample():
             if done.result.error == raised_error_name("NotSupportedError"):
                 raise NotSupportedError(done.result.detail)
 
@@ -211,11 +211,11 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     def load_bytes(self) -> int:
         total = 0
-        for numbered in self.config.numbered_steps():
+        for numbered in self.config.load_step_ranges():
             sample = [operation for operation in self._small_load_sample if operation.name == numbered.step.name]
             pairs = {key: value for operation in sample for key, value in operation.written_pairs.items()}
             size = sum(len(self.table) + 1 + len(key) + len(value) for key, value in pairs.items())
-            total += size * len(numbered.relative_range(self.records)) // max(1, len(sample))
+            total += size * len(numbered.to_step_relative_range(self.records)) // max(1, len(sample))
         return total
 
     def sets_ttl(self, phase: Phase) -> bool:
@@ -243,8 +243,10 @@ class ScenarioWorkload(OperationChooser, Workload):
         """Simulate the load for about ``max_records`` random records, divided proportionally among the steps, with at
         least one each."""
         dry_run, sample = DryRun(self._scenario_for_simulation, self.config, self.seed), []
-        for step, numbered in zip(self._scenario_for_simulation.load_steps, self.config.numbered_steps(), strict=True):
-            records = numbered.relative_range(self.records)
+        for step, numbered in zip(
+            self._scenario_for_simulation.load_steps, self.config.load_step_ranges(), strict=True
+        ):
+            records = numbered.to_step_relative_range(self.records)
             count = min(len(records), max(1, max_records * len(records) // max(1, len(self.records))))
             sample += dry_run.simulate(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret
         return sample

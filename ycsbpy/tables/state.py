@@ -137,7 +137,7 @@ async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Owne
     """
     scenario, created, log = config.scenario, ownership.created, await table.read_batch_log()
     was_filled = not (created.was_left_empty or created.lacks_object_list)  # earlier releases did not record this
-    if was_filled and not scenario._writing_before_run_steps and await table.is_empty():  # noqa: SLF001  ours
+    if was_filled and not scenario._before_run_hooks_that_write and await table.is_empty():  # noqa: SLF001  ours
         if EMPTIED_MARKER in table.metadata or ownership.is_legacy:  # earlier releases wrote no such marker
             reason = f"the tables are empty, probably because of an earlier run; {reload_advice(table)}"
             return TableState(LoadStatus.CONSUMED, reason)
@@ -155,7 +155,7 @@ def _written_records(table: Table, config: LoadConfig) -> range:
     as one extra record, which is excluded here."""
     parts = [part for part in read_checkpoints(table, config).values() if part is not None]
     first = min((part.first for part in parts), default=0)
-    return range(first, min(first_unwritten_record(parts, first), config.numbered_steps()[-1].record_numbers.stop))
+    return range(first, min(first_unwritten_record(parts, first), config.load_step_ranges()[-1].record_numbers.stop))
 
 
 def _lost_state(table: Table, detail: str) -> TableState:

@@ -27,7 +27,7 @@ def workload_defining_parameters(document: Document) -> tuple[str, ...]:
     if scenario in BUILTIN_IDENTITIES:
         names.update(load_scenario(Script.read(scenario)).parameters)
         names -= dict(
-            BUILTIN_IDENTITIES[scenario].legacy_values
+            BUILTIN_IDENTITIES[scenario].legacy_parameter_values
         ).keys()  # these only affect how the same rows are loaded
     return tuple(sorted(names))
 
@@ -52,7 +52,7 @@ def changed_load_warnings(settings: Sequence[Mapping[str, str]], varied: Collect
     """
     warnings = []
     for scenario, identity in BUILTIN_IDENTITIES.items():
-        load_parameters = {*identity.table_parameters, *dict(identity.legacy_values)} - {*varied}
+        load_parameters = {*identity.manifest_parameters, *dict(identity.legacy_parameter_values)} - {*varied}
         found = differing_settings([each for each in settings if each.get(CHECKSUM_PROPERTY) == identity.checksum])
         if names := ", ".join(name for name in found if name in load_parameters):
             warnings.append(f"the tables of {scenario} were loaded with different {names}")

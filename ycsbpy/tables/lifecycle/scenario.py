@@ -196,7 +196,7 @@ class ScenarioLifecycle(DataLifecycle):
             await catalog.table_manager.create_key_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
             table.was_empty = bool(self.tables) or await table.is_empty()
-        has_own_objects = self.tables or self.has_schema or self._scenario._writing_before_run_steps  # noqa: SLF001  ours
+        has_own_objects = self.tables or self.has_schema or self._scenario._before_run_hooks_that_write  # noqa: SLF001  ours
         if catalog is None or not has_own_objects:
             if _is_first_loader(job):
                 await schema()
@@ -253,7 +253,11 @@ class ScenarioLifecycle(DataLifecycle):
         notify: Callable[[str], None],
         broadcast: Broadcast | None,
     ) -> None:
-        shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._writing_before_run_steps  # noqa: SLF001
+        shard, catalog, resets = (
+            job.settings.shard,
+            _scenario_catalog(table),
+            self._scenario._before_run_hooks_that_write,
+        )  # noqa: SLF001
         if catalog is not None and shard.index == 0 and not self._workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await catalog.inventory.remember_absent_tables()
@@ -277,7 +281,11 @@ class ScenarioLifecycle(DataLifecycle):
     ) -> None:
         """Call the scenario's ``before_run`` hooks that modify data. Only the first shard calls them, and it sends
         their return values to the other workers."""
-        shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._writing_before_run_steps  # noqa: SLF001
+        shard, catalog, resets = (
+            job.settings.shard,
+            _scenario_catalog(table),
+            self._scenario._before_run_hooks_that_write,
+        )  # noqa: SLF001
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
         results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
         assert results is not None

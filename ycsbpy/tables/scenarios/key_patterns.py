@@ -53,11 +53,11 @@ def _sample_keys(config: ScenarioConfig, *, load_only: bool) -> set[bytes]:
     scenario = config.scenario
     dry_run = DryRun(scenario, config, 0)
     done = [*map(dry_run.simulate_hook, scenario.schema_steps.values())]
-    for step, numbers in config.numbered_steps():
+    for step, numbers in config.load_step_ranges():
         done += dry_run.simulate(step, Phase.LOAD, range(min(_SAMPLES_PER_STEP, len(numbers))))
     done += map(dry_run.simulate_hook, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
     if not load_only:
-        done += map(dry_run.simulate_hook, scenario._writing_before_run_steps)  # noqa: SLF001  hidden from users
+        done += map(dry_run.simulate_hook, scenario._before_run_hooks_that_write)  # noqa: SLF001  hidden from users
         for step in scenario.operations.values():
             done += dry_run.simulate(step, Phase.RUN, range(_SAMPLES_PER_STEP))
     return {key for operation in done for key in operation.written_pairs}

@@ -50,9 +50,9 @@ async def split_legacy_objects(
     may come from a hook that has since been removed.
     """
     created_objects = replace(created_objects, hook_checksums={})
-    if not (created_objects.objects or scenario._writing_before_run_steps):
+    if not (created_objects.objects or scenario._before_run_hooks_that_write):
         return created_objects, {}
-    load_texts, run_texts = _load_statements(scenario), collect_literals(scenario._writing_before_run_steps)
+    load_texts, run_texts = _load_statements(scenario), collect_literals(scenario._before_run_hooks_that_write)
     created_by_load = _references((await manager.find_defined_objects(load_texts)).created)
     created_by_run = _references((await manager.find_defined_objects(run_texts)).created)
     renamed = (await manager.find_defined_objects([*load_texts, *run_texts])).renamed if run_texts else ()
@@ -62,7 +62,7 @@ async def split_legacy_objects(
             kept[each] = KeepReason.DOUBTFUL
         elif each.reference in created_by_run:
             kept[each] = KeepReason.BEFORE_RUN
-        elif each.reference not in created_by_load and (each.kind == "table" or scenario._writing_before_run_steps):
+        elif each.reference not in created_by_load and (each.kind == "table" or scenario._before_run_hooks_that_write):
             kept[each] = KeepReason.DOUBTFUL
     doubtful = {manager.stable_identity(each.identity) for each in renamed}
     tables = {
@@ -78,7 +78,7 @@ async def split_legacy_objects(
 async def find_unrecorded_objects(manager: ScenarioTableManager, scenario: Scenario) -> KeptObjects:
     """Return the existing objects that a load before version 0.6.0 probably created without recording them."""
     created, renamed = await manager.find_defined_objects(
-        [*_load_statements(scenario), *collect_literals(scenario._writing_before_run_steps)]
+        [*_load_statements(scenario), *collect_literals(scenario._before_run_hooks_that_write)]
     )
     return {each: KeepReason.UNLISTED for each in created if each not in renamed}
 

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import ErrorCount, Summary
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.scenario.config import ScenarioConfig
-    from ycsbpy.scenario.load_steps import NumberedStep
+    from ycsbpy.scenario.load_steps import LoadStepRange
     from ycsbpy.tables.metadata.load_parts import LoadPart
     from ycsbpy.tables.table import Table
 
@@ -111,7 +111,7 @@ async def _resume_from_batch_log(
     with suppress(ClusterError):  # before each worker reads it; the log of an earlier release has a row for each batch
         await log.compact()
     await check_tables_not_emptied(table, config)
-    steps = config.numbered_steps()
+    steps = config.load_step_ranges()
     if missing := log.unloaded_ranges(range(this_part.first, min(start, steps[-1].record_numbers.stop))):
         start = missing[0].start
     reason = ""
@@ -126,7 +126,7 @@ async def _resume_from_batch_log(
     return start
 
 
-def _has_skipped_records(log: LoadLog, steps: Sequence[NumberedStep]) -> bool:
+def _has_skipped_records(log: LoadLog, steps: Sequence[LoadStepRange]) -> bool:
     """Return whether the log of committed batches shows that a load step has started although an earlier step is
     incomplete."""
     begun = [

@@ -35,7 +35,7 @@ class StepCheckpointer(Checkpointer):
     def __init__(self, table: Table, load: ScenarioLoad) -> None:
         super().__init__(table, load.config, load)
         self._load = load
-        self._end_of_records = load.config.numbered_steps()[-1].record_numbers.stop
+        self._end_of_records = load.config.load_step_ranges()[-1].record_numbers.stop
 
     async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Store the manifest and the first checkpoint. Delete the checkpoints of earlier loads of another size, which
@@ -62,7 +62,7 @@ class StepCheckpointer(Checkpointer):
         return sum(map(len, missing))
 
     def _update_next_record(self) -> None:
-        self._next = self._load.loaded_until()
+        self._next = self._load.first_unloaded_record()
 
     def _checkpoint_start(self, parts: dict[str, LoadPart | None]) -> int:
         return 0
@@ -72,7 +72,7 @@ class StepCheckpointer(Checkpointer):
 
 
 def _step_counts(config: LoadConfig) -> list[list[str | int]]:
-    return [[numbered.step.name, len(numbered.record_numbers)] for numbered in config.numbered_steps()]
+    return [[numbered.step.name, len(numbered.record_numbers)] for numbered in config.load_step_ranges()]
 
 
 def check_same_steps(table: Table, config: LoadConfig) -> None:

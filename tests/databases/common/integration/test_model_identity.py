@@ -64,7 +64,7 @@ class RecordingDb:
 def recording_scenario(path, calls):
     """A copy of a model whose clock stands still, and whose operations note their calls."""
     scenario = Script.read(path).load_fresh_copy()
-    scenario._traits = replace(scenario._traits, stateless=False)
+    scenario._traits = replace(scenario._traits, is_stateless=False)
 
     def recording(step):
         @functools.wraps(step.function)
