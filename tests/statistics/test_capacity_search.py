@@ -51,7 +51,7 @@ def test_finds_the_highest_rate() -> None:
     assert right.low < 20_000 < right.high
     assert abs(right.rate / 20_000 - 1) < 0.03
     assert abs(other.rate / 20_000 - 1) > 0.03  # the check can fail
-    assert not right.stalls
+    assert not right.stalled_seconds
 
 
 @pytest.mark.parametrize("most", [500, 19_000, 20_100, 22_000, 30_000])
@@ -95,14 +95,14 @@ def test_the_result_was_held_for_half_a_minute() -> None:
 
 def test_follows_the_objective_that_is_missed_first() -> None:
     answer = search_on(lambda rate, _: [*steep(20_000)(rate, 0), *steep(15_000, 0.001)(rate, 0)], shares=(0.01, 0.001))
-    assert answer.slo_index == 1
+    assert answer.limiting_slo_index == 1
     assert abs(answer.rate / 15_000 - 1) < 0.03
 
 
 def test_says_if_rare_stalls_decide() -> None:
     """Every 15 seconds, a tenth of the operations of a second is late, whatever the rate."""
     answer = search_on(lambda rate, second: [0.1 if second % 15 == 0 else steep(20_000)(rate, 0)[0]])
-    assert answer.stalls > 0
+    assert answer.stalled_seconds > 0
 
 
 def test_a_single_stall_does_not_end_the_doubling() -> None:
@@ -136,4 +136,4 @@ def test_finds_the_exact_capacity_of_a_queue(limit: int, seed: int) -> None:
     answer = queue.search(CapacitySearch([0.01], queue.capacity / (5 + seed)))
     assert abs(answer.rate / queue.capacity - 1) < 0.03
     assert queue.seconds <= 180
-    assert not answer.stalls
+    assert not answer.stalled_seconds

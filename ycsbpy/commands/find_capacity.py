@@ -458,7 +458,7 @@ class RateSearch:
                 self._completed_steps.append((counter.measurements, summary))
                 self._notify(self._format_trial_line(counter.measurements))
         if limit is not Limit.CLUSTER:
-            search.repeat_step()  # discard the last step's counts, which did not measure the cluster
+            search.restart_current_step()  # discard the last step's counts, which did not measure the cluster
         if limit is Limit.CLIENT:  # also discard earlier steps that were too fast for the client
             search.forget_misses_above(client_rate)
             self._completed_steps = [
@@ -514,7 +514,7 @@ class RateSearch:
             limit = Limit.TOO_STRICT
         elif estimate.end_reason is SearchEndReason.MAX_RATE_REACHED:
             limit = Limit.MAX_RATE
-        slo = self._slos[estimate.slo_index]
+        slo = self._slos[estimate.limiting_slo_index]
         return Capacity(
             rate=estimate.rate,
             low=estimate.low,
@@ -522,10 +522,10 @@ class RateSearch:
             limit=limit,
             objectives=tuple(map(str, self._slos)),
             objective=str(slo),
-            kind=_choose_slo_to_display(self._slos, estimate.slo_index).kind,
-            points=self._latency_curve_points(estimate.slo_index, nearest),
+            kind=_choose_slo_to_display(self._slos, estimate.limiting_slo_index).kind,
+            points=self._latency_curve_points(estimate.limiting_slo_index, nearest),
             held=estimate.end_reason in (SearchEndReason.CONFIRMED, SearchEndReason.MAX_RATE_REACHED),
-            stalls=estimate.stalls,
+            stalls=estimate.stalled_seconds,
             clients=clients,
             client_rate=client_rate,
         )
@@ -655,8 +655,8 @@ def _search_result_problems(
         if estimate.end_reason is SearchEndReason.NOT_CONFIRMED:
             text = "the last target rate that was tested at length missed the SLOs"
             yield make_problem(ProblemKind.NOT_HELD, f"{text}; {longer} gives more time")
-        if estimate.stalls:
-            stalls = format_count(estimate.stalls, "second")
+        if estimate.stalled_seconds:
+            stalls = format_count(estimate.stalled_seconds, "second")
             text = f"{stalls} with stalls decided the result, so another search can differ a lot"
             yield make_problem(ProblemKind.RARE_STALLS, f"{text}; {longer} averages over more of them")
         elif (

@@ -23,7 +23,7 @@ from ycsbpy.statistics.comparison import (
     RATE,
     SEGMENTS_PER_RUN,
     Estimate,
-    RunWindows,
+    RunTimeSeries,
     estimate_mean,
     estimate_run_metrics,
 )
@@ -200,11 +200,11 @@ class NamedDocument:
         parts = [(segment.get(kind), segment.seconds) for segment in self.time_segments]
         if not any(part for part, _ in parts):
             return estimate_run_metrics(
-                RunWindows([whole], [self.measured_phase.throughput], percentile_ns), percentiles, level
+                RunTimeSeries([whole], [self.measured_phase.throughput], percentile_ns), percentiles, level
             )
         windows = [part.latencies(service=service) if part else CoarseCounts() for part, _ in parts]
         rates = [part.count / seconds if part else 0.0 for part, seconds in parts]
-        return estimate_run_metrics(RunWindows(windows, rates, percentile_ns), percentiles, level)
+        return estimate_run_metrics(RunTimeSeries(windows, rates, percentile_ns), percentiles, level)
 
 
 def fill_default_session_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str, str]]:

@@ -19,9 +19,9 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["CapacityEstimator", "CapacityQuantiles", "StepCounts"]
+__all__ = ["CapacityEstimator", "CapacityQuantiles", "CountsAtRate"]
 
-_CANDIDATE_SLOPES = [0.3 * 500 ** (position / 17) for position in range(18)]
+_CANDIDATE_MISS_CURVE_SLOPES = [0.3 * 500 ** (position / 17) for position in range(18)]
 _FINE_GRID_STEP, _COARSE_GRID_STEP = 0.003, 0.015
 """The spacing of the candidate capacities that the estimator tries, on a natural log scale (0.003 is 0.3 %).
 
@@ -34,11 +34,11 @@ _MAX_LOG_SLO_MISS_RATIO = 3.0
 
 The capacity model is valid only within this range, so more extreme ratios are clamped.
 """
-_DEFAULT_BURST_SIZE = 20.0
+_DEFAULT_SLO_MISS_BURST_SIZE = 20.0
 
 
 @dataclass(slots=True)
-class StepCounts:
+class CountsAtRate:
     """The per-second counts measured at one target rate: all operations, and those that missed the SLO."""
 
     rate: float
@@ -58,7 +58,7 @@ class CapacityQuantiles(NamedTuple):
     high: float
 
 
-class _StepObservation(NamedTuple):
+class _RateObservation(NamedTuple):
     """The measurement at one tested rate, as input for the capacity model.
 
     ``slo_misses`` operations missed the SLO, which permits ``allowed_misses``. ``log_miss_ratio`` is ``log(slo_misses /
@@ -79,8 +79,8 @@ class CapacityEstimator:
 
     def __init__(self, allowed_fraction: float) -> None:
         self.allowed_fraction = allowed_fraction
-        self.steps: list[StepCounts] = []
-        self._miss_burst_size = _DEFAULT_BURST_SIZE
+        self.steps: list[CountsAtRate] = []
+        self._miss_burst_size = _DEFAULT_SLO_MISS_BURST_SIZE
 
     @property
     def lowest_missed_rate(self) -> float:
@@ -88,11 +88,11 @@ class CapacityEstimator:
         met = {step.rate for step in self.steps if self.slo_miss_ratio(step) <= 1}
         return min((step.rate for step in self.steps if step.rate not in met), default=math.inf)
 
-    def slo_miss_ratio(self, step: StepCounts) -> float:
+    def slo_miss_ratio(self, step: CountsAtRate) -> float:
         """Return how many operations missed the SLO at a tested rate, divided by the number that the SLO allows."""
         return sum(step.slo_misses) / max(self.allowed_fraction * sum(step.operations), 1e-9)
 
-    def is_conclusive(self, step: StepCounts) -> bool:
+    def is_conclusive(self, step: CountsAtRate) -> bool:
         """Whether the counts so far show that the tested rate is far above or below the capacity, so measuring can
         stop."""
         late, allowed = sum(step.slo_misses), self.allowed_fraction * sum(step.operations)
@@ -107,31 +107,32 @@ class CapacityEstimator:
         highest = max(step.rate for step in self.steps)
         start, end = math.log(min(self.lowest_missed_rate, highest) / 2), math.log(highest) + 0.2
         rough = {
-            crossing: self._log_likelihoods(evidence, crossing) for crossing in _grid(start, end, _COARSE_GRID_STEP)
+            log_capacity: self._log_likelihoods(evidence, log_capacity)
+            for log_capacity in _evenly_spaced_values(start, end, _COARSE_GRID_STEP)
         }
         best = max(map(max, rough.values()))
-        plausible = [crossing for crossing, fits in rough.items() if max(fits) > best - _LOG_LIKELIHOOD_CUTOFF]
+        plausible = [log_capacity for log_capacity, fits in rough.items() if max(fits) > best - _LOG_LIKELIHOOD_CUTOFF]
         start, end = max(start, min(plausible) - _COARSE_GRID_STEP), min(end, max(plausible) + _COARSE_GRID_STEP)
-        grid = _grid(start, end, max(_FINE_GRID_STEP, (end - start) / 100))
-        fits = [self._log_likelihoods(evidence, crossing) for crossing in grid]
+        grid = _evenly_spaced_values(start, end, max(_FINE_GRID_STEP, (end - start) / 100))
+        fits = [self._log_likelihoods(evidence, log_capacity) for log_capacity in grid]
         best = max(map(max, fits))
         weights = [sum(math.exp(fit - best) for fit in row) for row in fits]
         below = [total - weight / 2 for total, weight in zip(accumulate(weights), weights, strict=True)]
         points = (_interpolate(part * sum(weights), below, grid) for part in (0.025, 0.35, 0.5, 0.975))
         return CapacityQuantiles(*map(math.exp, points))
 
-    def _to_observation(self, step: StepCounts) -> _StepObservation:
+    def _to_observation(self, step: CountsAtRate) -> _RateObservation:
         allowed = max(self.allowed_fraction * sum(step.operations), 1e-9)
         late = min(sum(step.slo_misses), allowed * math.exp(_MAX_LOG_SLO_MISS_RATIO))
-        return _StepObservation(math.log(step.rate), allowed, late, math.log(max(late, 1e-9) / allowed))
+        return _RateObservation(math.log(step.rate), allowed, late, math.log(max(late, 1e-9) / allowed))
 
-    def _log_likelihoods(self, steps: Sequence[_StepObservation], crossing: float) -> list[float]:
-        return [self._log_likelihood(steps, crossing, slope) for slope in _CANDIDATE_SLOPES]
+    def _log_likelihoods(self, steps: Sequence[_RateObservation], log_capacity: float) -> list[float]:
+        return [self._log_likelihood(steps, log_capacity, slope) for slope in _CANDIDATE_MISS_CURVE_SLOPES]
 
-    def _log_likelihood(self, steps: Sequence[_StepObservation], crossing: float, slope: float) -> float:
+    def _log_likelihood(self, steps: Sequence[_RateObservation], log_capacity: float, slope: float) -> float:
         """Return how well a candidate capacity explains the measured SLO misses, as a log-likelihood.
 
-        ``crossing`` is the logarithm of the capacity, and ``slope`` is how steeply the misses grow with the rate. The
+        ``log_capacity`` is the logarithm of the capacity, and ``slope`` is how steeply the misses grow with the rate. The
         model is Poisson, with three adjustments:
 
         - The variance is larger, because misses come in bursts.
@@ -140,7 +141,7 @@ class CapacityEstimator:
         """
         fit = 0.0
         for log_rate, allowed, late, log_excess in steps:
-            reach = min(max(slope * (log_rate - crossing), -_MAX_LOG_SLO_MISS_RATIO), _MAX_LOG_SLO_MISS_RATIO)
+            reach = min(max(slope * (log_rate - log_capacity), -_MAX_LOG_SLO_MISS_RATIO), _MAX_LOG_SLO_MISS_RATIO)
             expected = allowed * math.exp(reach)
             deviance = max(2 * (late * (log_excess - reach) - late + expected), 0.0)
             doubt = 1 + ((0.3 * reach) ** 2 + (0.003 * slope) ** 2) * expected / self._miss_burst_size
@@ -154,14 +155,14 @@ class CapacityEstimator:
         five-second periods are examined too.
         """
         near = [step for step in self.steps if 1 / 20 < self.slo_miss_ratio(step) < 3]
-        sizes = [_variance_over_mean(near, seconds) for seconds in (1, 5)]
+        sizes = [_miss_variance_to_mean_ratio(near, seconds) for seconds in (1, 5)]
         longest = (
             20 * self.allowed_fraction * self.steps[-1].rate
         )  # otherwise one long burst would void all other steps
-        return min(max(sizes), max(longest, _DEFAULT_BURST_SIZE)) or _DEFAULT_BURST_SIZE
+        return min(max(sizes), max(longest, _DEFAULT_SLO_MISS_BURST_SIZE)) or _DEFAULT_SLO_MISS_BURST_SIZE
 
 
-def _variance_over_mean(steps: Sequence[StepCounts], seconds: int) -> float:
+def _miss_variance_to_mean_ratio(steps: Sequence[CountsAtRate], seconds: int) -> float:
     """Measure how bursty SLO misses are, as the variance-to-mean ratio of their counts per period of ``seconds``.
 
     Independent misses give 1. Return 0 if there are too few periods, or no misses.
@@ -169,7 +170,10 @@ def _variance_over_mean(steps: Sequence[StepCounts], seconds: int) -> float:
     squares = mean = 0.0
     freedom = 0
     for step in steps:
-        late, operations = list(_block_sums(step.slo_misses, seconds)), list(_block_sums(step.operations, seconds))
+        late, operations = (
+            list(_sum_per_period(step.slo_misses, seconds)),
+            list(_sum_per_period(step.operations, seconds)),
+        )
         if len(late) < 2:
             continue
         share = sum(late) / max(sum(operations), 1)
@@ -179,11 +183,11 @@ def _variance_over_mean(steps: Sequence[StepCounts], seconds: int) -> float:
     return max(squares / mean, 1.0) if freedom >= 4 and mean else 0.0
 
 
-def _grid(start: float, end: float, distance: float) -> list[float]:
+def _evenly_spaced_values(start: float, end: float, distance: float) -> list[float]:
     return [start + distance * position for position in range(math.ceil((end - start) / distance))]
 
 
-def _block_sums(counts: Sequence[int], seconds: int) -> Iterator[int]:
+def _sum_per_period(counts: Sequence[int], seconds: int) -> Iterator[int]:
     """Sum per-second counts in blocks of ``seconds``. An incomplete last block is dropped."""
     return (sum(counts[end - seconds : end]) for end in range(seconds, len(counts) + 1, seconds))
 

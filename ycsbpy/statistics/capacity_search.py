@@ -27,7 +27,7 @@ from enum import Enum
 from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.statistics.capacity_estimate import CapacityEstimator, StepCounts
+from ycsbpy.statistics.capacity_estimate import CapacityEstimator, CountsAtRate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -36,10 +36,10 @@ if TYPE_CHECKING:
 
 __all__ = ["CapacitySearch", "SearchEndReason", "SearchResult", "SearchStep"]
 
-_DEFAULT_SEARCH_S = 180
+_DEFAULT_TIME_BUDGET_S = 180
 """The default time budget of a capacity search, in seconds. Nearly all searches end within it."""
 _REFINE_STEP_S, _CONFIRM_STEP_S, _REFINE_BUDGET_S = 10, 30, 115
-_RATE_DOUBLING_TIMEOUT_S = 2 * _DEFAULT_SEARCH_S
+_RATE_DOUBLING_TIMEOUT_S = 2 * _DEFAULT_TIME_BUDGET_S
 """The time limit for doubling the rate until an SLO is missed, with which a capacity search begins.
 
 The limit is generous, because a slow cluster needs long to complete enough operations at each rate.
@@ -47,7 +47,7 @@ The limit is generous, because a slow cluster needs long to complete enough oper
 _MIN_MEASURED_S = 3
 _NEAR_RATE_TOLERANCE, _MIN_SECONDS_NEAR_RESULT = 0.03, 15
 """A capacity estimate counts as precise only after 15 seconds were measured at rates within 3 % of it."""
-_CLEAR_MISS_FACTOR = 10
+_CONCLUSIVE_SLO_MISS_RATIO = 10
 """A rate that had this many times the allowed number of SLO misses is rejected without a second test."""
 _STALL_CHECK_THRESHOLD_S = 10
 _STALL_CHECK_RATE_FACTOR, _STALL_CHECK_STEP_S = 0.85, 20
@@ -86,8 +86,8 @@ class SearchResult:
     """The highest ``rate`` that meets the SLOs, with its 95 % interval from ``low`` to ``high``.
 
     ``rate`` is 0 if no rate met the SLOs, and ``high`` is infinite if no rate missed them. If the search was stopped
-    early, ``low`` can be the highest rate that met the SLOs, and ``high`` the lowest that missed them. ``slo_index`` is
-    the index of the limiting SLO. If rare stalls decided the result, ``stalls`` is the number of seconds that had them,
+    early, ``low`` can be the highest rate that met the SLOs, and ``high`` the lowest that missed them. ``limiting_slo_index`` is
+    the index of the limiting SLO. If rare stalls decided the result, ``stalled_seconds`` is the number of seconds that had them,
     and the interval is unreliable.
     """
 
@@ -95,8 +95,8 @@ class SearchResult:
     low: float
     high: float
     end_reason: SearchEndReason
-    slo_index: int = 0
-    stalls: int = 0
+    limiting_slo_index: int = 0
+    stalled_seconds: int = 0
 
 
 class CapacitySearch:
@@ -113,30 +113,30 @@ class CapacitySearch:
         first_rate: float,
         *,
         tolerance: float = 0.03,
-        seconds: float = _DEFAULT_SEARCH_S,
+        seconds: float = _DEFAULT_TIME_BUDGET_S,
         max_rate: float = math.inf,
     ) -> None:
         self._estimators = [CapacityEstimator(fraction) for fraction in allowed_fractions]
         self._tolerance = tolerance
-        self._duration_scale = seconds / _DEFAULT_SEARCH_S
+        self._duration_scale = seconds / _DEFAULT_TIME_BUDGET_S
         self._max_rate = max_rate
         self._elapsed_s = 0
         self._result: SearchResult | None = None
-        self._steps = self._search_steps(min(first_rate, max_rate))
+        self._steps = self._generate_steps(min(first_rate, max_rate))
         self._step: SearchStep | None = None
-        self._counts: list[StepCounts] = []
+        self._counts: list[CountsAtRate] = []
 
     def next_step(self) -> SearchStep | None:
         """Return the next step, or ``None`` if the search has ended."""
         self._commit_step_counts()
         self._step = next(self._steps, None)
-        self.repeat_step()
+        self.restart_current_step()
         return self._step
 
-    def repeat_step(self) -> None:
+    def restart_current_step(self) -> None:
         """Discard the current step's counts, so that the step can run again."""
         rate = self._step.rate if self._step else 0.0
-        self._counts = [StepCounts(rate) for _ in self._estimators]
+        self._counts = [CountsAtRate(rate) for _ in self._estimators]
 
     def forget_misses_above(self, rate: float) -> None:
         """Discard the steps above ``rate`` that missed an SLO."""
@@ -157,7 +157,7 @@ class CapacitySearch:
             step.operations.append(operations)
             step.slo_misses.append(late)
         seconds = len(self._counts[0].slo_misses)
-        is_missed, is_met = self._early_verdict()
+        is_missed, is_met = self._is_clearly_missed_or_met()
         return (
             seconds >= self._step.seconds
             or (is_missed and seconds >= _MIN_MEASURED_S)
@@ -174,7 +174,7 @@ class CapacitySearch:
 
     # ---- the stages of the search
 
-    def _search_steps(self, rate: float) -> Iterator[SearchStep]:
+    def _generate_steps(self, rate: float) -> Iterator[SearchStep]:
         yield from self._probe_rate(rate)
         if self._lowest_missed_rate() <= rate:
             rate /= 10
@@ -197,7 +197,7 @@ class CapacitySearch:
 
     def _refine_estimate(self, rate: float) -> Iterator[SearchStep]:
         while True:
-            slo_index, at = self._estimate()
+            slo_index, at = self._estimate_capacity()
             is_narrow = at.high / at.low < 1 + 2 * self._tolerance and self._seconds_near_rate(
                 at.median
             ) >= self._scale_duration(_MIN_SECONDS_NEAR_RESULT)
@@ -212,7 +212,7 @@ class CapacitySearch:
             held = self._worst_slo_miss_ratio() <= 1
             if held or not in_time:
                 break
-        slo_index, at = self._estimate()
+        slo_index, at = self._estimate_capacity()
         self._result = SearchResult(
             rate if held else min(rate, at.conservative_rate),
             at.low,
@@ -229,7 +229,7 @@ class CapacitySearch:
                 self._scale_duration(_STALL_CHECK_STEP_S),
             )
             if self._estimators[slo_index].slo_miss_ratio(self._estimators[slo_index].steps[-1]) > 1 / 4:
-                self._result = replace(self._result, stalls=seconds)
+                self._result = replace(self._result, stalled_seconds=seconds)
 
     def _scale_duration(self, seconds: int) -> int:
         return max(1, round(seconds * self._duration_scale))
@@ -243,10 +243,10 @@ class CapacitySearch:
         needed = 10 / min(estimator.allowed_fraction for estimator in self._estimators) / rate
         step = SearchStep(rate, 2, min(self._scale_duration(30), max(5, round(needed))))
         yield step
-        if 1 < self._worst_slo_miss_ratio() < _CLEAR_MISS_FACTOR:
+        if 1 < self._worst_slo_miss_ratio() < _CONCLUSIVE_SLO_MISS_RATIO:
             yield step
 
-    def _estimate(self) -> tuple[int, CapacityQuantiles]:
+    def _estimate_capacity(self) -> tuple[int, CapacityQuantiles]:
         """Estimate the capacity under each missed SLO. Return the SLO's index and the estimate for the lowest
         capacity."""
         missed = [index for index, estimator in enumerate(self._estimators) if estimator.lowest_missed_rate < math.inf]
@@ -259,7 +259,7 @@ class CapacitySearch:
         if met * 2 < missed < math.inf:  # too far apart to estimate what is between them
             return SearchResult(met, met, missed, SearchEndReason.STOPPED, self._worst_slo_index())
         if missed < math.inf:
-            slo_index, at = self._estimate()
+            slo_index, at = self._estimate_capacity()
             return SearchResult(
                 min(at.conservative_rate, self._max_rate), at.low, at.high, SearchEndReason.STOPPED, slo_index
             )
@@ -273,9 +273,9 @@ class CapacitySearch:
             for estimator, counts in zip(self._estimators, self._counts, strict=True):
                 estimator.steps.append(counts)
             self._elapsed_s += self._step.warmup_seconds + len(self._counts[0].slo_misses)
-            self.repeat_step()
+            self.restart_current_step()
 
-    def _early_verdict(self) -> tuple[bool, bool]:
+    def _is_clearly_missed_or_met(self) -> tuple[bool, bool]:
         """Return two flags for the rate being measured: (an SLO is clearly missed, all SLOs are clearly met)."""
         pairs = list(zip(self._estimators, self._counts, strict=True))
         clear = [estimator.is_conclusive(counts) for estimator, counts in pairs]

@@ -20,7 +20,7 @@ from itertools import pairwise
 from statistics import NormalDist, fmean, stdev
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from ycsbpy.statistics.spread_prior import SPREAD_FACTORS, SpreadPrior, normalize_log_weights
+from ycsbpy.statistics.spread_prior import STDDEV_MULTIPLIERS, SpreadPrior, normalize_log_weights
 from ycsbpy.statistics.student_t import critical_value
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ __all__ = [
     "IntervalEstimate",
     "MetricKey",
     "PooledNoise",
-    "RunWindows",
+    "RunTimeSeries",
     "Speed",
     "WindowHistogram",
     "combine_estimates",
@@ -61,8 +61,8 @@ A report may have a false positive with 5 % probability in total. The other 3 % 
 that the model does not cover.
 """
 SEGMENTS_PER_RUN, MIN_SEGMENTS = 20, 5
-_MIN_OPERATIONS = 20
-_ASSUMED_BURST_SIZE = 10
+_MIN_OPERATIONS_TO_ESTIMATE = 20
+_ASSUMED_SLOW_OPERATIONS_PER_BURST = 10
 """How many slow operations are assumed to occur together, if a run is too short to measure this.
 
 Bursts increase the standard error of a percentile.
@@ -90,7 +90,7 @@ class WindowHistogram(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class RunWindows:
+class RunTimeSeries:
     """The time series of one run, from which its metrics and their standard errors are estimated.
 
     ``windows`` and ``rates`` have the latency histogram and the throughput of each time window. ``percentile_ns``
@@ -188,7 +188,7 @@ def significance_level(kinds: int, gated: int = 0) -> float:
 # ---- one run
 
 
-def estimate_run_metrics(run: RunWindows, percentiles: Sequence[float], level: float) -> dict[MetricKey, Estimate]:
+def estimate_run_metrics(run: RunTimeSeries, percentiles: Sequence[float], level: float) -> dict[MetricKey, Estimate]:
     """Estimate a run's throughput and latency percentiles, each with its standard error.
 
     A percentile's standard error is derived from its confidence interval at the significance ``level``.
@@ -197,8 +197,8 @@ def estimate_run_metrics(run: RunWindows, percentiles: Sequence[float], level: f
     parts = [slice(*ends) for ends in pairwise(len(run.windows) * segment // count for segment in range(count + 1))]
     segments = _RunSegments([run.windows[part] for part in parts], run.percentile_ns)
     metrics: dict[MetricKey, Estimate] = {RATE: estimate_mean([fmean(run.rates[part]) for part in parts])}
-    metrics.update({percentile: segments.estimate(percentile, level) for percentile in percentiles})
-    if segments.total < _MIN_OPERATIONS:
+    metrics.update({percentile: segments.estimate_percentile(percentile, level) for percentile in percentiles})
+    if segments.total < _MIN_OPERATIONS_TO_ESTIMATE:
         return {metric: estimate._replace(error=math.inf) for metric, estimate in metrics.items()}
     return metrics
 
@@ -226,7 +226,7 @@ class _RunSegments:
         self._has_enough_segments = len(self._segments) >= MIN_SEGMENTS
         self.total = sum(self._totals)
 
-    def estimate(self, percentile: float, level: float) -> Estimate:
+    def estimate_percentile(self, percentile: float, level: float) -> Estimate:
         """Estimate a latency percentile and its standard error.
 
         Because of sampling noise, the true p99 could be as low as, say, the measured p98.5. The standard error is
@@ -238,25 +238,25 @@ class _RunSegments:
         lowest = percentile
         for _ in range(2):  # the fraction above the lower rank varies more, especially with a single stall
             lowest = max(0.0, min(lowest, percentile - 100 * t * self._tail_fraction_error(lowest)))
-        value = self._log_percentile(percentile)
-        error = (value - self._log_percentile(lowest)) / z
+        value = self._log_latency_at_percentile(percentile)
+        error = (value - self._log_latency_at_percentile(lowest)) / z
         if percentile <= 50:
-            return Estimate(value, error, math.hypot(_STEADY_RUN_STDDEV, self._median_stddev()))
+            return Estimate(value, error, math.hypot(_STEADY_RUN_STDDEV, self._stddev_of_log_medians()))
         # An uncertain tail comes from disturbances, which differ from run to run.
-        return Estimate(value, error, math.hypot(_STEADY_TAIL_STDDEV, 1.5 * self._median_stddev(), 3 * error))
+        return Estimate(value, error, math.hypot(_STEADY_TAIL_STDDEV, 1.5 * self._stddev_of_log_medians(), 3 * error))
 
     def _tail_fraction_error(self, percentile: float) -> float:
         """Return the standard error of the fraction of operations above a percentile."""
         share = 1 - percentile / 100
         by_chance = math.sqrt(self.total * share * (1 - share) + 1) / max(self.total, 1)
         if not self._has_enough_segments:
-            return max(math.sqrt(_ASSUMED_BURST_SIZE) * by_chance, min(share / 4, 0.02))
+            return max(math.sqrt(_ASSUMED_SLOW_OPERATIONS_PER_BURST) * by_chance, min(share / 4, 0.02))
         below = self._counts_below_percentile(percentile)
         usual = sum(below) / self.total
         squares = sum((part - usual * total) ** 2 for part, total in zip(below, self._totals, strict=True))
         return max(by_chance, math.sqrt(squares * len(below) / (len(below) - 1)) / self.total)
 
-    def _median_stddev(self) -> float:
+    def _stddev_of_log_medians(self) -> float:
         """Return the standard deviation of log(median latency) between the run's time segments.
 
         It serves as an estimate of how much the median varies between runs.
@@ -264,13 +264,13 @@ class _RunSegments:
         if not self._has_enough_segments:
             return MAX_RUN_STDDEV / 2
         shares = (part / total for part, total in zip(self._counts_below_percentile(50), self._totals, strict=True))
-        return stdev(self._log_percentile(100 * min(max(share, 0.1), 0.9)) for share in shares)
+        return stdev(self._log_latency_at_percentile(100 * min(max(share, 0.1), 0.9)) for share in shares)
 
     def _counts_below_percentile(self, percentile: float) -> list[int]:
         value_ns = self._percentile_ns(percentile)
         return [sum(window.at_or_below(value_ns) for window in segment) for segment in self._segments]
 
-    def _log_percentile(self, percentile: float) -> float:
+    def _log_latency_at_percentile(self, percentile: float) -> float:
         return math.log(max(self._percentile_ns(percentile), 1))
 
 
@@ -288,21 +288,24 @@ class PooledNoise:
         self._row_of: dict[tuple[float, ...], int] = {}
         likelihoods: list[list[float]] = []
         for row in rows:
-            if sides := [side for side in map(_with_finite_error, row) if len(side) > 1]:
-                self._row_of |= dict.fromkeys(map(_values, sides), len(likelihoods))
+            if run_groups := [side for side in map(_with_finite_error, row) if len(side) > 1]:
+                self._row_of |= dict.fromkeys(map(_run_group_key, run_groups), len(likelihoods))
                 likelihoods.append(
                     normalize_log_weights(
-                        sum(side.log_likelihood for side in case) for case in _fit_candidate_stddevs(sides).values()
+                        sum(side.log_likelihood for side in case)
+                        for case in _fit_candidate_stddevs(run_groups).values()
                     )
                 )
         self._prior = SpreadPrior(likelihoods)
 
-    def prior_for(self, sides: Sequence[Sequence[Estimate]]) -> list[float]:
+    def noise_prior_for(self, run_groups: Sequence[Sequence[Estimate]]) -> list[float]:
         """Return the prior distribution of the run-to-run standard deviation for the runs being compared.
 
-        The prior is learned from the sweep's other runs. It has a probability for each of the ``SPREAD_FACTORS``.
+        The prior is learned from the sweep's other runs. It has a probability for each of the ``STDDEV_MULTIPLIERS``.
         """
-        return self._prior.excluding_rows({self._row_of[key] for key in map(_values, sides) if key in self._row_of})
+        return self._prior.probabilities_excluding_tests(
+            {self._row_of[key] for key in map(_run_group_key, run_groups) if key in self._row_of}
+        )
 
 
 def compare(
@@ -329,7 +332,7 @@ def compare(
     )
     low = -math.inf if any(run.at_least for run in old) else after - before - below
     high = math.inf if any(run.at_least for run in new) else after - before + above
-    noise = fmean([math.sqrt(fmean(side.variance * side.runs for side in case)) for case in cases], weights)
+    noise = fmean([math.sqrt(fmean(side.variance * side.run_count for side in case)) for case in cases], weights)
     if low <= 0 <= high:
         # A run with a stall has little weight. It proves nothing, but must not be overlooked either.
         low, high = min(low, plain[1] - plain[0]), max(high, plain[1] - plain[0])
@@ -349,7 +352,7 @@ def combine_estimates(runs: Sequence[Estimate], level: float = 0.05) -> Interval
     return IntervalEstimate(value, value / factor, math.inf if any(run.at_least for run in runs) else value * factor)
 
 
-class _GroupFit(NamedTuple):
+class _RunGroupMean(NamedTuple):
     """The weighted mean of a group of runs, assuming a given run-to-run standard deviation.
 
     ``variance`` is the variance of that mean, and ``log_likelihood`` rates how well the assumption fits.
@@ -358,51 +361,52 @@ class _GroupFit(NamedTuple):
     mean: float
     variance: float
     log_likelihood: float
-    runs: int
+    run_count: int
 
     @classmethod
-    def from_runs(cls, runs: Sequence[Estimate], spread: float) -> _GroupFit:
+    def from_runs(cls, runs: Sequence[Estimate], spread: float) -> _RunGroupMean:
         weighted = [(1 / (spread**2 + max(run.error, _MIN_STANDARD_ERROR) ** 2), run.value) for run in runs]
         total = sum(weight for weight, _ in weighted)
         mean = sum(weight * value for weight, value in weighted) / total
         fit = sum(math.log(weight) - weight * (value - mean) ** 2 for weight, value in weighted) - math.log(total)
         return cls(mean, 1 / total, fit / 2, len(runs))
 
-    def standard_error_of_difference(self, other: _GroupFit) -> float:
+    def standard_error_of_difference(self, other: _RunGroupMean) -> float:
         """Return the standard error of ``self.mean - other.mean``, for testing whether this group's mean is higher.
 
         The runs in ``other`` are assumed to vary at least as much as this group's, as they would if both builds were
         equal. Their own variance can be too small for this test: a percentile's error measures only how much lower the
         true value could be, not how much higher.
         """
-        alike = self.variance * self.runs / other.runs
-        return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_STDDEV**2 / other.runs)))
+        alike = self.variance * self.run_count / other.run_count
+        return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_STDDEV**2 / other.run_count)))
 
 
 def _with_finite_error(runs: Sequence[Estimate]) -> list[Estimate]:
     return [run for run in runs if math.isfinite(run.error)]
 
 
-def _values(runs: Sequence[Estimate]) -> tuple[float, ...]:
+def _run_group_key(runs: Sequence[Estimate]) -> tuple[float, ...]:
     return tuple(run.value for run in runs)
 
 
-def _fit_candidate_stddevs(sides: Sequence[Sequence[Estimate]]) -> dict[float, list[_GroupFit]]:
+def _fit_candidate_stddevs(run_groups: Sequence[Sequence[Estimate]]) -> dict[float, list[_RunGroupMean]]:
     """Fit each group of runs at every candidate standard deviation."""
-    expected = fmean(min(run.spread, MAX_RUN_STDDEV) for side in sides for run in side)
+    expected = fmean(min(run.spread, MAX_RUN_STDDEV) for side in run_groups for run in side)
     return {
-        expected * factor: [_GroupFit.from_runs(side, expected * factor) for side in sides] for factor in SPREAD_FACTORS
+        expected * factor: [_RunGroupMean.from_runs(side, expected * factor) for side in run_groups]
+        for factor in STDDEV_MULTIPLIERS
     }
 
 
 def _posterior_fits(
-    sides: Sequence[Sequence[Estimate]], shared: PooledNoise | None = None
-) -> tuple[list[list[_GroupFit]], list[float]]:
+    run_groups: Sequence[Sequence[Estimate]], shared: PooledNoise | None = None
+) -> tuple[list[list[_RunGroupMean]], list[float]]:
     """Fit each group of runs at every candidate standard deviation. Return the fits and their posterior weights.
 
     The prior falls steeply above ``MAX_RUN_STDDEV``.
     """
-    fits, prior = _fit_candidate_stddevs(sides), (shared or PooledNoise([sides])).prior_for(sides)
+    fits, prior = _fit_candidate_stddevs(run_groups), (shared or PooledNoise([run_groups])).noise_prior_for(run_groups)
     weights = normalize_log_weights(
         math.log(probability) - math.log1p((spread / MAX_RUN_STDDEV) ** 4) + sum(side.log_likelihood for side in case)
         for probability, (spread, case) in zip(prior, fits.items(), strict=True)

@@ -9,22 +9,22 @@ __all__ = ["critical_value"]
 
 
 @cache
-def critical_value(level: float, freedom: int) -> float:
-    """Return the two-sided critical value of Student's t for a significance ``level`` and degrees of ``freedom``."""
+def critical_value(level: float, degrees_of_freedom: int) -> float:
+    """Return the two-sided critical value of Student's t for a significance ``level`` and degrees of ``degrees_of_freedom``."""
     low, high = 0.0, math.pi / 2
     for _ in range(60):
         angle = (low + high) / 2
-        low, high = (angle, high) if 1 - _central_probability(angle, freedom) > level else (low, angle)
-    return math.sqrt(freedom) * math.tan(low)
+        low, high = (angle, high) if 1 - _central_probability(angle, degrees_of_freedom) > level else (low, angle)
+    return math.sqrt(degrees_of_freedom) * math.tan(low)
 
 
-def _central_probability(angle: float, freedom: int) -> float:
+def _central_probability(angle: float, degrees_of_freedom: int) -> float:
     """Return the probability that ``|t| < sqrt(freedom) * tan(angle)``, for integer degrees of freedom."""
-    cosine, odd = math.cos(angle), freedom % 2
+    cosine, odd = math.cos(angle), degrees_of_freedom % 2
     term = total = cosine if odd else 1.0
-    for step in range(2 + odd, freedom, 2):
+    for step in range(2 + odd, degrees_of_freedom, 2):
         term *= cosine**2 * (step - 1) / step
         total += term
     if not odd:
         return math.sin(angle) * total
-    return 2 / math.pi * (angle + (math.sin(angle) * total if freedom > 1 else 0.0))
+    return 2 / math.pi * (angle + (math.sin(angle) * total if degrees_of_freedom > 1 else 0.0))
