@@ -20,7 +20,7 @@ from ycsbpy.config.values import Kind, printable
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.experiment.plan import SweepOptions, SweepPlan
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.tables.metadata.load_parts import LoadPart
+from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import Manifest, apply_manifest, manifest_properties
 
 if TYPE_CHECKING:
@@ -288,7 +288,7 @@ def test_what_releases_stored_with_more_masks_still_matches(scenario, files, giv
     config = load_config_with_scenario(files, [given, "recordcount=2"])
     text = json.dumps(json.loads(Manifest.from_config(config, seed=1).serialize()) | stored)
     assert apply_manifest(config, text) == config
-    assert LoadPart.from_config(config).checkpoint_name(config) == progress
+    assert ShardLoadRange.from_config(config).checkpoint_name(config) == progress
 
 
 @pytest.mark.parametrize(

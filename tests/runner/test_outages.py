@@ -114,10 +114,10 @@ def failing(times):
 
 def test_work_around_a_load_waits_for_an_outage_but_not_for_a_permanent_error(monkeypatch):
     def retry(call, refresh, **properties):
-        table = SimpleNamespace(refresh=refresh)
+        table = SimpleNamespace(refresh_metadata=refresh)
         return asyncio.run(outage.retry_after_outage(call, table, make_config(properties), print))
 
-    monkeypatch.setattr(outage, "_POLL_S", 0)
+    monkeypatch.setattr(outage, "_POLL_INTERVAL_S", 0)
     away = failing(50)
     assert retry(away, away) == "done"
     with pytest.raises(ClusterError):

@@ -37,8 +37,8 @@ def test_a_copy_is_planned_like_the_original(tmp_path, model, command, propertie
             settings,
             config.warnings,
             config.has_sequential_steps,
-            lifecycle_for(config).tables,
-            lifecycle_for(config).key_ranges(),
+            lifecycle_for(config).declared_tables,
+            lifecycle_for(config).pre_split_key_ranges(),
         )
 
     assert plan(str(copy)) == plan(model)

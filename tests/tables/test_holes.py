@@ -10,8 +10,8 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.tables.metadata.load_parts import LoadPart
-from ycsbpy.tables.metadata.suspect_ranges import SuspectRanges
+from ycsbpy.tables.metadata.load_parts import ShardLoadRange
+from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRanges
 from ycsbpy.tables.records import lost_records
 from ycsbpy.tables.records.lost_records import AcknowledgedRecords, LostRecordSearch
 from ycsbpy.workload.core import CoreWorkload
@@ -25,20 +25,20 @@ class AllBut(MemoryDriver):
 
     def __init__(self, missing, failures=0):
         super().__init__(MemoryTables())
-        self.missing, self.failures, self.asked = missing, failures, []
+        self.missing_count, self.failures, self.asked = missing, failures, []
 
     async def read(self, _table, key, _fields):
         self.asked.append(int(key.removeprefix(b"user")))
         if len(self.asked) <= self.failures:
             return Result(Outcome.FAILED, error="connection_lost")
-        return Result(Outcome.NOT_FOUND if self.asked[-1] in self.missing else Outcome.OK)
+        return Result(Outcome.NOT_FOUND if self.asked[-1] in self.missing_count else Outcome.OK)
 
 
 def search(driver, suspects, *runs, shard=0, shards=1, batch=1):
-    records = AcknowledgedRecords(LoadPart(0, 0, runs[-1].stop, shard, shards, batch, runs[-1].stop), runs)
+    records = AcknowledgedRecords(ShardLoadRange(0, 0, runs[-1].stop, shard, shards, batch, runs[-1].stop), runs)
     found = asyncio.run(LostRecordSearch(driver, WORKLOAD, records, STRETCH).find_all(suspects))
     assert asyncio.run(
-        LostRecordSearch(AllBut(driver.missing), WORKLOAD, records, STRETCH).is_any_lost(suspects)
+        LostRecordSearch(AllBut(driver.missing_count), WORKLOAD, records, STRETCH).is_any_lost(suspects)
     ) == bool(found)
     return found
 
@@ -47,8 +47,8 @@ def test_the_cost_does_not_grow_with_the_table():
     reads = []
     for size in (10**5, 10**9):
         driver = AllBut(range(size // 3 - 1000, size // 3, 3))  # one of three servers has lost them
-        found = search(driver, SuspectRanges.at_records(size // 3), range(size))
-        assert (found.missing, found.is_exact) == (334, True)
+        found = search(driver, PossiblyLostRanges.from_record_numbers(size // 3), range(size))
+        assert (found.missing_count, found.is_count_exact) == (334, True)
         assert found.ranges == [range(size // 3 - 1000, size // 3)]
         reads.append(len(driver.asked))
     assert reads[1] <= reads[0] + 60 < 2600
@@ -63,8 +63,10 @@ def test_each_acknowledged_record_of_a_shard_is_counted_once(seed):
     own = {number for number in range(12_000) if number // batch % shards == shard and number not in failed}
     driver = AllBut(lost | set(failed))
     runs = range(failed.start), range(failed.stop, 12_000)
-    found = search(driver, SuspectRanges.at_records(*places), *runs, shard=shard, shards=shards, batch=batch)
-    assert found.missing == len(lost & own)
+    found = search(
+        driver, PossiblyLostRanges.from_record_numbers(*places), *runs, shard=shard, shards=shards, batch=batch
+    )
+    assert found.missing_count == len(lost & own)
     assert all(any(number in hole for hole in found.ranges) for number in lost & own)
     assert own.issuperset(driver.asked)
 
@@ -72,22 +74,22 @@ def test_each_acknowledged_record_of_a_shard_is_counted_once(seed):
 @pytest.mark.parametrize(
     ("suspects", "runs"),
     [
-        (SuspectRanges(stalls=[range(5003, 5100)]), [range(99_999)]),
-        (SuspectRanges(stalls=[range(4900, 5100)]), [range(99_999)]),
-        (SuspectRanges(), [range(5003), range(5010, 99_999)]),
-        (SuspectRanges(), [range(5003)]),
+        (PossiblyLostRanges(during_stalls=[range(5003, 5100)]), [range(99_999)]),
+        (PossiblyLostRanges(during_stalls=[range(4900, 5100)]), [range(99_999)]),
+        (PossiblyLostRanges(), [range(5003), range(5010, 99_999)]),
+        (PossiblyLostRanges(), [range(5003)]),
     ],
     ids=["before a stall", "within a stall", "before failed inserts", "in the sample"],
 )
 def test_a_weak_sign_leads_to_the_whole_hole(suspects, runs):
-    assert search(AllBut(range(5000, 5003)), suspects, *runs).missing == 3
+    assert search(AllBut(range(5000, 5003)), suspects, *runs).missing_count == 3
 
 
 def test_the_end_of_a_huge_hole_is_found_by_jumps(monkeypatch):
     monkeypatch.setattr(lost_records, "_MAX_EXHAUSTIVE_READS", 1000)
     monkeypatch.setattr(lost_records, "_READ_BATCH_SIZE", 16)
     driver = AllBut(range(99 * 10**7, 10**9))
-    found = search(driver, SuspectRanges.at_records(10**9), range(10**9))
+    found = search(driver, PossiblyLostRanges.from_record_numbers(10**9), range(10**9))
     [hole] = found.ranges
     assert 98 * 10**7 < hole.start <= 99 * 10**7 < hole.stop == 10**9
     assert str(found).startswith("at least ")
@@ -96,20 +98,20 @@ def test_the_end_of_a_huge_hole_is_found_by_jumps(monkeypatch):
 
 def test_reads_that_fail_are_repeated_and_never_count_as_missing(monkeypatch):
     monkeypatch.setattr(lost_records, "_RETRY_PAUSES_S", (0, 0))
-    found = search(AllBut({7}, failures=3), SuspectRanges.at_records(9), range(10))
+    found = search(AllBut({7}, failures=3), PossiblyLostRanges.from_record_numbers(9), range(10))
     assert str(found) == "1 acknowledged record is gone (number 7)"
     with pytest.raises(ClusterError, match="connection_lost"):
-        search(AllBut({7}, failures=99), SuspectRanges.at_records(9), range(10))
+        search(AllBut({7}, failures=99), PossiblyLostRanges.from_record_numbers(9), range(10))
 
 
 def test_a_note_stays_small_and_keeps_every_place():
     places = [number**2 * 10**9 for number in range(500)]
-    text = json.dumps((SuspectRanges() + SuspectRanges.at_records(*places)).to_checkpoint())
-    stored = SuspectRanges.from_checkpoint(json.loads(text)).interruptions
+    text = json.dumps((PossiblyLostRanges() + PossiblyLostRanges.from_record_numbers(*places)).to_checkpoint())
+    stored = PossiblyLostRanges.from_checkpoint(json.loads(text)).during_interruptions
     assert len(text) < 1500
     assert all(any(place in one for one in stored) for place in places)
 
 
 @pytest.mark.parametrize("member", [None, 5, "ab", [[1]], [[1.5, 2]], [["a", "b"]], [[-1, 2]], [[0, 10**30]]])
 def test_a_damaged_note_has_no_places(member):
-    assert not SuspectRanges.from_checkpoint({"suspect": member})
+    assert not PossiblyLostRanges.from_checkpoint({"suspect": member})

@@ -6,7 +6,7 @@ import ycsbpy
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.simulation import DryRun
-from ycsbpy.tables.scenarios.key_patterns import key_pattern
+from ycsbpy.tables.scenarios.key_patterns import make_scenario_key_matcher
 
 FOREIGN = [b"abc", b"9f:meta", b"flag", b"Alice", b"id:1", b"result", b"session:9f", b"accounts"]
 
@@ -14,7 +14,7 @@ FOREIGN = [b"abc", b"9f:meta", b"flag", b"Alice", b"id:1", b"result", b"session:
 @pytest.mark.parametrize("model", ["economy", "filesystem", "indexed", "sessions"])
 def test_a_model_has_all_its_keys_and_no_others(model):
     config = load_config_with_scenario([model])
-    owns, rehearsal, scenario = key_pattern(config), DryRun(config.scenario, config, 7), config.scenario
+    owns, rehearsal, scenario = make_scenario_key_matcher(config), DryRun(config.scenario, config, 7), config.scenario
     done = rehearsal.simulate(scenario.load_step, Phase.LOAD, range(500, 700))
     for step in scenario.operations.values():
         done += rehearsal.simulate(step, Phase.RUN, range(30))
@@ -25,7 +25,7 @@ def test_a_model_has_all_its_keys_and_no_others(model):
 
 
 def test_an_inode_whose_number_is_printable_belongs_to_the_file_system():
-    owns = key_pattern(load_config_with_scenario(["filesystem"]))
+    owns = make_scenario_key_matcher(load_config_with_scenario(["filesystem"]))
     assert owns(b'A"}~ipXZ"I')
     assert owns(b"Aab:cdefgDfile1")
     assert not any(map(owns, [b"Alexandria", b"Anonymous user", b"Alice"]))
@@ -48,7 +48,7 @@ def test_a_printable_key_with_the_layout_of_binary_keys_is_the_scenarios(key_of,
     async def add(db, draw):
         await db.put(key_of(draw), b"1")
 
-    owns = key_pattern(load_config_with_scenario([numbers]))
+    owns = make_scenario_key_matcher(load_config_with_scenario([numbers]))
     assert owns(own)
     assert not owns(foreign)
 
@@ -59,7 +59,9 @@ def test_a_rare_key_is_known_from_the_file(tmp_path):
         "import ycsbpy\nshop = ycsbpy.Scenario('shop')\n@shop.operation()\nasync def buy(db, draw):\n"
         "    await db.put(b'order/%d' % draw.number if draw.number < 10**6 else b'refund/1', b'1')\n"
     )
-    assert list(map(key_pattern(load_config_with_scenario([str(file)])), (b"order/5", b"refund/1", b"orders"))) == [
+    assert list(
+        map(make_scenario_key_matcher(load_config_with_scenario([str(file)])), (b"order/5", b"refund/1", b"orders"))
+    ) == [
         True,
         True,
         False,
@@ -73,4 +75,4 @@ def test_random_keys_have_no_pattern():
     async def add(db, draw):
         await db.put(b"%016x" % draw.uniform(2**63), b"1")
 
-    assert key_pattern(load_config_with_scenario([tokens])) is None
+    assert make_scenario_key_matcher(load_config_with_scenario([tokens])) is None

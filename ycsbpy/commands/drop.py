@@ -70,7 +70,7 @@ async def _drop_table(database: Database, notify: Notify, *, all_keys: bool) -> 
     async with database.open_for_drop(notify) as (driver, config):
         if (table := open_table(driver, config)) is None:
             raise _drop_unsupported_error(database)
-        await table.refresh()
+        await table.refresh_metadata()
         return await TableDropper(table, config, notify, all_keys=all_keys).run()
 
 

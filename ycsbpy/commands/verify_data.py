@@ -94,12 +94,14 @@ def verify_data(
     with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
         expected_records = fetch_expected_records(database, config, notify, driver=driver)
     if logs:  # the logs determine which records must exist
-        expected_records = ExpectedRecords([config], gaps=expected_records.gaps)
-    for warning in expected_records.range_configs[0].warnings:
+        expected_records = ExpectedRecords([config], unacknowledged_inserts=expected_records.unacknowledged_inserts)
+    for warning in expected_records.record_range_configs[0].warnings:
         notify(f"warning: {warning}")
     results = []
-    for part in expected_records.range_configs:
-        results.append(_verify_record_range(database, part, expected_records.gaps, execute_job, logs, driver))
+    for part in expected_records.record_range_configs:
+        results.append(
+            _verify_record_range(database, part, expected_records.unacknowledged_inserts, execute_job, logs, driver)
+        )
         if results[-1].error is not None:  # its report must not be replaced by that of the next part
             break
     return _merge_results(results, expected_records)
@@ -111,13 +113,11 @@ def _merge_results(results: Sequence[Verification], expected_records: ExpectedRe
     If some records were expected to be absent, the warning about them comes first in the summary text.
     """
     texts, error = [result.text for result in results], results[-1].error
-    if len(expected_records.range_configs) > 1:
-        starts = (part.integer("insertstart") for part in expected_records.range_configs)
+    if len(expected_records.record_range_configs) > 1:
+        starts = (part.integer("insertstart") for part in expected_records.record_range_configs)
         texts = [f"from record {start:,} on, {text}" for start, text in zip(starts, texts, strict=False) if text]
     if error is None and expected_records.suggests_data_loss:
-        advice = (
-            f"-p insertstart={expected_records.range_configs[-1].integer('insertstart')} verifies only the later ones"
-        )
+        advice = f"-p insertstart={expected_records.record_range_configs[-1].integer('insertstart')} verifies only the later ones"
         error = RunError(
             f"{expected_records.in_doubt_message}; that is more than the table's metadata explains, "
             f"so they may be lost ({advice})"

@@ -16,7 +16,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.report.document import read_document
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import upgrade_legacy_settings
-from ycsbpy.tables.metadata.manifest import Manifest, is_explicit
+from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -86,7 +86,7 @@ def _may_be_set_by_sweep(name: str, document: Document, case: SweepCase) -> bool
     if name == "tikv.pd":
         return not case.config.items(name)
     manifest = Manifest.from_config(case.config)
-    return name in {*manifest.properties, *manifest.load_properties} and not is_explicit(case.config, name)
+    return name in {*manifest.properties, *manifest.load_properties} and not is_set_by_user(case.config, name)
 
 
 def _format_setting_change(name: str, before: str, now: str) -> str:

@@ -11,7 +11,7 @@ from ycsbpy.jobs.table_queries import fetch_manifest, fetch_table_config, is_tab
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
-from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_ENTRY, Manifest, is_explicit
+from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, Manifest, is_set_by_user
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -47,7 +47,7 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Ex
             has_hardcoded_table_names=True,
         )
     stored, properties = fetch_manifest(database, config), None
-    if stored is not None and stored.applies_to(config):
+    if stored is not None and stored.matches_workload(config):
         completed, fits = _apply_manifest(stored, config)
         properties, fits = _changed_properties(config, completed), fits and not is_table_empty(database, completed)
     else:
@@ -83,12 +83,12 @@ def _apply_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
 
     Return the completed configuration, and whether the table has the records that this configuration needs.
     """
-    given = {name: text for name, text in config.everything().items() if is_explicit(config, name)}
-    config = stored.apply_values(config, {**stored.properties, **stored.load_properties, **given}, "")
+    given = {name: text for name, text in config.everything().items() if is_set_by_user(config, name)}
+    config = stored.apply_stored_properties(config, {**stored.properties, **stored.load_properties, **given}, "")
     wanted = Manifest.from_config(config)
-    unknown = [name for name in stored.unknown_parameters(config) if not is_explicit(config, name)]
+    unknown = [name for name in stored.unrecorded_schema_parameters(config) if not is_set_by_user(config, name)]
     known = {name: text for name, text in wanted.properties.items() if name not in unknown}
-    has_records = known == {**stored.properties, **stored.subset_parameters(config)}
+    has_records = known == {**stored.properties, **stored.lowered_size_parameters(config)}
     return (
         config,
         has_records
@@ -112,7 +112,7 @@ def _may_use_tables_without_manifest(case: SweepCase, config: Config, state: Swe
             return False
         metadata = {}
         with suppress(ClusterError):  # a backup may lack the metadata table
-            metadata = await own_tables(driver).metadata_of_other_tables(table.name, CREATED_OBJECTS_ENTRY)
+            metadata = await own_tables(driver).metadata_of_other_tables(table.name, CREATED_OBJECTS_KEY)
         parsed = (CreatedObjects.parse(text, name) for name, text in metadata.items())
         return not any(entry and case.hardcoded_table_names & entry.tables.keys() for entry in parsed)
 

@@ -90,7 +90,7 @@ def _restart_advice(state: SweepState, plan: SweepPlan) -> str:
 
     A scenario's tables have fixed names, so those of an unfinished sweep must be dropped first.
     """
-    if not state.tables or not any(lifecycle_for(case.config).tables for case in plan.cases):
+    if not state.tables or not any(lifecycle_for(case.config).declared_tables for case in plan.cases):
         return "write another --out"
     flags = " and with ".join(f"--table {state.table_name(table)}" for table in state.tables.values())
     return f"run ycsbpy drop with this database and scenario and with {flags}, and then write another --out"

@@ -10,7 +10,7 @@ from ycsbpy.config.masking import legacy_mask_property_value
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.script import Script
-from ycsbpy.tables.metadata.manifest import is_explicit
+from ycsbpy.tables.metadata.manifest import is_set_by_user
 
 if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan
@@ -55,7 +55,7 @@ def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
     That version included a built-in scenario's preset ``batch.size`` in the checksum.
     """
     config, size = case.config, _BATCH_SIZES_IN_0_5.get(case.config.text("workload"))
-    if case.scenario_identity is None or size is None or is_explicit(config, "batch.size"):
+    if case.scenario_identity is None or size is None or is_set_by_user(config, "batch.size"):
         return plan.checksum(case)
     settings = config.with_value("batch.size", size, "version 0.5.0").non_default()
     return plan.checksum_from_settings(case, settings, case.scenario_identity.checksum)

@@ -232,7 +232,7 @@ class SweepCase:
     @cached_property
     def hardcoded_table_names(self) -> set[str]:
         """The fixed table names in a scenario's statements, which the ``table`` property does not affect."""
-        return set(lifecycle_for(self.config).tables)
+        return set(lifecycle_for(self.config).declared_tables)
 
     @property
     def has_external_tables(self) -> bool:
@@ -242,7 +242,7 @@ class SweepCase:
     @cached_property
     def has_undeclared_tables(self) -> bool:
         """Whether a scenario's schema may create tables without declaring them in ``tables=``."""
-        if self.hardcoded_table_names or not lifecycle_for(self.config).has_schema:
+        if self.hardcoded_table_names or not lifecycle_for(self.config).runs_custom_ddl:
             return False
         return make_database(self.database, self.config).capabilities.scenario_tables is not None
 

@@ -110,7 +110,7 @@ class SweepTables:
         if self.table_key[case] in self._announced_tables:
             return
         self._announced_tables.add(self.table_key[case])
-        names = sorted(lifecycle_for(config).tables)
+        names = sorted(lifecycle_for(config).declared_tables)
         line = f"using your {printable(', '.join(names), 400) or _describe_tables(case, config.text('table'))}"
         if size := {
             name: text for name, text in config.everything().items() if config.origin(name) is Origin.USER_TABLES

@@ -15,7 +15,7 @@ from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageErr
 from ycsbpy.jobs.job import DeferredConfig, Job
 from ycsbpy.jobs.table_queries import query_table, reads_table_properties, uses_table_metadata
 from ycsbpy.tables.actions.resume import resume_config
-from ycsbpy.tables.actions.table_config import with_planned_properties, with_table_properties
+from ycsbpy.tables.actions.table_config import with_interrupted_load_properties, with_table_properties
 from ycsbpy.tables.metadata.manifest import manifest_may_fix_error
 from ycsbpy.workload.registry import ConfigWithWorkload
 
@@ -87,7 +87,7 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
 
 async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     if table.manifest is None:
-        config = with_planned_properties(table, config)
+        config = with_interrupted_load_properties(table, config)
     if (rest := await resume_config(driver, table, config)) is None:
         raise LoadAlreadyComplete
     return rest

@@ -119,10 +119,10 @@ async def run_phases(
 async def _store_final_checkpoint(running: RunningJob, summary: Summary, idempotency_guard: IdempotencyGuard) -> None:
     """Store the load's final checkpoint. Without checkpoints, warn if broken connections may have lost records."""
     if (checkpointer := running.checkpointer) is not None:
-        await checkpointer.end(summary)
-        idempotency_guard.check(summary)
+        await checkpointer.store_final_checkpoint(summary)
+        idempotency_guard.raise_if_violated(summary)
         if summary.accounting.ok == summary.accounting.planned:
-            await running.stop.unless_requested(checkpointer.ensure_stored(running.notify, running.warn))
+            await running.stop.unless_requested(checkpointer.ensure_checkpoint_stored(running.notify, running.warn))
     elif has_problem(summary.problems, ProblemKind.CONNECTIONS_LOST):
         text = "connections broke, so acknowledged records may be gone, and this workload cannot look them up"
         running.problems.append(make_problem(ProblemKind.LOAD_NOT_CHECKED, text))
@@ -185,7 +185,9 @@ async def _start_checkpointing(running: RunningJob, workload: Workload, table: T
     if can_detect_lost_records(job.config, workload) or checkpointer.has_batch_log or checkpointer.is_unverifiable:
         table.failover_watch = checkpointer.failover_watch
     if table.uses_metadata:
-        await running.stop.unless_requested(checkpointer.begin(job.seed, running.notify, running.warn))
+        await running.stop.unless_requested(
+            checkpointer.store_initial_checkpoint(job.seed, running.notify, running.warn)
+        )
     return checkpointer
 
 
@@ -197,8 +199,10 @@ async def _rewrite_lost_records(
     repair = await running.stop.unless_requested(plan_repair(job, driver, table, checkpointer, running.notify))
     if repair is None:
         return
-    running.warn(f"--resume: {repair.lost}; the load writes {'it' if repair.lost.missing == 1 else 'them'} again first")
-    for config in repair.loads:
+    running.warn(
+        f"--resume: {repair.lost_records}; the load writes {'it' if repair.lost_records.missing_count == 1 else 'them'} again first"
+    )
+    for config in repair.reload_configs:
         if not running.stop.reason:
             load = Job.from_config("load", job.database, config.with_value("seed", str(job.seed), Origin.RESUME))
             seed_value_generator(load, load.workload)

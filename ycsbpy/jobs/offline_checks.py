@@ -58,7 +58,7 @@ def check_job(
     database.check_job(job, warn)
     _check_dropdata_option(job, warn)
     validate_check_option(job, is_worker=is_worker)
-    for warning in lifecycle_for(job.workload).warnings(job.database, capabilities):
+    for warning in lifecycle_for(job.workload).compatibility_warnings(job.database, capabilities):
         warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
         address = database.describe_address() or "server that its own properties name"

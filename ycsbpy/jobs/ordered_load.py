@@ -12,7 +12,7 @@ from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.tables.progress.outage import retry_after_outage
-from ycsbpy.tables.scenarios.step_checkpoints import StepCheckpointer
+from ycsbpy.tables.scenarios.step_checkpoints import MultiStepLoadCheckpointer
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ _CONNECTION_LOSS_MESSAGE = "connections broke at the end of the load"
 @asynccontextmanager
 async def enforce_load_step_order(running: RunningJob, workload: Workload) -> AsyncIterator[None]:
     """Within the context, start each load step only after all workers have completed the previous step."""
-    load = lifecycle_for(workload).ordered_load
+    load = lifecycle_for(workload).multi_step_load
     if load is None or load.order is None:
         yield
         return
@@ -72,7 +72,7 @@ async def _start_load_steps_in_order(running: RunningJob, load: ScenarioLoad, or
 async def finish_load(running: RunningJob, driver: DriverBase, table: Table | None, summary: Summary) -> None:
     """Call ``after_load`` on the first worker once all records are written, and then mark the load complete."""
     job, checkpointer = running.job, running.checkpointer
-    load = lifecycle_for(job.workload).ordered_load
+    load = lifecycle_for(job.workload).multi_step_load
     if load is None:
         return
     has_failed = any(problem.exit_code for problem in running.problems)
@@ -88,9 +88,9 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
     problem = await _run_after_load(running, driver, table) if is_first else None
     if problem is not None:
         running.problems.append(problem)
-    if await running.all_workers_ok(problem is None) and isinstance(checkpointer, StepCheckpointer):
-        await checkpointer.finish()
-        await running.stop.unless_requested(checkpointer.ensure_stored(running.notify, running.warn))
+    if await running.all_workers_ok(problem is None) and isinstance(checkpointer, MultiStepLoadCheckpointer):
+        await checkpointer.mark_load_complete()
+        await running.stop.unless_requested(checkpointer.ensure_checkpoint_stored(running.notify, running.warn))
 
 
 async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
@@ -105,7 +105,9 @@ async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table 
     async def attempt() -> Problem | None:
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
         servers_lost = 0 if checkpointer is None else checkpointer.failover_watch.server_loss_count
-        if isinstance(checkpointer, StepCheckpointer) and (gone := await checkpointer.rewind_to_lost_batches()):
+        if isinstance(checkpointer, MultiStepLoadCheckpointer) and (
+            gone := await checkpointer.rewind_to_lost_batches()
+        ):
             text = (
                 f"{format_count(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
             )
@@ -120,7 +122,7 @@ async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table 
             return None
         if has_log and lifecycle.can_retry_finish_load() and load_retry_delays(running.job.config):
             raise ClusterError(_CONNECTION_LOSS_MESSAGE)  # a failover may have lost batches or indexes
-        await checkpointer.rewind_to(checkpointer.part.end - 1)
+        await checkpointer.rewind_to(checkpointer.load_range.end - 1)
         return _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; load --resume continues it")
 
     try:

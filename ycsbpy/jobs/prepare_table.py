@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 from ycsbpy.jobs.ordered_load import finish_load
 from ycsbpy.jobs.server_checks import make_heartbeat_info
 from ycsbpy.jobs.workload_checks import run_workload_checks
-from ycsbpy.tables.actions.analyze import analyze
+from ycsbpy.tables.actions.analyze import update_table_statistics
 from ycsbpy.tables.actions.drop import TableDropper
-from ycsbpy.tables.checks.after_load import LoadCheck
+from ycsbpy.tables.checks.after_load import PostLoadCheck
 from ycsbpy.tables.checks.after_phase import detect_data_loss
 from ycsbpy.tables.heartbeat import Heartbeat, keep_heartbeat
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
@@ -72,10 +72,10 @@ async def drop_data(job: Job, table: Table, notify: Notify) -> None:
     """Drop the table and its metadata before a load (``dropdata=true``)."""
     with_metadata = Table(table.driver, table.catalog, table.name)  # delete the metadata even with --ignore-manifest
     with_metadata.stale_heartbeats = table.stale_heartbeats
-    await with_metadata.refresh()
+    await with_metadata.refresh_metadata()
     for line in f"dropdata: {await TableDropper(with_metadata, job.config, notify).run()}".splitlines():
         notify(line)
-    await table.refresh()
+    await table.refresh_metadata()
 
 
 async def _check_data_and_finish_load(
@@ -86,11 +86,11 @@ async def _check_data_and_finish_load(
     job, table, summary, stop = running.job, resources.table, running.phase_summaries[-1], running.stop
     problem = await stop.unless_requested(detect_data_loss(job, resources.driver, table, resources.workload, summary))
     if problem is None and table is not None and heartbeat is not None and running.checkpointer is not None:
-        check = LoadCheck(job, resources.driver, table, running.checkpointer, summary)
+        check = PostLoadCheck(job, resources.driver, table, running.checkpointer, summary)
         await stop.unless_requested(check.run(heartbeat, running.notify))
-        problem = check.problem()
+        problem = check.data_loss_problem()
     if problem is not None:
         running.problems.append(problem)
     await finish_load(running, resources.driver, table, summary)
     if job.command == "load" and table is not None:
-        await stop.unless_requested(analyze(table, job.config, running.notify, running.warn))
+        await stop.unless_requested(update_table_statistics(table, job.config, running.notify, running.warn))

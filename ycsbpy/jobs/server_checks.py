@@ -20,10 +20,10 @@ from ycsbpy.ops import Phase
 from ycsbpy.runner.driver_calls import get_custom_calls
 from ycsbpy.runner.phases import check_clients_connect
 from ycsbpy.tables.actions.record_range import adapt_to_remaining_records
-from ycsbpy.tables.checks.before_run import check_records, lacks_all_records
+from ycsbpy.tables.checks.before_run import check_expected_records_exist, lacks_all_records
 from ycsbpy.tables.heartbeat import TableWriter, check_no_conflicting_writer, check_not_dropped
 from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
-from ycsbpy.tables.metadata.load_parts import LoadPart
+from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import first_unused_record
@@ -138,7 +138,7 @@ async def check_server(
     if database.capabilities.check_server is not None:
         await database.capabilities.check_server(driver, intent)
     if table is not None and job.command == "load":
-        await lifecycle_for(job.workload).check_load(job, table)
+        await lifecycle_for(job.workload).check_safe_to_load(job, table)
     workload = job.workload
     if job.command == "run" and not resources.is_new_database:
         workload = await _adapt_to_existing_records(running, driver, table)
@@ -168,7 +168,7 @@ async def _read_metadata(table: Table, *, is_needed: bool) -> None:
     run's operations will reveal the outage."""
     try:
         async with asyncio.timeout(None if is_needed else _TABLE_READ_TIMEOUT_S):
-            await table.refresh()
+            await table.refresh_metadata()
     except (ClusterError, TimeoutError):
         if is_needed:
             raise
@@ -187,9 +187,9 @@ async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncD
     elif job.skipped_records and isinstance(workload, CoreWorkload):
         workload = with_record_range(workload, initial_records(workload), job.skipped_records)
     if job.config_describes_records and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
-        wanted = LoadPart.from_config(job.config)
+        wanted = ShardLoadRange.from_config(job.config)
         records = initial_records(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
-        await check_records(job, running.report_problem, driver, table, records)
+        await check_expected_records_exist(job, running.report_problem, driver, table, records)
         if table is not None and table.manifest is None:
             running.table_starts_empty = await lacks_all_records(job, driver, records)
     return workload
@@ -227,7 +227,9 @@ def make_heartbeat_info(job: Job) -> TableWriter:
     if job.config_describes_records:
         manifest = Manifest.from_config(job.config)
         records = {**manifest.record_format, "workload": manifest.workload}
-        if job.command == "run" and not manifest.is_scenario:  # the built-in workloads can run on each other's records
+        if (
+            job.command == "run" and not manifest.is_from_scenario
+        ):  # the built-in workloads can run on each other's records
             del records["workload"]
         if job.command == "run" and not job.workload.checks:  # it may write other sizes than the load
             records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}

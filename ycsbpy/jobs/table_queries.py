@@ -134,7 +134,7 @@ def query_table(
                 return default
             if (table := open_table(opened, config)) is None:
                 return default
-            await table.refresh()
+            await table.refresh_metadata()
             return await query(opened, table)
 
     return run_blocking(connect_and_query())

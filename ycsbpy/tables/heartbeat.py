@@ -24,7 +24,7 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
 from ycsbpy.runner.stop import TABLE_LOST, StopSignal
 from ycsbpy.tables.metadata import load_parts
-from ycsbpy.tables.metadata.manifest import DROP_MARKER
+from ycsbpy.tables.metadata.manifest import DROP_IN_PROGRESS_KEY
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
@@ -39,18 +39,18 @@ __all__ = [
     "check_no_conflicting_writer",
     "check_not_dropped",
     "keep_heartbeat",
-    "table_writers",
+    "writers_with_heartbeat",
 ]
 
-FORMAT = Format("user of a table", key="format")
+HEARTBEAT_FORMAT = Format("user of a table", key="format")
 
 HEARTBEAT_INTERVAL_S = 1.0
 HEARTBEAT_TIMEOUT_S = 3.5
 """A command counts as dead if its heartbeat does not change for this long."""
 _POLL_INTERVAL_S = 0.2
 _READ_TIMEOUT_S = 5.0
-_ENTRIES_READ_PER_BEAT = 32
-_STALE_AFTER_S = 600.0
+_METADATA_ENTRIES_READ_PER_BEAT = 32
+_STALE_HEARTBEAT_AGE_S = 600.0
 _HEARTBEAT_PREFIX = "user-"
 _WRITES_LOST_MESSAGE = "the database has lost writes that it had acknowledged, as after a restart or a failover"
 
@@ -78,7 +78,7 @@ class TableWriter:
     def __str__(self) -> str:
         return printable(f"ycsbpy {self.command} (process {self.pid} on {self.host})", 200)
 
-    def conflict_with(self, other: TableWriter) -> str:
+    def describe_conflict_with(self, other: TableWriter) -> str:
         """Describe what ``other`` is doing that conflicts with this command; empty if both can run together."""
         if other.command == "drop":
             return "is dropping it"
@@ -97,11 +97,11 @@ class TableWriter:
         return self.numbers and other.numbers and not are_shards
 
 
-def table_writers(table: Table) -> dict[str, TableWriter]:
+def writers_with_heartbeat(table: Table) -> dict[str, TableWriter]:
     """Return the processes that have a heartbeat in the table's metadata, by metadata key. Some may have died since."""
     writers, usual = {}, TableWriter("")
     for name in table.metadata:
-        stored = table.parse_metadata_entry(name, FORMAT) if name.startswith(_HEARTBEAT_PREFIX) else None
+        stored = table.parse_metadata_entry(name, HEARTBEAT_FORMAT) if name.startswith(_HEARTBEAT_PREFIX) else None
         if stored is not None:
             values = {each.name: stored.get(each.name) for each in fields(TableWriter)}
             if all(type(value) is type(getattr(usual, member)) for member, value in values.items()):
@@ -118,7 +118,9 @@ def _writers_to_watch(
 ) -> dict[str, TableWriter]:
     ignored = {own_name, *_dead_writers(table)}
     return {
-        name: writer for name, writer in table_writers(table).items() if name not in ignored and is_relevant(writer)
+        name: writer
+        for name, writer in writers_with_heartbeat(table).items()
+        if name not in ignored and is_relevant(writer)
     }
 
 
@@ -141,17 +143,17 @@ async def _find_live_writer(
             table.stale_heartbeats |= {name: table.metadata[name] for name in writers}
             return None
         await asyncio.sleep(_POLL_INTERVAL_S)
-        await table.refresh()
+        await table.refresh_metadata()
     return None
 
 
 async def check_not_dropped(table: Table) -> None:
     """Raise ``UsageError`` if the table is being dropped, and ``RunError`` if a drop was interrupted."""
-    if DROP_MARKER not in table.metadata:
+    if DROP_IN_PROGRESS_KEY not in table.metadata:
         return
     if (other := await _find_live_writer(table, lambda writer: writer.command == "drop")) is not None:
         raise _table_in_use_error(table, other, "is dropping it")
-    if DROP_MARKER in table.metadata:
+    if DROP_IN_PROGRESS_KEY in table.metadata:
         raise RunError(
             f"the drop of {table} was interrupted, so records are missing; repeat it, or load the table again"
         )
@@ -159,8 +161,8 @@ async def check_not_dropped(table: Table) -> None:
 
 async def check_no_conflicting_writer(table: Table, writer: TableWriter) -> None:
     """Raise ``UsageError`` if a live command conflicts with this one. Call this before the first heartbeat."""
-    if (other := await _find_live_writer(table, lambda other: bool(writer.conflict_with(other)))) is not None:
-        raise _table_in_use_error(table, other, writer.conflict_with(other))
+    if (other := await _find_live_writer(table, lambda other: bool(writer.describe_conflict_with(other)))) is not None:
+        raise _table_in_use_error(table, other, writer.describe_conflict_with(other))
 
 
 def _table_in_use_error(table: Table, other: TableWriter, activity: str) -> UsageError:
@@ -192,25 +194,25 @@ class Heartbeat:
     async def write(self) -> None:
         stamp, began_s = time.time(), time.monotonic()
         self._unacknowledged_timestamps.add(stamp)
-        entry = {**FORMAT.version_field, **asdict(replace(self._writer, written_s=stamp))}
-        if not await self._table.write(self.name, json.dumps(entry)):
+        entry = {**HEARTBEAT_FORMAT.version_field, **asdict(replace(self._writer, written_s=stamp))}
+        if not await self._table.write_metadata(self.name, json.dumps(entry)):
             self._unacknowledged_timestamps.discard(stamp)
             self._acknowledged_timestamp, self._renewed_s = stamp, began_s
 
-    async def register(self) -> None:
+    async def register_as_writer(self) -> None:
         """Register this command as a writer. Raises ``UsageError`` if a live command conflicts with it."""
         table, writer = self._table, self._writer
-        await table.refresh()  # after writing, so that at least one of two commands sees the other
-        other = await _find_live_writer(table, lambda other: bool(writer.conflict_with(other)), self.name)
+        await table.refresh_metadata()  # after writing, so that at least one of two commands sees the other
+        other = await _find_live_writer(table, lambda other: bool(writer.describe_conflict_with(other)), self.name)
         if other is not None:
-            raise _table_in_use_error(table, other, writer.conflict_with(other))
-        await table.delete(*_dead_writers(table))
+            raise _table_in_use_error(table, other, writer.describe_conflict_with(other))
+        await table.delete_metadata(*_dead_writers(table))
         self._writer = replace(self._writer, is_admitted=True)
         self._is_listed, self._had_manifest = self.name in table.metadata, self._has_matching_manifest()
-        self._seen_writers, self._registered_s = table_writers(table), time.monotonic()
-        self._warn_of_shared_records()
+        self._seen_writers, self._registered_s = writers_with_heartbeat(table), time.monotonic()
+        self._warn_of_overlapping_writers()
 
-    async def beat(self) -> None:
+    async def check_and_renew(self) -> None:
         """Check that the table's metadata is intact, and renew the heartbeat.
 
         If the table has many metadata entries, as with many shards, only every few calls check, to limit the server's
@@ -218,45 +220,49 @@ class Heartbeat:
         """
         async with self._lock:
             self._beats += 1
-            is_turn = self._beats % (1 + len(self._table.metadata) // _ENTRIES_READ_PER_BEAT) == 0
+            is_turn = self._beats % (1 + len(self._table.metadata) // _METADATA_ENTRIES_READ_PER_BEAT) == 0
             if self._writer.is_admitted and (is_turn or self._is_overdue()):
-                if not await self.poll(_READ_TIMEOUT_S):
+                if not await self.poll_table_metadata(_READ_TIMEOUT_S):
                     return  # a new heartbeat would hide the loss of the old one
-                self._warn_of_shared_records()
+                self._warn_of_overlapping_writers()
                 await self._delete_stale_heartbeats()
             await self.write()
 
     async def check_table_not_lost(self) -> None:
         """Raise ``RunError`` if another command has taken over the table."""
         if self._table.uses_metadata and self._is_overdue():
-            await self.beat()
+            await self.check_and_renew()
         if self._table.is_lost:
             raise RunError(f"another command has taken {self._table} while this one was stalled, so this one stops")
 
     async def poll_between_beats(self) -> None:
         """Check now that the table's metadata is intact. Heartbeat writes are paused during the check."""
         async with self._lock:
-            await self.poll(_READ_TIMEOUT_S)
+            await self.poll_table_metadata(_READ_TIMEOUT_S)
 
     def _is_overdue(self) -> bool:
         return time.monotonic() > self._renewed_s + HEARTBEAT_TIMEOUT_S / 2
 
-    async def poll(self, timeout_s: float) -> bool:
+    async def poll_table_metadata(self, timeout_s: float) -> bool:
         """Read the table's metadata, and stop the command if the table was dropped or replaced. Return whether the read
         succeeded."""
         expected = set(self._table.last_known_metadata)
         try:
             async with asyncio.timeout(timeout_s):
-                await self._table.refresh()
+                await self._table.refresh_metadata()
                 if self._is_rolled_back():  # the response may have come from a replica
                     await asyncio.sleep(HEARTBEAT_INTERVAL_S)
-                    await self._table.refresh()
+                    await self._table.refresh_metadata()
         except (YcsbpyError, TimeoutError):
             return False
-        if self._table.is_evictable and DROP_MARKER not in self._table.metadata and self._table.manifest is None:
+        if (
+            self._table.is_evictable
+            and DROP_IN_PROGRESS_KEY not in self._table.metadata
+            and self._table.manifest is None
+        ):
             await self._restore_evicted_metadata(expected)
         elif self._is_listed and not self._table.is_lost and not await self._recover_after_failover():
-            self._check_heartbeat()
+            self._detect_lost_metadata()
         return True
 
     async def _recover_after_failover(self) -> bool:
@@ -268,7 +274,7 @@ class Heartbeat:
         table, load = self._table, self._table.failover_watch
         if (
             load is None
-            or DROP_MARKER in table.metadata
+            or DROP_IN_PROGRESS_KEY in table.metadata
             or (table.manifest is not None and not self._has_matching_manifest())
         ):
             return False
@@ -279,7 +285,7 @@ class Heartbeat:
         self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
         if are_gone:
             for name in sorted(table.written_metadata.keys() - table.metadata.keys() - {self.name}, reverse=True):
-                await table.write(name, table.written_metadata[name])
+                await table.write_metadata(name, table.written_metadata[name])
         await self.write()
         return True
 
@@ -288,16 +294,18 @@ class Heartbeat:
         table = self._table
         # Store the manifest last: while it is missing, the next poll restores the entries again.
         for name in sorted(expected & table.last_known_metadata.keys(), reverse=True):
-            if name not in table.metadata and name != DROP_MARKER and not name.startswith(_HEARTBEAT_PREFIX):
+            if name not in table.metadata and name != DROP_IN_PROGRESS_KEY and not name.startswith(_HEARTBEAT_PREFIX):
                 text = f"the metadata of {table} was gone, and was restored; allowmisses treats that as an eviction"
                 self._report_once(make_problem(ProblemKind.NOTES_EVICTED, text))
-                await table.write(name, table.written_metadata.get(name) or table.last_known_metadata.get(name, ""))
+                await table.write_metadata(
+                    name, table.written_metadata.get(name) or table.last_known_metadata.get(name, "")
+                )
 
-    def _check_heartbeat(self) -> None:
+    def _detect_lost_metadata(self) -> None:
         """React to lost metadata. Stop the command if its heartbeat or the manifest is gone. If the heartbeat has
         reverted to an older value, stop a load, but only warn in other commands."""
         table, has_manifest = self._table, self._has_matching_manifest()
-        is_gone = self.name not in table.metadata and (DROP_MARKER in table.metadata or not table.is_evictable)
+        is_gone = self.name not in table.metadata and (DROP_IN_PROGRESS_KEY in table.metadata or not table.is_evictable)
         if is_gone or (self._had_manifest and not has_manifest):
             self._stop_for_lost_table(self._table_loss_reason())
         elif self._is_rolled_back():
@@ -309,7 +317,7 @@ class Heartbeat:
 
     def _is_rolled_back(self) -> bool:
         """Return whether the stored heartbeat is older than the last one that the database acknowledged."""
-        own = table_writers(self._table).get(self.name)
+        own = writers_with_heartbeat(self._table).get(self.name)
         return (
             own is not None
             and own.written_s != self._acknowledged_timestamp
@@ -319,11 +327,11 @@ class Heartbeat:
     def _has_matching_manifest(self) -> bool:
         """Return whether the table has a manifest that matches this command's record format."""
         stored = self._table.manifest
-        return stored is not None and not self._writer.conflict_with(TableWriter("load", stored.record_format))
+        return stored is not None and not self._writer.describe_conflict_with(TableWriter("load", stored.record_format))
 
     def _table_loss_reason(self) -> str:
         table = self._table
-        if DROP_MARKER in table.metadata:
+        if DROP_IN_PROGRESS_KEY in table.metadata:
             return "a drop has taken it while this command was stalled"
         if table.manifest is None:
             return f"its metadata is gone, so it was dropped, or the database has lost its data ({CACHE_MISSES_HINT})"
@@ -343,18 +351,18 @@ class Heartbeat:
         if time.monotonic() > self._registered_s + HEARTBEAT_TIMEOUT_S:
             same = {
                 name: writer
-                for name, writer in table_writers(self._table).items()
+                for name, writer in writers_with_heartbeat(self._table).items()
                 if self._seen_writers.get(name) == writer
             }
             old = [
                 name
                 for name, writer in same.items()
-                if name != self.name and writer.written_s < time.time() - _STALE_AFTER_S
+                if name != self.name and writer.written_s < time.time() - _STALE_HEARTBEAT_AGE_S
             ]
-            await self._table.delete(*old)
+            await self._table.delete_metadata(*old)
 
-    def _warn_of_shared_records(self) -> None:
-        for name, other in table_writers(self._table).items():
+    def _warn_of_overlapping_writers(self) -> None:
+        for name, other in writers_with_heartbeat(self._table).items():
             is_alive = (
                 self._seen_writers.setdefault(name, other) != other
                 or abs(time.time() - other.written_s) < 1.5 * HEARTBEAT_INTERVAL_S
@@ -392,16 +400,16 @@ async def keep_heartbeat(
             and connection_log().has_reconnect_rounds
         ):
             table.is_read_only = True  # as a replica is
-        async with call_every_second(heartbeat.beat):
-            await heartbeat.register()
+        async with call_every_second(heartbeat.check_and_renew):
+            await heartbeat.register_as_writer()
             yield heartbeat
         if stop is not None and (table.is_evictable or not stop.reason):
-            await heartbeat.poll(_READ_TIMEOUT_S)
+            await heartbeat.poll_table_metadata(_READ_TIMEOUT_S)
     finally:
         progress = [
             name for name in table.written_metadata if table.is_lost and name.startswith(load_parts.CHECKPOINT_PREFIX)
         ]
-        await table.delete(heartbeat.name, *progress)
+        await table.delete_metadata(heartbeat.name, *progress)
 
 
 @asynccontextmanager

@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.values import printable
 from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
-from ycsbpy.tables.metadata.manifest import EMPTIED_MARKER
+from ycsbpy.tables.metadata.manifest import EMPTIED_BY_RUN_KEY
 from ycsbpy.tables.progress.checkpoints import read_checkpoints
 from ycsbpy.tables.scenarios.catalog import ScenarioCatalog
 from ycsbpy.tables.scenarios.resume_point import reload_advice
-from ycsbpy.tables.scenarios.step_checkpoints import added_steps_text, unfinished_steps_text
+from ycsbpy.tables.scenarios.step_checkpoints import describe_added_load_steps, describe_unfinished_load
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
-    from ycsbpy.tables.scenarios.ownership import Ownership
+    from ycsbpy.tables.scenarios.ownership import TableOwnership
     from ycsbpy.tables.table import Table
 
 __all__ = ["LoadStatus", "TableState", "read_table_state"]
@@ -29,13 +29,13 @@ __all__ = ["LoadStatus", "TableState", "read_table_state"]
 class LoadStatus(Enum):
     NOT_LOADED = auto()
     """No load is recorded. The table may still have records, for example from go-ycsb."""
-    FOREIGN = auto()
+    NOT_OWNED = auto()
     """A table in ``tables=`` exists, but is not proven to have been created by the scenario."""
-    LOST = auto()
+    DATA_LOST = auto()
     """Tables, rows or checkpoints that a load wrote have disappeared."""
     INCOMPLETE = auto()
     COMPLETE = auto()
-    CONSUMED = auto()
+    EMPTIED_BY_RUNS = auto()
     """The load completed, but the scenario's runs may have deleted all rows, as queue consumers do."""
 
 
@@ -43,10 +43,10 @@ class TableState(NamedTuple):
     status: LoadStatus
     reason: str = ""
     """An explanation for the user. Empty if the table is complete or not loaded."""
-    unwritten: range = range(0)
+    unwritten_records: range = range(0)
     """The record numbers that an incomplete load has not reached. Empty if a run cannot use the partly loaded data at
     all, as after a multi-step load."""
-    ownership: Ownership | None = None
+    ownership: TableOwnership | None = None
     """Which of a scenario's tables it has created itself, and which are someone else's. ``None`` unless the scenario
     declares ``tables=``."""
 
@@ -64,11 +64,11 @@ async def read_table_state(
     if not isinstance(catalog, ScenarioCatalog) or not catalog.table_names or not inspect_tables:
         return state
     assert isinstance(config, LoadConfig)
-    ownership = await catalog.inventory.ownership()
+    ownership = await catalog.inventory.read_ownership()
     if ownership.unowned_tables:
-        reason = await catalog.inventory.explain_unowned(ownership)
+        reason = await catalog.inventory.explain_unowned_tables(ownership)
         if state.status is not LoadStatus.INCOMPLETE:  # a copy of incomplete tables is incomplete too
-            state = TableState(LoadStatus.FOREIGN, reason)
+            state = TableState(LoadStatus.NOT_OWNED, reason)
     elif ownership.has_metadata and config.scenario.load_step is not None and not table.is_evictable:
         state = await _detect_lost_tables(table, config, ownership, state) or state
     return state._replace(ownership=ownership)
@@ -76,7 +76,7 @@ async def read_table_state(
 
 def _state_from_checkpoints(table: Table, config: Config, records: range | None) -> TableState:
     stored = table.manifest
-    is_of_scenario = stored is not None and stored.is_scenario and stored.applies_to(config)
+    is_of_scenario = stored is not None and stored.is_from_scenario and stored.matches_workload(config)
     loaded_with = (
         stored.record_properties if stored is not None and is_of_scenario else None
     )  # parameters may have changed
@@ -87,9 +87,11 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
             and not table.is_evictable
             and not any(name.startswith(CHECKPOINT_PREFIX) for name in table.metadata)
         ):
-            return _lost_state(table, f"a command has lost {table}, or the database has lost its load checkpoint")
+            return _make_data_lost_state(
+                table, f"a command has lost {table}, or the database has lost its load checkpoint"
+            )
         return TableState(LoadStatus.NOT_LOADED)
-    if text := unfinished_steps_text(table, parts):
+    if text := describe_unfinished_load(table, parts):
         return TableState(LoadStatus.INCOMPLETE, text)
     if records is None:
         records = range(min(part.first for part in parts), max(part.end for part in parts))
@@ -102,27 +104,29 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
             f"of {rest.stop:,}; load --resume continues it"
         )
         return TableState(LoadStatus.INCOMPLETE, text, rest)
-    if is_of_scenario and isinstance(config, LoadConfig) and (text := added_steps_text(table, config, parts)):
+    if is_of_scenario and isinstance(config, LoadConfig) and (text := describe_added_load_steps(table, config, parts)):
         return TableState(LoadStatus.INCOMPLETE, text)
     return TableState(LoadStatus.COMPLETE)
 
 
 async def _detect_lost_tables(
-    table: Table, config: LoadConfig, ownership: Ownership, state: TableState
+    table: Table, config: LoadConfig, ownership: TableOwnership, state: TableState
 ) -> TableState | None:
     """Check that the tables and rows of a scenario's load still exist. Return a state that describes what is missing,
     or ``None`` if nothing is."""
     assert isinstance(table.catalog, ScenarioCatalog)
-    if not ownership.created.is_schema_ready:
+    if not ownership.created_objects.is_schema_ready:
         return (
-            _lost_state(table, "the last load has not finished its schema, or has lost its tables")
+            _make_data_lost_state(table, "the last load has not finished its schema, or has lost its tables")
             if ownership.owned_tables
             else None
         )
     if ownership.missing_tables:
-        are_new = not ownership.created.tables.keys() & ownership.missing_tables
+        are_new = not ownership.created_objects.tables.keys() & ownership.missing_tables
         detail = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
-        return _lost_state(table, f"{detail} {table.catalog.inventory.format_names(ownership.missing_tables)}")
+        return _make_data_lost_state(
+            table, f"{detail} {table.catalog.inventory.format_table_names(ownership.missing_tables)}"
+        )
     if state.status is LoadStatus.NOT_LOADED and not ownership.has_manifest:
         return TableState(
             LoadStatus.INCOMPLETE, "the load is unfinished: it has stopped after its schema; load it again"
@@ -130,18 +134,20 @@ async def _detect_lost_tables(
     return await _detect_lost_records(table, config, ownership) if state.status is LoadStatus.COMPLETE else None
 
 
-async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Ownership) -> TableState | None:
+async def _detect_lost_records(table: Table, config: LoadConfig, ownership: TableOwnership) -> TableState | None:
     """Return a state that describes the loss if rows of a completed load are gone, or else ``None``.
 
     Empty tables are no loss if the scenario has a ``before_run`` hook that writes, because the hook may refill them.
     """
-    scenario, created, log = config.scenario, ownership.created, await table.read_batch_log()
-    was_filled = not (created.was_left_empty or created.lacks_object_list)  # earlier releases did not record this
+    scenario, created, log = config.scenario, ownership.created_objects, await table.read_batch_log()
+    was_filled = not (created.load_wrote_no_rows or created.lacks_object_list)  # earlier releases did not record this
     if was_filled and not scenario._before_run_hooks_that_write and await table.is_empty():  # noqa: SLF001  ours
-        if EMPTIED_MARKER in table.metadata or ownership.is_legacy:  # earlier releases wrote no such marker
+        if (
+            EMPTIED_BY_RUN_KEY in table.metadata or ownership.has_legacy_metadata
+        ):  # earlier releases wrote no such marker
             reason = f"the tables are empty, probably because of an earlier run; {reload_advice(table)}"
-            return TableState(LoadStatus.CONSUMED, reason)
-        return _lost_state(table, "the tables were emptied since their load")
+            return TableState(LoadStatus.EMPTIED_BY_RUNS, reason)
+        return _make_data_lost_state(table, "the tables were emptied since their load")
     written = range(0) if log is None or not log.loaded_ranges else _written_records(table, config)
     if log is not None and (gone := sum(map(len, log.unloaded_ranges(written)))):
         return TableState(
@@ -158,5 +164,5 @@ def _written_records(table: Table, config: LoadConfig) -> range:
     return range(first, min(first_unwritten_record(parts, first), config.load_step_ranges()[-1].record_numbers.stop))
 
 
-def _lost_state(table: Table, detail: str) -> TableState:
-    return TableState(LoadStatus.LOST, f"{detail}; {reload_advice(table)}")
+def _make_data_lost_state(table: Table, detail: str) -> TableState:
+    return TableState(LoadStatus.DATA_LOST, f"{detail}; {reload_advice(table)}")

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError
-from ycsbpy.tables.metadata.manifest import MANIFEST_ENTRY, Manifest
+from ycsbpy.tables.metadata.manifest import MANIFEST_METADATA_KEY, Manifest
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -30,7 +30,7 @@ class Table:
     """A handle for a benchmark table, mainly for reading and writing its metadata: manifest, checkpoints and
     heartbeats.
 
-    ``metadata`` caches the entries from the last ``refresh``. With ``--ignore-manifest``, no metadata is read or
+    ``metadata`` caches the entries from the last ``refresh_metadata``. With ``--ignore-manifest``, no metadata is read or
     written.
     """
 
@@ -66,7 +66,7 @@ class Table:
     def __str__(self) -> str:
         return f"the table {printable(self.name)}"
 
-    async def refresh(self) -> None:
+    async def refresh_metadata(self) -> None:
         """Read the table's metadata into ``metadata``. A failed read raises ``ClusterError``, so that it is not
         mistaken for absent metadata."""
         if not self.uses_metadata:
@@ -83,7 +83,7 @@ class Table:
     def manifest(self) -> Manifest | None:
         """The settings that the last load stored for this table, or ``None``. Raises ``NotSupportedError`` if they have
         a newer format version."""
-        return Manifest.parse(self.metadata.get(MANIFEST_ENTRY, ""), self.name)
+        return Manifest.parse(self.metadata.get(MANIFEST_METADATA_KEY, ""), self.name)
 
     def parse_metadata_entry(self, name: str, kind: Format) -> dict[str, Any] | None:
         """Parse a metadata entry as a JSON object. Return ``None`` if the entry is missing or invalid.
@@ -99,7 +99,7 @@ class Table:
         kind.check_version(stored, f"table {printable(self.name)}")
         return stored
 
-    async def write(self, name: str, text: str) -> str:
+    async def write_metadata(self, name: str, text: str) -> str:
         """Store a metadata entry with a short timeout. Return the error message, or an empty string."""
         if self.is_read_only:
             return "the server is read-only"
@@ -113,7 +113,7 @@ class Table:
             return str(error) or "timeout"
         return ""
 
-    async def delete(self, *names: str) -> None:
+    async def delete_metadata(self, *names: str) -> None:
         """Delete metadata entries with a short timeout, ignoring failures."""
         if self.is_read_only:
             return

@@ -7,7 +7,7 @@ import pytest
 import ycsbpy
 from ycsbpy.errors import DataIntegrityError, NotSupportedError, PropertyError, RunError, UsageError
 from ycsbpy.jobs.table_queries import query_table
-from ycsbpy.tables.metadata.load_parts import LoadPart
+from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import manifest_properties
 
 SHAPE = {"recordcount": 240, "fieldcount": 2, "dataintegrity": True}
@@ -27,7 +27,7 @@ def begin(table, **more):
 
 def store(table, name, value):
     config = ycsbpy.make_config(table)
-    query_table("tikv", config, None, lambda _, opened: opened.write(name, json.dumps(value)), None)
+    query_table("tikv", config, None, lambda _, opened: opened.write_metadata(name, json.dumps(value)), None)
 
 
 def resume(table, **more):
@@ -95,7 +95,7 @@ def test_what_earlier_releases_stored_is_continued(table):
     with pytest.raises(UsageError, match="has records, but no manifest"):
         resume(table)
     store(table, "", {**manifest_properties(config), "allrecords": 240, "seed": 2**62, "version": "0.1.0"})
-    store(table, LoadPart.from_config(config).checkpoint_name(config), [0, 100])
+    store(table, ShardLoadRange.from_config(config).checkpoint_name(config), [0, 100])
     assert resume(table) == 140
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
-from ycsbpy.tables.metadata.load_parts import LoadPart, first_unwritten_record
+from ycsbpy.tables.metadata.load_parts import ShardLoadRange, first_unwritten_record
 from ycsbpy.tables.progress.checkpoints import read_checkpoints
 from ycsbpy.tables.progress.outage import retry_after_outage
 
@@ -18,13 +18,15 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.tables.table import Table
 
-__all__ = ["analyze"]
+__all__ = ["update_table_statistics"]
 
-_PROGRESS_DELAY_S = 2.0
+_PROGRESS_MESSAGE_DELAY_S = 2.0
 """The delay before the first progress message while waiting for the statistics."""
 
 
-async def analyze(table: Table, config: Config, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
+async def update_table_statistics(
+    table: Table, config: Config, notify: Callable[[str], None], warn: Callable[[str], None]
+) -> None:
     """Update the database's statistics for the table. Call this after the load's final checkpoint.
 
     With several load generators, the last one to finish does the work.
@@ -32,18 +34,22 @@ async def analyze(table: Table, config: Config, notify: Callable[[str], None], w
     try:
         if table.is_lost or await _others_are_loading(table, config):
             return
-        with report_elapsed_time(notify, "updating the statistics, which may wait for a lock:", _PROGRESS_DELAY_S):
-            await retry_after_outage(partial(lifecycle_for(config).analyze, table, notify), table, config, notify)
+        with report_elapsed_time(
+            notify, "updating the statistics, which may wait for a lock:", _PROGRESS_MESSAGE_DELAY_S
+        ):
+            await retry_after_outage(
+                partial(lifecycle_for(config).update_statistics, table, notify), table, config, notify
+            )
     except ClusterError as error:
         warn(f"the statistics of {table} were not updated: {error}")
 
 
 async def _others_are_loading(table: Table, config: Config) -> bool:
     """Return whether another load generator is still loading the table. Without checkpoints, assume that none is."""
-    own = LoadPart.from_config(config)
+    own = ShardLoadRange.from_config(config)
     if own.shards == 1 and (own.first, own.end) == (0, own.recordcount):
         return False
-    await table.refresh()
+    await table.refresh_metadata()
     stored = read_checkpoints(table, config).values()
     parts = [part for part in stored if part is not None and part.recordcount == own.recordcount]
     return any(first_unwritten_record(parts, part.first) < part.end for part in parts)

@@ -18,8 +18,8 @@ from ycsbpy.formats import Format
 from ycsbpy.tables.heartbeat import Heartbeat, TableWriter, keep_heartbeat
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
-from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_ENTRY, DROP_MARKER, Manifest
-from ycsbpy.tables.records.recognizer import RecordRecognizer
+from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, DROP_IN_PROGRESS_KEY, Manifest
+from ycsbpy.tables.records.recognizer import BenchmarkDataRecognizer
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -31,11 +31,11 @@ if TYPE_CHECKING:
 
 __all__ = ["Dropped", "TableDropper"]
 
-FORMAT = Format("note of a drop", key="format")
+DROP_MARKER_FORMAT = Format("note of a drop", key="format")
 
 _READ_BATCH_SIZE = 256
 _PROGRESS_INTERVAL_S = 2.0
-_CHECK_TIMEOUT_S = 5.0
+_INTACT_TABLE_CHECK_TIMEOUT_S = 5.0
 
 
 @dataclass(slots=True)
@@ -78,7 +78,7 @@ class Dropped:
         return "\n".join([line, *self.remarks])
 
 
-class _FirstBatchCounted(Exception):  # noqa: N818  not an error
+class _StopDropScan(Exception):  # noqa: N818  not an error
     """Aborts the key scan that checks whether a failed drop has left the table intact.
 
     The check rereads the first batch of keys that the drop tried to delete. ``count`` is how many of these keys still
@@ -99,28 +99,30 @@ class TableDropper:
         if stored is not None and not stored.properties["keyprefix"].startswith(inner):
             table.uses_metadata, table.metadata, stored = False, {}, None  # the metadata belongs to the table a
         self.all_keys = all_keys
-        self.start = _encode(inner)
+        self.start = _encode_key_text(inner)
         has_scenario_tables = self._lifecycle.drops_recorded_objects(table)
-        created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
+        created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
         if created is not None and (created.tables or created.objects) and not has_scenario_tables:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
         name = f"{table.name}:{inner}"[:-1]
         self.result = Dropped(name, was_described=stored is not None, _is_of_scenario=has_scenario_tables)
         named = Manifest.from_config(config)
-        self._recognizer = RecordRecognizer(named, stored)
+        self._recognizer = BenchmarkDataRecognizer(named, stored)
         self._checked_records = 0
-        self._has_ycsb_rows = not (stored or named).is_scenario
-        self._key_predicate = None if all_keys or has_scenario_tables else self._lifecycle.key_pattern(load_only=True)
+        self._has_ycsb_rows = not (stored or named).is_from_scenario
+        self._key_predicate = (
+            None if all_keys or has_scenario_tables else self._lifecycle.make_key_matcher(load_only=True)
+        )
         self._has_discovered_operation_keys = False
         self._dry_run_lock = asyncio.Lock()
         self._deletes_any_key = False
         # Without a pattern, a scenario's keys are known only if its load found the table empty.
-        self._may_delete_any_key = stored is not None and stored.is_scenario and not stored.has_unrelated_keys
-        if named.is_scenario and stored is not None and stored.workload != named.workload:
+        self._may_delete_any_key = stored is not None and stored.is_from_scenario and not stored.has_unrelated_keys
+        if named.is_from_scenario and stored is not None and stored.workload != named.workload:
             self._may_delete_any_key = False
         self._table = table
         self._heartbeat: Heartbeat | None = None
-        self._is_untouched = DROP_MARKER not in table.metadata
+        self._is_untouched = DROP_IN_PROGRESS_KEY not in table.metadata
         self._first_batch: list[bytes] = []
         self._is_counting_only = False
         self.say = notify
@@ -168,15 +170,15 @@ class TableDropper:
 
         After an interruption, the marker explains the missing records, and the manifest still identifies the keys.
         """
-        table, was_interrupted = self._table, DROP_MARKER in self._table.metadata
-        await table.write(DROP_MARKER, json.dumps(FORMAT.version_field))
+        table, was_interrupted = self._table, DROP_IN_PROGRESS_KEY in self._table.metadata
+        await table.write_metadata(DROP_IN_PROGRESS_KEY, json.dumps(DROP_MARKER_FORMAT.version_field))
         self._is_untouched = False
         try:
             self.result.remarks = await self._lifecycle.drop(table, self)
         except BaseException as error:
             if not was_interrupted and not table.is_lost and await self._has_deleted_nothing(error):
                 self._is_untouched = True
-                await table.delete(DROP_MARKER)
+                await table.delete_metadata(DROP_IN_PROGRESS_KEY)
             raise
 
     async def _has_deleted_nothing(self, error: BaseException) -> bool:
@@ -188,13 +190,13 @@ class TableDropper:
         if not first and isinstance(error, UsageError):
             return True
         try:
-            async with asyncio.timeout(_CHECK_TIMEOUT_S):
+            async with asyncio.timeout(_INTACT_TABLE_CHECK_TIMEOUT_S):
                 if not first:
                     return not self.result.is_whole and not await table.is_empty()
                 if isinstance(error, YcsbpyError):
                     self._is_counting_only = True
                     await table.catalog.drop(table.name, self)
-        except _FirstBatchCounted as found:
+        except _StopDropScan as found:
             return found.count == len(first)
         except (YcsbpyError, TimeoutError):
             return not first
@@ -218,7 +220,7 @@ class TableDropper:
     ) -> None:
         if self._checked_records:
             self._report_progress(f"checked {format_count(self._checked_records, 'record')} (--all-keys skips this) …")
-        others = [key for key in keys if not self._owns_key(key)]
+        others = [key for key in keys if not self._key_belongs_to_table(key)]
         for at in range(0, len(others), _READ_BATCH_SIZE):
             for key, row in (await rows(others[at : at + _READ_BATCH_SIZE])).items():
                 if not self._recognizer.is_benchmark_record(key, row):
@@ -247,23 +249,23 @@ class TableDropper:
             found = [
                 len(await rows(first[at : at + _READ_BATCH_SIZE])) for at in range(0, len(first), _READ_BATCH_SIZE)
             ]
-            raise _FirstBatchCounted(sum(found))
+            raise _StopDropScan(sum(found))
         result = self.result
         if result.deleted:
             self._report_progress(f"deleted {format_count(result.deleted, 'key')} …")
         chosen, others = list(keys), list[bytes]()
-        if not self.all_keys and not all(map(self._owns_key, keys)):
+        if not self.all_keys and not all(map(self._key_belongs_to_table, keys)):
             await self._discover_operation_keys()
             chosen = []
             for key in keys:
-                (chosen if self._owns_key(key) else others).append(key)
+                (chosen if self._key_belongs_to_table(key) else others).append(key)
         for at in range(0, len(others), _READ_BATCH_SIZE):
             for key, row in (await rows(others[at : at + _READ_BATCH_SIZE])).items():
-                if self._owns_record(key, row):
+                if self._record_belongs_to_table(key, row):
                     chosen.append(key)
                 else:
                     result.kept += 1
-                    stored_key = _encode(self._table.name + self._table.catalog.separator) + key
+                    stored_key = _encode_key_text(self._table.name + self._table.catalog.separator) + key
                     result.example = min(result.example or stored_key, stored_key)
         if self._heartbeat is not None:
             await self._heartbeat.check_table_not_lost()
@@ -278,18 +280,18 @@ class TableDropper:
         """
         async with self._dry_run_lock:
             if not self._has_discovered_operation_keys:
-                self._key_predicate = await asyncio.to_thread(self._lifecycle.key_pattern, load_only=False)
+                self._key_predicate = await asyncio.to_thread(self._lifecycle.make_key_matcher, load_only=False)
                 self._deletes_any_key = self._may_delete_any_key and self._key_predicate is None
                 self._has_discovered_operation_keys = True
 
-    def _owns_key(self, key: bytes) -> bool:
-        if self.all_keys or self._recognizer.was_loaded(key):
+    def _key_belongs_to_table(self, key: bytes) -> bool:
+        if self.all_keys or self._recognizer.matches_loaded_keys(key):
             return True
         if self._key_predicate is not None:
             return self._key_predicate(key)
         return self._deletes_any_key and b":" not in key[len(self.start) :]
 
-    def _owns_record(self, key: bytes, row: Row | None) -> bool:
+    def _record_belongs_to_table(self, key: bytes, row: Row | None) -> bool:
         """Return whether a key-value pair belongs to the table being dropped.
 
         A value in YCSB's row format does, unless the key seems to be from a table with a longer name (``a:b`` when
@@ -300,5 +302,5 @@ class TableDropper:
         return self._has_ycsb_rows and (b":" not in key[len(self.start) :] or self._recognizer.is_numbered_key(key))
 
 
-def _encode(text: str) -> bytes:
+def _encode_key_text(text: str) -> bytes:
     return text.encode(errors="surrogateescape")

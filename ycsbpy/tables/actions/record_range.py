@@ -13,9 +13,9 @@ from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.errors import RunError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.tables.checks.before_run import are_misses_allowed
-from ycsbpy.tables.metadata.manifest import DROP_MARKER, is_explicit
+from ycsbpy.tables.metadata.manifest import DROP_IN_PROGRESS_KEY, is_set_by_user
 from ycsbpy.tables.progress.deletes import DeletedRanges, has_deletes, read_deleted_ranges
-from ycsbpy.tables.progress.inserts import narrow_insert_gaps, read_insert_gaps
+from ycsbpy.tables.progress.inserts import read_unacknowledged_inserts, resolve_unacknowledged_inserts
 from ycsbpy.tables.records.lookup import first_existing_record, first_unused_record, records_exist
 from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload, initial_records, possibly_missing_records, with_record_range
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 __all__ = [
     "ExpectedRecords",
     "adapt_to_remaining_records",
-    "end_of_records",
+    "find_end_of_records",
     "find_expected_records",
     "workload_after_deletes",
 ]
@@ -45,7 +45,7 @@ _MAX_INSERT_GAP_READS = 20_000
 that remain unchecked."""
 
 
-async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
+async def find_end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
     """Return the table's highest record number plus one, searching upward from ``known_count``. This takes only a few
     reads if no records were added."""
     if known_count + _TABLE_GROWTH_PROBE_COUNT > MAX_COUNT or not any(
@@ -56,22 +56,22 @@ async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known_
 
 
 def _has_explicit_range(config: Config) -> bool:
-    return is_explicit(config, "insertstart") or is_explicit(config, "insertcount")
+    return is_set_by_user(config, "insertstart") or is_set_by_user(config, "insertcount")
 
 
 def _no_records_error(table: Table | None, deleted: DeletedRanges, wanted: range, gaps: RecordGaps) -> RunError:
     if gaps:
-        reason = _format_gaps(gaps)
+        reason = _format_unacknowledged_inserts(gaps)
     elif not deleted:
         reason = "it was not loaded, or with other keys"
-    elif deleted.remaining(wanted):
+    elif deleted.undeleted_subranges(wanted):
         reason = "more are missing than runs have deleted"
     else:
         reason = deleted.in_doubt_message() or "runs have deleted them"
     return RunError(f"{table or 'the table'} has none of the records to work on: {reason}; load it first")
 
 
-def _format_gaps(gaps: RecordGaps) -> str:
+def _format_unacknowledged_inserts(gaps: RecordGaps) -> str:
     """Return a message about the records skipped because of unacknowledged inserts; empty if there are none."""
     if not gaps:
         return ""
@@ -88,7 +88,7 @@ async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWork
     the range, so that the loss is noticed.
     """
     wanted = initial_records(workload)
-    start = deleted.first_remaining(wanted.start)
+    start = deleted.first_undeleted_record(wanted.start)
     last = possibly_missing_records(workload).only_exact().advance_skipping_gaps(start, len(wanted) - 1)
     return range(start, min(last + 1, await first_unused_record(driver, workload, max(start, wanted.stop))))
 
@@ -102,7 +102,7 @@ async def _records_to_delete(
     run then records them as deleted too.
     """
     wanted, has_range = initial_records(workload), _has_explicit_range(config)
-    start = deleted.first_remaining(wanted.start)
+    start = deleted.first_undeleted_record(wanted.start)
     oldest = await first_existing_record(driver, workload, start, len(wanted), search_beyond=not has_range)
     if oldest is None:
         return range(0)
@@ -125,7 +125,7 @@ async def adapt_to_remaining_records(
     workload = job.workload
     if not isinstance(workload, CoreWorkload):
         return workload, ""
-    await read_insert_gaps(driver, table, workload)
+    await read_unacknowledged_inserts(driver, table, workload)
     records = wanted = initial_records(workload)
     deleted = DeletedRanges()
     if wanted and workload.native_source is not None:
@@ -134,13 +134,16 @@ async def adapt_to_remaining_records(
             records, deleted = await _records_to_delete(driver, workload, recorded, job.config), recorded
         elif recorded and not _has_explicit_range(job.config):
             records, deleted = await _records_after_deletes(driver, workload, recorded), recorded
-    gaps = await narrow_insert_gaps(driver, workload, records, _MAX_INSERT_GAP_READS)
+    gaps = await resolve_unacknowledged_inserts(driver, workload, records, _MAX_INSERT_GAP_READS)
     if wanted and not gaps.count_outside(records):
         raise _no_records_error(table, deleted, wanted, gaps)
-    if doubt := "; ".join(filter(None, (deleted.in_doubt_message(), _format_gaps(gaps)))):
+    if doubt := "; ".join(filter(None, (deleted.in_doubt_message(), _format_unacknowledged_inserts(gaps)))):
         report(make_problem(ProblemKind.RECORDS_IN_DOUBT, doubt))
     lost = sum(
-        map(possibly_missing_records(workload).count_outside, deleted.remaining(range(wanted.start, records.start)))
+        map(
+            possibly_missing_records(workload).count_outside,
+            deleted.undeleted_subranges(range(wanted.start, records.start)),
+        )
     )
     if lost and table is not None and table.uses_metadata:
         text = (
@@ -160,15 +163,15 @@ async def adapt_to_remaining_records(
 class ExpectedRecords:
     """The records that a verification must find.
 
-    ``range_configs`` has one configuration for each record range, and ``gaps`` are the unacknowledged inserts to skip.
+    ``record_range_configs`` has one configuration for each record range, and ``unacknowledged_inserts`` are the unacknowledged inserts to skip.
     ``in_doubt_message`` reports the skipped records to the user. ``suggests_data_loss`` means that more records are
     missing than a killed run is likely to have deleted.
     """
 
-    range_configs: Sequence[Config]
+    record_range_configs: Sequence[Config]
     in_doubt_message: str = ""
     suggests_data_loss: bool = False
-    gaps: RecordGaps = field(default_factory=RecordGaps)
+    unacknowledged_inserts: RecordGaps = field(default_factory=RecordGaps)
 
 
 async def find_expected_records(
@@ -180,27 +183,31 @@ async def find_expected_records(
     Raises ``RunError`` if no record is left.
     """
     workload = make_workload(config, 0)
-    if DROP_MARKER in table.metadata or not isinstance(workload, CoreWorkload) or not initial_records(workload):
+    if (
+        DROP_IN_PROGRESS_KEY in table.metadata
+        or not isinstance(workload, CoreWorkload)
+        or not initial_records(workload)
+    ):
         return ExpectedRecords([config])
-    await read_insert_gaps(driver, table, workload)
+    await read_unacknowledged_inserts(driver, table, workload)
     wanted, deleted = initial_records(workload), await read_deleted_ranges(driver, table, workload)
     if _has_explicit_range(config) or not deleted:
-        parts, doubt = deleted.remaining(wanted), deleted.in_doubt_message(wanted)
+        parts, doubt = deleted.undeleted_subranges(wanted), deleted.in_doubt_message(wanted)
     else:
         parts, doubt = (
-            deleted.remaining(await _records_after_deletes(driver, workload, deleted)),
+            deleted.undeleted_subranges(await _records_after_deletes(driver, workload, deleted)),
             deleted.in_doubt_message(),
         )
     gaps = RecordGaps()
     for part in parts:
-        gaps |= await narrow_insert_gaps(driver, workload, part, notify=notify)
+        gaps |= await resolve_unacknowledged_inserts(driver, workload, part, notify=notify)
     if not (parts := [part for part in parts if gaps.count_outside(part)]):
         raise _no_records_error(table, deleted, wanted, gaps)
     if not deleted:
-        return ExpectedRecords([config], _format_gaps(gaps), gaps=gaps)
+        return ExpectedRecords([config], _format_unacknowledged_inserts(gaps), unacknowledged_inserts=gaps)
     if wanted.start < parts[0].start and not doubt:
         config = config.with_warning(f"runs have deleted the records before {parts[0].start:,}")
-    line = "; ".join(filter(None, (doubt, _format_gaps(gaps))))
+    line = "; ".join(filter(None, (doubt, _format_unacknowledged_inserts(gaps))))
     return ExpectedRecords(
         [_config_for_records(config, part, table) for part in parts],
         line,
@@ -223,7 +230,7 @@ async def workload_after_deletes(driver: Driver | SyncDriver, workload: Workload
         return workload
     oldest = previous.source.oldest_live_record
     records = range(oldest, await first_unused_record(driver, workload, max(oldest, initial_records(previous).stop)))
-    gaps = await narrow_insert_gaps(driver, workload, records, _MAX_INSERT_GAP_READS)
+    gaps = await resolve_unacknowledged_inserts(driver, workload, records, _MAX_INSERT_GAP_READS)
     if gaps.count_outside(records):
         return with_record_range(workload, records, gaps)
     raise RunError("the deletes have emptied the table; load more records, or insert as many as are deleted")

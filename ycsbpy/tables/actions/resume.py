@@ -15,16 +15,16 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.tables.heartbeat import check_not_dropped
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
-from ycsbpy.tables.metadata.load_parts import LoadPart, first_unwritten_record
-from ycsbpy.tables.metadata.manifest import Manifest, is_explicit
-from ycsbpy.tables.progress.checkpoints import read_checkpoints, read_suspect_ranges, suspect_ranges_for_resume
+from ycsbpy.tables.metadata.load_parts import ShardLoadRange, first_unwritten_record
+from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
+from ycsbpy.tables.progress.checkpoints import ranges_to_check_on_resume, read_checkpoints, read_possibly_lost_ranges
 from ycsbpy.tables.progress.repair import can_detect_lost_records, undeleted_ranges
 from ycsbpy.tables.records.lookup import sample_missing_fraction
 from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
     LostRecordSearch,
     has_numbered_records,
-    search_margin,
+    loss_search_margin,
 )
 from ycsbpy.workload.registry import make_workload
 
@@ -38,7 +38,7 @@ __all__ = ["resume_config"]
 
 _RELOAD_ADVICE = "without --resume, a load writes over its records"
 _OMIT_SETTING_ADVICE = "leave it out to continue that load"
-_RESTART_WARNING = "--resume: the records that the load had written may be gone, so it begins again"
+_LOAD_RESTART_WARNING = "--resume: the records that the load had written may be gone, so it begins again"
 
 
 async def resume_config(driver: Driver | SyncDriver, table: Table, config: Config) -> Config | None:
@@ -52,65 +52,71 @@ async def resume_config(driver: Driver | SyncDriver, table: Table, config: Confi
         if not await table.is_empty():
             raise _resume_error(config, f"has records, but no manifest of their load; {_RELOAD_ADVICE}")
         return config
-    config = _with_manifest(config, manifest)
+    config = _with_manifest_properties(config, manifest)
     stored = read_checkpoints(table, config)
     parts = [part for part in stored.values() if part is not None]
-    await lifecycle_for(config).check_resume(table, config)
+    await lifecycle_for(config).check_load_can_resume(table, config)
     matching_parts = [part for part in parts if part.recordcount == config._total_load_count()]  # noqa: SLF001  ours
     if not matching_parts:  # machines that share a load may each have their own recordcount
-        manifest.apply_values(config, {"recordcount": manifest.properties["recordcount"]}, _OMIT_SETTING_ADVICE)
+        manifest.apply_stored_properties(
+            config, {"recordcount": manifest.properties["recordcount"]}, _OMIT_SETTING_ADVICE
+        )
         if None in stored.values():
             raise _resume_error(
                 config, "was loaded with another batch.size, insertcount or shard; use the same values as the load"
             )
     config = _with_checkpoint_range(config, matching_parts, parts)
-    this_part = LoadPart.from_config(config)
+    this_part = ShardLoadRange.from_config(config)
     start = min(this_part.end, _next_record_to_load(config, this_part, parts))
     if (resume_point := await lifecycle_for(config).safe_resume_point(table, this_part, start)) is not None:
         return _config_from_resume_point(table, config, this_part, start, resume_point)
     if start > this_part.first:
         if await _are_all_records_missing(driver, table, config, this_part._replace(next=start)):
-            return config.with_warning(_RESTART_WARNING)
+            return config.with_warning(_LOAD_RESTART_WARNING)
         start = await _rewind_for_lost_records(driver, table, config, start)
     return None if start == this_part.end else _with_record_range(config, start, this_part.end)
 
 
 def _config_from_resume_point(
-    table: Table, config: Config, this_part: LoadPart, start: int, resume_point: ResumePoint
+    table: Table, config: Config, this_part: ShardLoadRange, start: int, resume_point: ResumePoint
 ) -> Config | None:
-    if resume_point.start == this_part.end:
+    if resume_point.start_record == this_part.end:
         return None
-    first = resume_point.start if resume_point.start == start else _align_to_batch_round(this_part, resume_point.start)
+    first = (
+        resume_point.start_record
+        if resume_point.start_record == start
+        else _align_to_batch_round(this_part, resume_point.start_record)
+    )
     continued = _with_record_range(config, first, this_part.end)
-    if resume_point.may_rewrite and not config.boolean("force"):
+    if resume_point.may_rewrite_records and not config.boolean("force"):
         if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
             raise _resume_error(config, f"was loaded with the seed {table.manifest.seed}; {_OMIT_SETTING_ADVICE}")
         continued = continued.with_value("insertcount", str(this_part.end - first), Origin.RESUME_REWRITE)
-    return continued.with_warning(_RESTART_WARNING) if this_part.first == first < start else continued
+    return continued.with_warning(_LOAD_RESTART_WARNING) if this_part.first == first < start else continued
 
 
-def _with_manifest(config: Config, manifest: Manifest) -> Config:
+def _with_manifest_properties(config: Config, manifest: Manifest) -> Config:
     """Return the configuration with the manifest's properties. Raises ``UsageError`` if the two conflict."""
-    if not manifest.applies_to(config) or manifest.workload not in ("", Manifest.from_config(config).workload):
+    if not manifest.matches_workload(config) or manifest.workload not in ("", Manifest.from_config(config).workload):
         workload = printable(manifest.workload or "core")
         raise _resume_error(config, f"was loaded by the workload {workload}; name that one")
-    if changes := manifest.changed_parameters(config):
+    if changes := manifest.describe_parameter_changes(config):
         raise _resume_error(config, f"was loaded {changes}; {_RELOAD_ADVICE}")
     if names := manifest.missing_secrets(config):
         raise _resume_error(config, f"has not stored the secret value of {' and '.join(names)}; pass it again with -p")
     if (names := manifest.changed_secrets(config)) and not config.boolean("force"):
         raise _resume_error(config, f"was loaded with another value of {names[0]}; --force continues with this one")
     values = {**manifest.properties, **manifest.load_properties}
-    if is_explicit(config, "recordcount"):
+    if is_set_by_user(config, "recordcount"):
         del values["recordcount"]
     if config.value("seed") is None and manifest.seed is not None:
         config = config.with_value("seed", str(manifest.seed), Origin.RESUME)
-    return manifest.apply_values(config, values, _OMIT_SETTING_ADVICE)
+    return manifest.apply_stored_properties(config, values, _OMIT_SETTING_ADVICE)
 
 
-def _with_checkpoint_range(config: Config, matching_parts: list[LoadPart], parts: list[LoadPart]) -> Config:
+def _with_checkpoint_range(config: Config, matching_parts: list[ShardLoadRange], parts: list[ShardLoadRange]) -> Config:
     """Take the record range and the batch size from the checkpoints, unless the user has set them."""
-    if not is_explicit(config, "insertstart") and not is_explicit(config, "insertcount"):
+    if not is_set_by_user(config, "insertstart") and not is_set_by_user(config, "insertcount"):
         firsts = {part.end: part.first for part in sorted(matching_parts, reverse=True)}
         unfinished = {end: first for end, first in firsts.items() if first_unwritten_record(parts, first) < end}
         if len(unfinished) > 1:
@@ -118,14 +124,14 @@ def _with_checkpoint_range(config: Config, matching_parts: list[LoadPart], parts
         if len(unfinished or firsts) == 1:
             [(end, first)] = (unfinished or firsts).items()
             config = _with_record_range(config, first, end)
-    end = LoadPart.from_config(config).end
+    end = ShardLoadRange.from_config(config).end
     latest = max((part for part in matching_parts if part.end == end), key=lambda part: part.next, default=None)
-    if latest is not None and not is_explicit(config, "batch.size"):
+    if latest is not None and not is_set_by_user(config, "batch.size"):
         config = config.with_value("batch.size", str(latest.batch), Origin.RESUME)
     return config
 
 
-def _next_record_to_load(config: Config, this_part: LoadPart, parts: list[LoadPart]) -> int:
+def _next_record_to_load(config: Config, this_part: ShardLoadRange, parts: list[ShardLoadRange]) -> int:
     """Return the record at which this load generator resumes, according to the checkpoints."""
     start = first_unwritten_record(parts, this_part.first)
     begun = [part for part in parts if part.end == this_part.end and part.first <= this_part.first < part.next]
@@ -138,10 +144,12 @@ def _next_record_to_load(config: Config, this_part: LoadPart, parts: list[LoadPa
     return max((part.next for part in alike if part.shard == this_part.shard), default=this_part.first)
 
 
-async def _are_all_records_missing(driver: Driver | SyncDriver, table: Table, config: Config, part: LoadPart) -> bool:
+async def _are_all_records_missing(
+    driver: Driver | SyncDriver, table: Table, config: Config, part: ShardLoadRange
+) -> bool:
     """Return whether all records that this shard has loaded are gone (deleted, lost or expired), judging by a
     sample."""
-    written = range(part.record_at(0), part.next, part.shards * part.batch)
+    written = range(part.record_at_offset(0), part.next, part.shards * part.batch)
     try:
         fraction = await sample_missing_fraction(driver, make_workload(config, 0), written)
     except ClusterError:
@@ -157,10 +165,12 @@ async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, co
     This is usually ``start``, because the resumed job repairs earlier lost records separately. Where no separate repair
     would happen, an earlier record is returned.
     """
-    this_part, workload = LoadPart.from_config(config), make_workload(config, 0)
-    margin = search_margin(RunSettings.from_config(config, "load"))
+    this_part, workload = ShardLoadRange.from_config(config), make_workload(config, 0)
+    margin = loss_search_margin(RunSettings.from_config(config, "load"))
     if not has_numbered_records(workload):  # no lookups, so rewrite the records before a lost connection
-        spans = read_suspect_ranges(table, read_checkpoints(table, config)).before(start).interruptions
+        spans = (
+            read_possibly_lost_ranges(table, read_checkpoints(table, config)).before_record(start).during_interruptions
+        )
         spans = [span for span in spans if span.stop > this_part.first]
         return _align_to_batch_round(this_part, spans[0].start - margin) if spans else start
     if not can_detect_lost_records(config, workload) or (start < this_part.end and workload.strict_data is None):
@@ -170,18 +180,18 @@ async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, co
     )
     search, suspects = (
         LostRecordSearch(driver, workload, records, margin),
-        suspect_ranges_for_resume(table, config, start),
+        ranges_to_check_on_resume(table, config, start),
     )
     if workload.strict_data is not None:  # the log of a load has one range of records
         holes = await search.find_all(suspects)
         return _align_to_batch_round(this_part, holes.ranges[0].start) if holes else start
     has_holes = await search.is_any_lost(suspects)
     return (
-        _align_to_batch_round(this_part, records.record_at_rank(len(records) - 1)) if has_holes else start
+        _align_to_batch_round(this_part, records.record_at_index(len(records) - 1)) if has_holes else start
     )  # a job needs a record to write
 
 
-def _align_to_batch_round(part: LoadPart, record: int) -> int:
+def _align_to_batch_round(part: ShardLoadRange, record: int) -> int:
     """Round a record number down to where the first shard's batch begins. Shards take batches round-robin, so a load
     that resumes there assigns each record to the same shard as before."""
     return max(part.first, record - (record - part.first) % (part.batch * part.shards))

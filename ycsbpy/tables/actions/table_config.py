@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import make_config
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import PropertyError
-from ycsbpy.tables.actions.record_range import end_of_records
+from ycsbpy.tables.actions.record_range import find_end_of_records
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import (
-    CREATED_OBJECTS_ENTRY,
-    DELETES_ENTRY,
-    MANIFEST_ENTRY,
+    CREATED_OBJECTS_KEY,
+    DELETES_METADATA_KEY,
+    MANIFEST_METADATA_KEY,
     Manifest,
     apply_manifest,
-    is_explicit,
+    is_set_by_user,
 )
 from ycsbpy.tables.progress.inserts import end_of_inserts
 from ycsbpy.tables.records.lookup import records_exist
@@ -28,9 +28,9 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["with_planned_properties", "with_table_properties"]
+__all__ = ["with_interrupted_load_properties", "with_table_properties"]
 
-_SAMPLE_SIZE = 16
+_KEY_SAMPLE_SIZE = 16
 
 
 async def with_table_properties(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
@@ -41,13 +41,13 @@ async def with_table_properties(driver: Driver | SyncDriver, table: Table, confi
     settings instead.
     """
     if table.manifest is None:
-        config = await lifecycle_for(config).detect_properties(table, config)
+        config = await lifecycle_for(config).detect_table_properties(table, config)
     try:
         return await _apply_table_metadata(driver, table, config)
     except PropertyError:
-        if (manifest := table.manifest) is None or manifest.is_scenario or not capabilities_of(driver).has_server:
+        if (manifest := table.manifest) is None or manifest.is_from_scenario or not capabilities_of(driver).has_server:
             raise
-        first = range(min(_SAMPLE_SIZE, manifest.total_records, config.integer("recordcount") or _SAMPLE_SIZE))
+        first = range(min(_KEY_SAMPLE_SIZE, manifest.total_records, config.integer("recordcount") or _KEY_SAMPLE_SIZE))
         wanted = await records_exist(driver, _workload_for_keys(Manifest.from_config(config), table.name), first)
         if not all(wanted) or all(await records_exist(driver, _workload_for_keys(manifest, table.name), first)):
             raise
@@ -55,14 +55,14 @@ async def with_table_properties(driver: Driver | SyncDriver, table: Table, confi
     return config.with_value("ignoremanifest", "true", f"the records of {table}")
 
 
-def with_planned_properties(table: Table, config: Config) -> Config:
+def with_interrupted_load_properties(table: Table, config: Config) -> Config:
     """Restore the properties of a load that was interrupted before it stored its manifest, for ``--resume``."""
-    created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
+    created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
     if created is None or not isinstance(config, ConfigWithWorkload):
         return config
     known = {"recordcount", *config.table_properties()}  # a database must not set other properties
-    for name, text in created.planned_properties.items():
-        if name in known and not is_explicit(config, name):
+    for name, text in created.properties_for_resume.items():
+        if name in known and not is_set_by_user(config, name):
             config = config.with_value(name, text, "the interrupted load")
     return config
 
@@ -70,17 +70,17 @@ def with_planned_properties(table: Table, config: Config) -> Config:
 async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     """Fill in the configuration from the table's manifest. The user may set a ``recordcount`` above the manifest's, if
     runs have since inserted enough records."""
-    text, manifest = table.metadata.get(MANIFEST_ENTRY, ""), table.manifest
-    if manifest is None or not manifest.applies_to(config) or config.text("workload") not in CORE_NAMES:
+    text, manifest = table.metadata.get(MANIFEST_METADATA_KEY, ""), table.manifest
+    if manifest is None or not manifest.matches_workload(config) or config.text("workload") not in CORE_NAMES:
         return apply_manifest(config, text)
-    has_count = is_explicit(config, "recordcount")
+    has_count = is_set_by_user(config, "recordcount")
     if has_count and config.integer("recordcount") <= manifest.total_records:
         return apply_manifest(config, text)
     keys = _workload_for_keys(manifest, table.name)
     known = max(manifest.total_records, await end_of_inserts(driver, table, keys, manifest.total_records))
-    records = await end_of_records(driver, keys, known)
+    records = await find_end_of_records(driver, keys, known)
     config = apply_manifest(config, text, records)
-    if records > manifest.total_records and not has_count and DELETES_ENTRY not in table.metadata:
+    if records > manifest.total_records and not has_count and DELETES_METADATA_KEY not in table.metadata:
         used = f"the first {config.integer('recordcount'):,} are used, and all with -p recordcount={records}"
         return config.with_warning(f"{table} has grown to {records:,} records since its load; {used}")
     return config

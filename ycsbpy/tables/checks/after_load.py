@@ -14,16 +14,16 @@ from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
 from ycsbpy.tables.checks.before_run import are_misses_allowed
-from ycsbpy.tables.metadata.manifest import is_explicit
+from ycsbpy.tables.metadata.manifest import is_set_by_user
 from ycsbpy.tables.progress.outage import retry_after_outage
-from ycsbpy.tables.progress.repair import records_expire, undeleted_ranges
+from ycsbpy.tables.progress.repair import records_have_ttl, undeleted_ranges
 from ycsbpy.tables.records.lookup import sample_missing_fraction
 from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
     LostRecords,
     LostRecordSearch,
     has_numbered_records,
-    search_margin,
+    loss_search_margin,
 )
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.table import Table
 
-__all__ = ["LoadCheck"]
+__all__ = ["PostLoadCheck"]
 
 T = TypeVar("T")
 
@@ -47,10 +47,10 @@ _REPLICA_LAG_PAUSES_S = (0.0, 0.5, 2.0)
 proxy may send reads to a lagging replica."""
 
 
-class LoadCheck:
+class PostLoadCheck:
     """Checks after a load that the database still has the records that it acknowledged.
 
-    Call ``run``, and then ``problem`` for the result. If ``run`` was cancelled, the result covers the losses found so
+    Call ``run``, and then ``data_loss_problem`` for the result. If ``run`` was cancelled, the result covers the losses found so
     far.
     """
 
@@ -70,17 +70,17 @@ class LoadCheck:
             await heartbeat.poll_between_beats()
             table.failover_watch = None
             if self._checkpointer.may_have_lost_records:
-                await self._checkpointer.rewind_to(self._checkpointer.part.first)
+                await self._checkpointer.rewind_to(self._checkpointer.load_range.first)
             return
-        if self._checkpointer.has_ordered_steps:  # the batch log is read when all workers have finished
+        if self._checkpointer.is_multi_step_load:  # the batch log is read when all workers have finished
             table.failover_watch, self._why_unchecked = None, ""
             return
-        if table.is_lost or records_expire(job.config, job.workload):
+        if table.is_lost or records_have_ttl(job.config, job.workload):
             return
         if self._is_complete:
             with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
                 async with asyncio.timeout(_SAMPLE_TIMEOUT_S):
-                    await self._read_sample()
+                    await self._sample_loaded_records()
         if table.failover_watch is None:
             return
         await heartbeat.poll_between_beats()
@@ -95,9 +95,9 @@ class LoadCheck:
         finally:
             table.failover_watch = None
 
-    async def _read_sample(self) -> None:
-        part = self._checkpointer.part
-        written = range(part.record_at(0), part.end, part.shards * part.batch)
+    async def _sample_loaded_records(self) -> None:
+        part = self._checkpointer.load_range
+        written = range(part.record_at_offset(0), part.end, part.shards * part.batch)
         for pause_s in _REPLICA_LAG_PAUSES_S:
             await asyncio.sleep(pause_s)
             self._missing_fraction = await sample_missing_fraction(self._driver, self._job.workload, written) or 0.0
@@ -108,13 +108,13 @@ class LoadCheck:
     async def _search_lost_records(self, notify: Callable[[str], None]) -> None:
         job, checkpointer, failover_watch = self._job, self._checkpointer, self._checkpointer.failover_watch
         earlier = await undeleted_ranges(self._driver, self._table, job.workload, checkpointer.previously_loaded)
-        records = AcknowledgedRecords(checkpointer.part, [*earlier, *failover_watch.acknowledged_ranges()])
+        records = AcknowledgedRecords(checkpointer.load_range, [*earlier, *failover_watch.acknowledged_ranges()])
         if checkpointer.has_batch_log:
             await self._check_batch_log(records, notify)
             return
 
         async def find_holes() -> None:
-            search = LostRecordSearch(self._driver, job.workload, records, search_margin(job.settings), notify)
+            search = LostRecordSearch(self._driver, job.workload, records, loss_search_margin(job.settings), notify)
             self._lost_records = search.lost
             await search.find_all(failover_watch.possibly_lost_ranges)
 
@@ -123,7 +123,7 @@ class LoadCheck:
             await self._retry_if_load_complete(find_holes, notify)
             if servers_lost == failover_watch.server_loss_count:
                 break
-        await checkpointer.replace_suspect_ranges(self._lost_records.ranges)
+        await checkpointer.store_confirmed_losses(self._lost_records.ranges)
 
     async def _retry_if_load_complete(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
         """Await ``call``, retrying after an outage only if the load has written all its records."""
@@ -135,44 +135,44 @@ class LoadCheck:
         Rewind the checkpoint to the first lost record, or to the start if the log cannot be read.
         """
         checkpointer = self._checkpointer
-        proven_until = checkpointer.part.first
+        proven_until = checkpointer.load_range.first
         try:
             log = await self._retry_if_load_complete(self._table.read_batch_log, notify)
             assert log is not None
             for hole in filter(
                 None,
                 map(
-                    records.ranks,
-                    log.unloaded_ranges(range(checkpointer.previously_loaded.start, checkpointer.part.end)),
+                    records.indexes_of_records,
+                    log.unloaded_ranges(range(checkpointer.previously_loaded.start, checkpointer.load_range.end)),
                 ),
             ):
                 self._lost_records.ranges.append(
-                    range(records.record_at_rank(hole[0]), records.record_at_rank(hole[-1]) + 1)
+                    range(records.record_at_index(hole[0]), records.record_at_index(hole[-1]) + 1)
                 )
-                self._lost_records.missing += len(hole)
-            proven_until = self._lost_records.ranges[0].start if self._lost_records else checkpointer.part.end
+                self._lost_records.missing_count += len(hole)
+            proven_until = self._lost_records.ranges[0].start if self._lost_records else checkpointer.load_range.end
         finally:
-            if proven_until < checkpointer.part.end:
+            if proven_until < checkpointer.load_range.end:
                 await checkpointer.rewind_to(proven_until)
 
     def _is_loss_allowed(self, missing: float, count: int) -> bool:
-        return is_explicit(self._job.config, "allowmisses") and are_misses_allowed(self._job, missing, count)
+        return is_set_by_user(self._job.config, "allowmisses") and are_misses_allowed(self._job, missing, count)
 
-    def problem(self) -> Problem | None:
+    def data_loss_problem(self) -> Problem | None:
         """Return the problem to report if records were lost or could not be checked, or ``None``."""
-        job, table, part = self._job, self._table, self._checkpointer.part
+        job, table, part = self._job, self._table, self._checkpointer.load_range
         if self._checkpointer.may_have_lost_records and not table.is_lost:
             text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
             remedy = self._recovery_advice("repeats the whole load if that is harmless, or says how to start over")
             return make_problem(ProblemKind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
-        if table.is_lost or records_expire(job.config, job.workload):
+        if table.is_lost or records_have_ttl(job.config, job.workload):
             return None
         failover_watch = self._checkpointer.failover_watch
         is_disturbed = failover_watch.server_loss_count > 0 or failover_watch.has_lost_metadata
         if self._lost_records:
-            self._lost_records.is_exact &= not self._why_unchecked
+            self._lost_records.is_count_exact &= not self._why_unchecked
             text = f"{self._lost_records}; {self._recovery_advice('writes what is missing')}"
-            is_allowed = self._is_loss_allowed(self._lost_records.missing, part.offset_of(part.end))
+            is_allowed = self._is_loss_allowed(self._lost_records.missing_count, part.offset_of_record(part.end))
             exit_code = 0 if is_allowed else RunError.exit_code
             return make_problem(
                 ProblemKind.RECORDS_LOST, text if is_disturbed else f"{text}; {CACHE_MISSES_HINT}", exit_code
@@ -189,9 +189,10 @@ class LoadCheck:
         text = "connections broke, so acknowledged records may be gone"
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
         if not has_numbered_records(self._job.workload) and not self._checkpointer.has_batch_log:
-            first = self._checkpointer.part.record_at(0)
+            first = self._checkpointer.load_range.record_at_offset(0)
             if all(
-                span.stop <= first + 1 for span in self._checkpointer.failover_watch.possibly_lost_ranges.interruptions
+                span.stop <= first + 1
+                for span in self._checkpointer.failover_watch.possibly_lost_ranges.during_interruptions
             ):
                 return None  # nothing had been acknowledged yet
             remedy = self._recovery_advice("repeats the steps from there")

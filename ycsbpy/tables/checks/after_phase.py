@@ -37,17 +37,17 @@ async def detect_data_loss(
     the workload, or if the run tried to delete more records than existed."""
     with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
         async with asyncio.timeout(_CHECK_TIMEOUT_S):
-            if table is not None and await _was_emptied(job, table, workload, summary):
+            if table is not None and await _was_table_emptied(job, table, workload, summary):
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
                 return make_problem(ProblemKind.TABLE_LOST, text, RunError.exit_code)
             if job.command == "run" and isinstance(workload, CoreWorkload) and has_deletes(workload):
-                return _excess_deletes_problem(workload, summary) or await _unexplained_misses(
+                return _excess_deletes_problem(workload, summary) or await _unexplained_not_found_problem(
                     job, driver, workload, summary
                 )
     return None
 
 
-async def _was_emptied(job: JobView, table: Table, workload: Workload, summary: Summary) -> bool:
+async def _was_table_emptied(job: JobView, table: Table, workload: Workload, summary: Summary) -> bool:
     """Return whether another program emptied the table during the phase.
 
     Other programs leave the metadata intact, so the heartbeat does not detect this.
@@ -65,9 +65,12 @@ async def _was_emptied(job: JobView, table: Table, workload: Workload, summary: 
 
 def _excess_deletes_problem(workload: CoreWorkload, summary: Summary) -> Problem | None:
     """Return a problem if the run kept deleting after no record was left. Many databases report that as a success."""
-    inserted = max(workload.source.issued_insert_count, _records_in_operations(summary, OpKind.INSERT))
+    inserted = max(workload.source.issued_insert_count, _count_affected_records(summary, OpKind.INSERT))
     excess = (
-        _records_in_operations(summary, OpKind.DELETE) - summary.short_batch - len(initial_records(workload)) - inserted
+        _count_affected_records(summary, OpKind.DELETE)
+        - summary.short_batch
+        - len(initial_records(workload))
+        - inserted
     )
     if excess <= 0:
         return None
@@ -75,7 +78,7 @@ def _excess_deletes_problem(workload: CoreWorkload, summary: Summary) -> Problem
     return make_problem(ProblemKind.TABLE_EMPTIED, text, RunError.exit_code)
 
 
-def _records_in_operations(summary: Summary, kind: OpKind) -> int:
+def _count_affected_records(summary: Summary, kind: OpKind) -> int:
     names = (kind.name, kind.batch.name)
     return sum(ended.done for name, ended in summary.by_kind.items() if name in names) * summary.batch
 
@@ -92,7 +95,7 @@ def _misses_from_failed_inserts(workload: CoreWorkload) -> int:
     return workload.source.failed_insert_hits + sum(gap.max_missing for gap in passed_gaps)
 
 
-async def _unexplained_misses(
+async def _unexplained_not_found_problem(
     job: JobView, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
 ) -> Problem | None:
     """Return a problem if a run has more not-found results than its own deletes can explain.
@@ -104,7 +107,7 @@ async def _unexplained_misses(
     misses = ended.not_found - _misses_from_failed_inserts(workload)
     if are_misses_allowed(job, misses, ended.done):
         return None
-    overtaken = _records_in_operations(summary, OpKind.DELETE) * (summary.clients - 1)
+    overtaken = _count_affected_records(summary, OpKind.DELETE) * (summary.clients - 1)
     if are_misses_allowed(job, misses - overtaken, ended.done):
         oldest, end = next_record_to_delete(workload), initial_records(workload).stop
         may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards

@@ -14,10 +14,10 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.tables.heartbeat import check_not_dropped
 from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
-from ycsbpy.tables.metadata.load_parts import LoadPart
-from ycsbpy.tables.progress.checkpoints import read_checkpoints, read_suspect_ranges
+from ycsbpy.tables.metadata.load_parts import ShardLoadRange
+from ycsbpy.tables.progress.checkpoints import read_checkpoints, read_possibly_lost_ranges
 from ycsbpy.tables.progress.deletes import has_deletes
-from ycsbpy.tables.records.lookup import SAMPLE_SIZE, records_exist, sample_missing_fraction
+from ycsbpy.tables.records.lookup import RECORD_SAMPLE_SIZE, records_exist, sample_missing_fraction
 from ycsbpy.tables.state import LoadStatus, read_table_state
 from ycsbpy.workload.registry import make_workload
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.state import TableState
     from ycsbpy.tables.table import Table
 
-__all__ = ["are_misses_allowed", "check_load_complete", "check_records", "lacks_all_records"]
+__all__ = ["are_misses_allowed", "check_expected_records_exist", "check_load_complete", "lacks_all_records"]
 
 
 _CHECK_TIMEOUT_S = 5.0
@@ -41,7 +41,7 @@ def are_misses_allowed(job: JobView, missing: float, count: int) -> bool:
     return job.config.allowed_errors("allowmisses").allows(ceil(missing), count) or bool(job.config.integer("tikv.ttl"))
 
 
-async def check_records(
+async def check_expected_records_exist(
     job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table | None, records: range
 ) -> None:
     """Check before a run that the table has the expected records, and report any problems.
@@ -90,7 +90,7 @@ async def _check_load_state(
     if inspect_tables and (changes := lifecycle_for(job.workload).schema_change_warning(table)):
         report(make_problem(ProblemKind.SCHEMA_CHANGED, changes))
     state = await read_table_state(table, job.config, records, inspect_tables=inspect_tables)
-    if state.status is LoadStatus.FOREIGN:
+    if state.status is LoadStatus.NOT_OWNED:
         is_empty = await table.is_empty()
         ending = (
             "there are no rows; load it first, or write --ignore-manifest"
@@ -99,25 +99,25 @@ async def _check_load_state(
         )
         text = f"{state.reason}, and {ending}"
         _report_or_raise(job, report, make_problem(ProblemKind.NOT_LOADED, text), is_fatal=is_empty)
-    elif state.status is LoadStatus.LOST:
+    elif state.status is LoadStatus.DATA_LOST:
         is_fatal = not are_misses_allowed(job, 1, 1)
         _report_or_raise(job, report, make_problem(ProblemKind.TABLE_LOST, state.reason), is_fatal=is_fatal)
-    elif state.status is LoadStatus.CONSUMED:
+    elif state.status is LoadStatus.EMPTIED_BY_RUNS:
         report(make_problem(ProblemKind.NOT_LOADED, state.reason))
     elif state.status is not LoadStatus.NOT_LOADED:
         if state.status is LoadStatus.INCOMPLETE:
             await _check_incomplete_load(job, report, driver, state, records)
         await _check_lost_records(job, report, driver, table, records)
     elif job.workload.needs_load and table.uses_metadata:
-        await _check_never_loaded(job, report, table)
+        await _report_unloaded_table(job, report, table)
     else:
-        await _check_key_profile(job, report, driver, records)
+        await _check_key_hashing_matches(job, report, driver, records)
 
 
 async def _check_incomplete_load(
     job: JobView, report: ReportProblem, driver: Driver | SyncDriver, state: TableState, records: range
 ) -> None:
-    if not (rest := state.unwritten):
+    if not (rest := state.unwritten_records):
         _report_or_raise(job, report, make_problem(ProblemKind.LOAD_UNFINISHED, state.reason), is_fatal=True)
         return
     fraction = await sample_missing_fraction(driver, job.workload, rest)
@@ -145,7 +145,9 @@ async def _check_lost_records(
     if job.needs_existing_data or allows_eviction(job.config) or has_deletes(job.workload):
         return
     names = [name for name, part in read_checkpoints(table, job.config).items() if part is not None]
-    suspects = [span.start for span in read_suspect_ranges(table, names).interruptions if span.start in records]
+    suspects = [
+        span.start for span in read_possibly_lost_ranges(table, names).during_interruptions if span.start in records
+    ]
     with suppress(NotSupportedError):  # the workload does not number its records
         if not all(await records_exist(driver, job.workload, suspects)):
             text = f"the database has lost records of {table} during its load; load --resume writes them"
@@ -156,18 +158,18 @@ async def check_load_complete(driver: Driver | SyncDriver, config: Config) -> No
     """Raise ``DataIntegrityError`` if the table is lost or incomplete, and the errors of ``check_not_dropped``."""
     if (table := open_table(driver, config)) is None:
         return
-    await table.refresh()
+    await table.refresh_metadata()
     await check_not_dropped(table)
     if config.integer("recordcount"):
-        wanted = LoadPart.from_config(config)
+        wanted = ShardLoadRange.from_config(config)
         state = await read_table_state(
             table, config, range(wanted.first, wanted.end), inspect_tables=table.uses_metadata
         )
-        if state.status in (LoadStatus.LOST, LoadStatus.INCOMPLETE):
+        if state.status in (LoadStatus.DATA_LOST, LoadStatus.INCOMPLETE):
             raise DataIntegrityError(state.reason)
 
 
-async def _check_never_loaded(job: JobView, report: ReportProblem, table: Table) -> None:
+async def _report_unloaded_table(job: JobView, report: ReportProblem, table: Table) -> None:
     """Reject or warn about a table with no recorded load. Reads of absent keys would make the run look fast."""
     is_empty = await table.is_empty()
     text = lifecycle_for(job.workload).not_loaded_text(table, is_empty=is_empty)
@@ -179,7 +181,9 @@ async def _check_never_loaded(job: JobView, report: ReportProblem, table: Table)
     )
 
 
-async def _check_key_profile(job: JobView, report: ReportProblem, driver: Driver | SyncDriver, records: range) -> None:
+async def _check_key_hashing_matches(
+    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, records: range
+) -> None:
     """Reject or warn about a table that has go-ycsb's keys when the run generates Java YCSB's keys, or vice versa.
 
     The two tools hash record numbers differently, and store no manifest that would show which one was used.
@@ -216,7 +220,7 @@ async def _check_record_sample(
     fraction = await sample_missing_fraction(driver, job.workload, records)
     if (
         fraction is not None
-        and fraction > 1 / SAMPLE_SIZE
+        and fraction > 1 / RECORD_SAMPLE_SIZE
         and not are_misses_allowed(job, fraction * len(records), len(records))
     ):
         text = (

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import allows_eviction
 from ycsbpy.drivers.capabilities import catalog_of
-from ycsbpy.tables.metadata.load_parts import LoadPart
-from ycsbpy.tables.metadata.manifest import DELETES_ENTRY, DROP_MARKER
+from ycsbpy.tables.metadata.load_parts import ShardLoadRange
+from ycsbpy.tables.metadata.manifest import DELETES_METADATA_KEY, DROP_IN_PROGRESS_KEY
 from ycsbpy.tables.progress.checkpoints import Checkpointer
 from ycsbpy.tables.table import Table
 
@@ -36,16 +36,16 @@ class DataLifecycle:
     data do not outlive the job, as with the in-memory database.
     """
 
-    tables: Sequence[str] = ()
+    declared_tables: Sequence[str] = ()
     """The names of the tables that a scenario declares with ``tables=``. Empty for YCSB workloads."""
-    has_schema = False
+    runs_custom_ddl = False
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
     lacks_record_lookup = False
     """Whether it is impossible to verify a load by reading its records back, as for a scenario, whose keys are unknown.
 
     Such a load counts as complete only if all its batches are logged as committed, or if no failover occurred.
     """
-    ordered_load: ScenarioLoad | None = None
+    multi_step_load: ScenarioLoad | None = None
     """The scenario's load, if it has steps that all workers must complete in order."""
 
     # -- plan
@@ -58,7 +58,7 @@ class DataLifecycle:
     def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
         """Raise ``NotSupportedError`` if the load would make a call that the database does not support."""
 
-    def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
+    def compatibility_warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
         """Return warnings about workload settings that behave differently on this database."""
         return ()
 
@@ -67,7 +67,7 @@ class DataLifecycle:
         MySQL. Reports omit them."""
         return ()
 
-    def key_ranges(self) -> Mapping[str, Sequence[int]]:
+    def pre_split_key_ranges(self) -> Mapping[str, Sequence[int]]:
         """Return the tables that a load can pre-split, with the highest value of each primary key column."""
         return {}
 
@@ -82,11 +82,11 @@ class DataLifecycle:
         name = name or config.text("table")
         return Table(driver, catalog, name, uses_metadata=uses_metadata, is_evictable=allows_eviction(config))
 
-    async def detect_properties(self, table: Table, config: Config) -> Config:
+    async def detect_table_properties(self, table: Table, config: Config) -> Config:
         """Fill in the properties that can be detected from a table without a manifest, such as its size."""
         return config
 
-    async def check_load(self, job: JobView, table: Table) -> None:
+    async def check_safe_to_load(self, job: JobView, table: Table) -> None:
         """Raise ``UsageError`` if the existing data make it unsafe to load."""
 
     async def create_table(self, table: Table) -> None:
@@ -112,14 +112,14 @@ class DataLifecycle:
         """Return whether ``finish_load`` can be retried without applying a write twice."""
         return True
 
-    async def analyze(self, table: Table, notify: Callable[[str], None]) -> None:
+    async def update_statistics(self, table: Table, notify: Callable[[str], None]) -> None:
         """Update the database's statistics after a load."""
         await table.catalog.analyze(table.name)
 
-    async def check_resume(self, table: Table, config: Config) -> None:
+    async def check_load_can_resume(self, table: Table, config: Config) -> None:
         """Raise ``UsageError`` if the checkpoint belongs to a load with different steps or tables."""
 
-    async def safe_resume_point(self, table: Table, part: LoadPart, start: int) -> ResumePoint | None:
+    async def safe_resume_point(self, table: Table, part: ShardLoadRange, start: int) -> ResumePoint | None:
         """Return where an interrupted load can safely resume, given a checkpoint at record ``start``.
 
         YCSB workloads return ``None``: the caller then finds the position by reading records back.
@@ -163,7 +163,7 @@ class DataLifecycle:
 
     # -- drop
 
-    def key_pattern(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
+    def make_key_matcher(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
         """Return a predicate that recognises a scenario's keys, so that a drop spares other data. Return ``None`` for
         YCSB workloads, whose keys are recognised by their prefix and number."""
         return None
@@ -184,7 +184,7 @@ class DataLifecycle:
 
 def _predictable_metadata_keys(config: Config) -> list[str]:
     """Return the names of the metadata entries to fetch one by one if the driver cannot list a table's entries."""
-    names = [DROP_MARKER, DELETES_ENTRY]
+    names = [DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY]
     if config.integer("recordcount"):
-        names.append(LoadPart.from_config(config).checkpoint_name(config))
+        names.append(ShardLoadRange.from_config(config).checkpoint_name(config))
     return names

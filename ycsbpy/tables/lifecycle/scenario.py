@@ -22,12 +22,16 @@ from ycsbpy.scenario.table_size import with_detected_table_size
 from ycsbpy.scenario.traits import key_ranges, partial_load_parameters, table_selection_advice
 from ycsbpy.tables.lifecycle.base import DataLifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
-from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_ENTRY, DROP_MARKER, MANIFEST_ENTRY
+from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, DROP_IN_PROGRESS_KEY, MANIFEST_METADATA_KEY
 from ycsbpy.tables.scenarios.catalog import KeyValueScenarioCatalog, ScenarioCatalog
 from ycsbpy.tables.scenarios.drop import ScenarioDropper
-from ycsbpy.tables.scenarios.emptied_marker import record_load_end, record_run_end, record_run_start
-from ycsbpy.tables.scenarios.key_patterns import key_pattern
-from ycsbpy.tables.scenarios.ownership import ObjectInventory
+from ycsbpy.tables.scenarios.emptied_marker import (
+    mark_tables_may_be_emptied,
+    record_emptiness_after_load,
+    update_emptied_marker,
+)
+from ycsbpy.tables.scenarios.key_patterns import make_scenario_key_matcher
+from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory
 from ycsbpy.tables.scenarios.resume_point import ResumePoint, check_tables_not_emptied, scenario_resume_point
 from ycsbpy.tables.scenarios.schema import (
     check_create_tables,
@@ -35,9 +39,9 @@ from ycsbpy.tables.scenarios.schema import (
     create_tables,
     guard_schema_changes,
     hooks_changed_since_load,
-    wait_until_created,
+    wait_for_tables,
 )
-from ycsbpy.tables.scenarios.step_checkpoints import StepCheckpointer, check_same_steps
+from ycsbpy.tables.scenarios.step_checkpoints import MultiStepLoadCheckpointer, check_load_steps_unchanged
 from ycsbpy.tables.state import LoadStatus, read_table_state
 
 if TYPE_CHECKING:
@@ -50,7 +54,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.scenario_tables import SchemaGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.job_view import Broadcast, JobView
-    from ycsbpy.tables.metadata.load_parts import LoadPart
+    from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.state import TableState
     from ycsbpy.tables.table import Table
@@ -69,21 +73,21 @@ class ScenarioLifecycle(DataLifecycle):
     def __init__(self, workload: ScenarioWorkload) -> None:
         assert isinstance(workload.config, ScenarioConfig)
         self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
-        self.tables = workload.tables
-        self.has_schema = bool(self._scenario.schema_steps) or self._config.has_after_load
+        self.declared_tables = workload.tables
+        self.runs_custom_ddl = bool(self._scenario.schema_steps) or self._config.has_after_load
         if isinstance(workload, ScenarioLoad) and workload.config.has_sequential_steps:
-            self.ordered_load = workload
+            self.multi_step_load = workload
 
     def add_workload_details(self, intent: JobIntent) -> JobIntent:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
-        return replace(intent, is_scenario=True, scenario_tables=self.tables, transaction_modes=transactions)
+        return replace(intent, is_scenario=True, scenario_tables=self.declared_tables, transaction_modes=transactions)
 
     def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
         may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
         if may_lack_calls and (intent.loads_records or "keys" not in capabilities.scenario_apis):
             self._workload.check_load_apis_supported()
 
-    def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
+    def compatibility_warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
         return scenario_warnings(self._scenario, self._config, database, capabilities)
 
     def inapplicable_properties(self, database: str, driver: DriverBase | None) -> Iterable[str]:
@@ -91,7 +95,7 @@ class ScenarioLifecycle(DataLifecycle):
             return ()
         return unused_tikv_defaults(self._scenario, self._config, capabilities_of(driver or driver_class(database)))
 
-    def key_ranges(self) -> Mapping[str, Sequence[int]]:
+    def pre_split_key_ranges(self) -> Mapping[str, Sequence[int]]:
         return key_ranges(self._config) if self._workload.needs_load else {}
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
@@ -103,15 +107,17 @@ class ScenarioLifecycle(DataLifecycle):
         uses_metadata = table.uses_metadata
         table.uses_metadata &= self._workload.needs_load  # without a load, the database may be an application's
         manager = capabilities.scenario_tables(driver)
-        inventory = ObjectInventory(table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata)
-        has_keys = "keys" in capabilities.scenario_apis and not self.tables
+        inventory = ScenarioObjectInventory(
+            table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata
+        )
+        has_keys = "keys" in capabilities.scenario_apis and not self.declared_tables
         kind = KeyValueScenarioCatalog if has_keys else ScenarioCatalog
         table.catalog = kind(inventory, ScenarioDropper(inventory, driver, has_keys=has_keys))
         if self._scenario.loads_in_blocks:
             table.batch_log_reader = manager.read_load_log
         return table
 
-    async def detect_properties(self, table: Table, config: Config) -> Config:
+    async def detect_table_properties(self, table: Table, config: Config) -> Config:
         if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(table.driver).scenario_apis:
             return config
         await self._check_table_option(catalog, table)
@@ -122,12 +128,12 @@ class ScenarioLifecycle(DataLifecycle):
 
         For a scenario with its own tables, the option only sets the name under which the metadata is stored.
         """
-        is_usual = table.name in (self._scenario.properties["table"], *self.tables)
+        is_usual = table.name in (self._scenario.properties["table"], *self.declared_tables)
         if (
             is_usual
-            or not self.tables
+            or not self.declared_tables
             or not catalog.table_manager.has_non_table_objects
-            or CREATED_OBJECTS_ENTRY in table.metadata
+            or CREATED_OBJECTS_KEY in table.metadata
         ):
             return
         if all(map(str.isidentifier, table.name.split(".", 1))) and await catalog.table_manager.fetch_table_identities(
@@ -136,7 +142,7 @@ class ScenarioLifecycle(DataLifecycle):
             reason = f"names only the scenario's metadata, so {table} would not be used"
             raise UsageError(f"--table {reason}; {table_selection_advice(self._scenario)}")
 
-    async def check_load(self, job: JobView, table: Table) -> None:
+    async def check_safe_to_load(self, job: JobView, table: Table) -> None:
         """Raise ``UsageError`` if the load conflicts with existing tables, rows or schema parameters.
 
         Existing rows are allowed if ``insertstart`` is set, by ``--resume`` or by a user who adds records.
@@ -147,17 +153,17 @@ class ScenarioLifecycle(DataLifecycle):
         adds_records = job.config.was_set("insertstart")
         is_first = _is_first_loader(job) or (self._config.is_resumed_load() and job.config.integer("insertstart") > 0)
         if is_first:  # the other parts may see its schema half done
-            found = (await self._state_for_load(table, self._config)).ownership
+            found = (await self._read_owned_table_state(table, self._config)).ownership
             is_new_load = not (job.drops_table or adds_records)
             if (
                 is_new_load
                 and found
-                and found.created.is_schema_ready
+                and found.created_objects.is_schema_ready
                 and found.owned_tables
                 and not await table.is_empty()
             ):
                 raise UsageError(
-                    f"an earlier load has filled {catalog.inventory.format_names(found.owned_tables)}; "
+                    f"an earlier load has filled {catalog.inventory.format_table_names(found.owned_tables)}; "
                     "-p dropdata=true starts "
                     "over, and --resume continues that load"
                 )
@@ -174,7 +180,7 @@ class ScenarioLifecycle(DataLifecycle):
             implied = partial_load_parameters(job.config) if earlier.status is LoadStatus.COMPLETE else ()
             table.manifest.check_same_schema(job.config, except_for=implied)
 
-    async def _state_for_load(self, table: Table, config: Config) -> TableState:
+    async def _read_owned_table_state(self, table: Table, config: Config) -> TableState:
         """Return the table's load state. Raises ``UsageError`` if a declared table belongs to someone else."""
         catalog, state = _scenario_catalog(table), await read_table_state(table, config)
         if catalog is not None and state.ownership is not None and state.ownership.unowned_tables:
@@ -195,19 +201,19 @@ class ScenarioLifecycle(DataLifecycle):
         if isinstance(catalog, KeyValueScenarioCatalog) and self._workload.load_uses_key_value_api:
             await catalog.table_manager.create_key_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
-            table.was_empty = bool(self.tables) or await table.is_empty()
-        has_own_objects = self.tables or self.has_schema or self._scenario._before_run_hooks_that_write  # noqa: SLF001  ours
+            table.was_empty = bool(self.declared_tables) or await table.is_empty()
+        has_own_objects = self.declared_tables or self.runs_custom_ddl or self._scenario._before_run_hooks_that_write  # noqa: SLF001  ours
         if catalog is None or not has_own_objects:
             if _is_first_loader(job):
                 await schema()
         elif _is_first_loader(job):
             await create_tables(catalog, schema, notify, is_only_loader=_is_only_loader(job))
         else:
-            await wait_until_created(catalog.inventory, notify)
+            await wait_for_tables(catalog.inventory, notify)
 
     def make_checkpointer(self, job: JobView, table: Table) -> Checkpointer:
-        if self.ordered_load is not None:
-            return StepCheckpointer(table, self.ordered_load)
+        if self.multi_step_load is not None:
+            return MultiStepLoadCheckpointer(table, self.multi_step_load)
         return super().make_checkpointer(job, table)
 
     async def finish_load(self, driver: DriverBase, table: Table | None, notify: Callable[[str], None]) -> None:
@@ -225,24 +231,24 @@ class ScenarioLifecycle(DataLifecycle):
     def can_retry_finish_load(self) -> bool:
         return self._after_load_guard is None or self._after_load_guard.is_retryable
 
-    async def analyze(self, table: Table, notify: Callable[[str], None]) -> None:
-        if (catalog := _scenario_catalog(table)) is not None and self.tables:
-            await catalog.table_manager.analyze(self.tables, self._config.integer("threadcount"), notify)
+    async def update_statistics(self, table: Table, notify: Callable[[str], None]) -> None:
+        if (catalog := _scenario_catalog(table)) is not None and self.declared_tables:
+            await catalog.table_manager.analyze(self.declared_tables, self._config.integer("threadcount"), notify)
         else:
-            await super().analyze(table, notify)
+            await super().update_statistics(table, notify)
 
-    async def check_resume(self, table: Table, config: Config) -> None:
-        check_same_steps(table, self._config)
-        state = await self._state_for_load(table, config)
+    async def check_load_can_resume(self, table: Table, config: Config) -> None:
+        check_load_steps_unchanged(table, self._config)
+        state = await self._read_owned_table_state(table, config)
         if (
-            state.status is LoadStatus.LOST
+            state.status is LoadStatus.DATA_LOST
             and state.ownership
             and state.ownership.owned_tables
             and state.ownership.missing_tables
         ):
             raise UsageError(f"--resume: {state.reason}")
 
-    async def safe_resume_point(self, table: Table, part: LoadPart, start: int) -> ResumePoint:
+    async def safe_resume_point(self, table: Table, part: ShardLoadRange, start: int) -> ResumePoint:
         return await scenario_resume_point(table, self._config, part, start)
 
     async def begin_run(
@@ -262,16 +268,21 @@ class ScenarioLifecycle(DataLifecycle):
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await catalog.inventory.remember_absent_tables()
         created = (
-            None if table is None else CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
+            None if table is None else CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
         )
-        if catalog is not None and created is not None and created.colliding_tables and not created.lacks_object_list:
+        if (
+            catalog is not None
+            and created is not None
+            and created.colliding_user_tables
+            and not created.lacks_object_list
+        ):
             await check_no_user_rows_deleted(catalog.inventory, notify)
-        if table is not None and self.tables and created is not None and not (resets or table.is_evictable):
-            await record_run_start(table)
+        if table is not None and self.declared_tables and created is not None and not (resets or table.is_evictable):
+            await mark_tables_may_be_emptied(table)
         if resets:
-            await self._run_before_run_writes(job, driver, table, notify, broadcast)
+            await self._call_writing_before_run_hooks(job, driver, table, notify, broadcast)
 
-    async def _run_before_run_writes(
+    async def _call_writing_before_run_hooks(
         self,
         job: JobView,
         driver: DriverBase,
@@ -312,7 +323,7 @@ class ScenarioLifecycle(DataLifecycle):
         has not created."""
         catalog, ownership = _scenario_catalog(table), (await read_table_state(table, self._config)).ownership
         if catalog is not None and ownership is not None and ownership.unowned_tables:
-            reason = await catalog.inventory.explain_unowned(ownership)
+            reason = await catalog.inventory.explain_unowned_tables(ownership)
             raise UsageError(
                 f"{name} is not called, because it writes, and {reason}; --ignore-manifest calls it all the same"
             )
@@ -320,13 +331,13 @@ class ScenarioLifecycle(DataLifecycle):
     async def finalize_metadata(self, table: Table) -> None:
         with suppress(YcsbpyError, TimeoutError):
             async with asyncio.timeout(_FINAL_METADATA_TIMEOUT_S):
-                if (catalog := _scenario_catalog(table)) is not None and CREATED_OBJECTS_ENTRY not in table.metadata:
+                if (catalog := _scenario_catalog(table)) is not None and CREATED_OBJECTS_KEY not in table.metadata:
                     await catalog.inventory.restore_created_objects()
                     await catalog.inventory.claim_new_tables()
-                if catalog is not None and self.tables and self._config.is_load and not table.is_lost:
-                    await record_load_end(table, catalog.inventory)
-                await record_run_end(table)
-                if table.is_lost and MANIFEST_ENTRY in table.last_known_metadata:
+                if catalog is not None and self.declared_tables and self._config.is_load and not table.is_lost:
+                    await record_emptiness_after_load(table, catalog.inventory)
+                await update_emptied_marker(table)
+                if table.is_lost and MANIFEST_METADATA_KEY in table.last_known_metadata:
                     await _record_table_loss(table)
                 if isinstance(self._workload, ScenarioLoad):
                     await self._workload.compact_batch_log()
@@ -334,20 +345,20 @@ class ScenarioLifecycle(DataLifecycle):
     def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
         if _scenario_catalog(table) is not None and not is_empty:
             return "no load of this scenario is known"
-        if self.tables:
+        if self.declared_tables:
             return "this scenario's tables are empty or missing"
         return super().not_loaded_text(table, is_empty=is_empty)
 
     async def loaded_tables_text(self, table: Table) -> str:
-        catalog, found = _scenario_catalog(table), (await self._state_for_load(table, self._config)).ownership
+        catalog, found = _scenario_catalog(table), (await self._read_owned_table_state(table, self._config)).ownership
         return (
-            catalog.inventory.format_names(found.owned_tables)
+            catalog.inventory.format_table_names(found.owned_tables)
             if catalog is not None and found is not None and found.owned_tables
             else ""
         )
 
     def schema_change_warning(self, table: Table) -> str:
-        created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
+        created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
         if created is None or not (changed := hooks_changed_since_load(created, self._config)):
             return ""
         return (
@@ -358,11 +369,11 @@ class ScenarioLifecycle(DataLifecycle):
     async def has_undeclared_tables(self, table: Table) -> bool:
         if (
             (catalog := _scenario_catalog(table)) is None
-            or self.tables
+            or self.declared_tables
             or await catalog.table_manager.has_key_table(table.name)
         ):
             return False
-        created = (await catalog.inventory.ownership()).created
+        created = (await catalog.inventory.read_ownership()).created_objects
         return (
             created.is_schema_ready
             and (bool(created.objects) or created.lacks_object_list)
@@ -373,8 +384,8 @@ class ScenarioLifecycle(DataLifecycle):
         catalog = _scenario_catalog(table)
         return "" if catalog is None else await catalog.dropper.confirmation_prompt()
 
-    def key_pattern(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
-        return key_pattern(self._config, load_only=load_only)
+    def make_key_matcher(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
+        return make_scenario_key_matcher(self._config, load_only=load_only)
 
     def drops_recorded_objects(self, table: Table) -> bool:
         return _scenario_catalog(table) is not None
@@ -405,7 +416,7 @@ class ScenarioLifecycle(DataLifecycle):
         hook, any data in the table count as its own.
         """
         if table.manifest is not None:
-            return table.manifest.applies_to(self._config)
+            return table.manifest.matches_workload(self._config)
         return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
 
 
@@ -415,9 +426,11 @@ async def _record_table_loss(table: Table) -> None:
     To do so, restore only the manifest. Later commands treat a manifest without a load checkpoint as a sign of data
     loss.
     """
-    await table.refresh()
-    if not table.metadata.keys() & {MANIFEST_ENTRY, DROP_MARKER} and not await table.is_empty():
-        await table.catalog.write_note(table.name, MANIFEST_ENTRY, table.last_known_metadata[MANIFEST_ENTRY])
+    await table.refresh_metadata()
+    if not table.metadata.keys() & {MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY} and not await table.is_empty():
+        await table.catalog.write_note(
+            table.name, MANIFEST_METADATA_KEY, table.last_known_metadata[MANIFEST_METADATA_KEY]
+        )
 
 
 def _scenario_catalog(table: Table | None) -> ScenarioCatalog | None:

@@ -14,17 +14,17 @@ from ycsbpy.formats import Format
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["CreatedObjects", "SchemaStage", "parse_object"]
+__all__ = ["CreatedObjects", "SchemaCreationState", "parse_database_object"]
 
-FORMAT = Format("note of a scenario's tables", key="format")
+CREATED_OBJECTS_FORMAT = Format("note of a scenario's tables", key="format")
 
 
-class SchemaStage(Enum):
+class SchemaCreationState(Enum):
     """The progress of creating a scenario's schema."""
 
-    NONE = auto()
+    NOT_CREATED = auto()
     """There is no usable schema: its creation failed, or its tables are being dropped."""
-    BEGUN = auto()
+    IN_PROGRESS = auto()
     """Schema creation has started, but its objects are not recorded yet. The load may have been killed."""
     READY = auto()
 
@@ -39,15 +39,15 @@ class CreatedObjects:
     objects: Sequence[DatabaseObject] = ()
     """The objects besides the declared tables, such as indexes and views, that the scenario's ``schema`` and
     ``after_load`` hooks have created."""
-    stage: SchemaStage = SchemaStage.NONE
+    schema_state: SchemaCreationState = SchemaCreationState.NOT_CREATED
     lacks_object_list: bool = False
     """Whether ``objects`` is unknown, because releases before 0.6.0 recorded only ``tables``."""
-    was_left_empty: bool = False
+    load_wrote_no_rows: bool = False
     """Whether the last load wrote no rows, so that empty tables do not indicate data loss."""
     sent_ddl_checksums: frozenset[str] | None = frozenset()
     """Checksums of the DDL statements that the ``after_load`` hook has already sent, so that a resumed load can
     recognise them. ``None`` if an earlier release did not record them."""
-    colliding_tables: frozenset[str] = frozenset()
+    colliding_user_tables: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
     hook_checksums: Mapping[str, str] | None = field(default_factory=dict)
     """Checksums of the source code of the ``schema`` and ``after_load`` hooks, to detect edits after the load.
@@ -55,15 +55,15 @@ class CreatedObjects:
     ``None`` if a release before 0.7.0 wrote this list, which may then wrongly include the user's objects
     (``scenarios/legacy.py``).
     """
-    planned_tables: Sequence[str] = ()
+    tables_to_create: Sequence[str] = ()
     """The names of the tables that the schema is about to create."""
-    planned_properties: Mapping[str, str] = field(default_factory=dict)
+    properties_for_resume: Mapping[str, str] = field(default_factory=dict)
     """The properties that the user set for the load, such as ``recordcount``. ``--resume`` reads them here if the load
     stopped before it stored its manifest."""
 
     @property
     def is_schema_ready(self) -> bool:
-        return self.stage is SchemaStage.READY
+        return self.schema_state is SchemaCreationState.READY
 
     @classmethod
     def parse(cls, text: str, table: str) -> CreatedObjects | None:
@@ -71,19 +71,19 @@ class CreatedObjects:
         version."""
         try:
             stored = json.loads(text)
-            FORMAT.check_version(stored, f"table {printable(table)}")
+            CREATED_OBJECTS_FORMAT.check_version(stored, f"table {printable(table)}")
             return cls(
                 tables={name: str(identity) for name, identity in stored["tables"].items()},
-                objects=tuple(map(parse_object, stored.get("objects", ()))),
-                stage=_parse_stage(stored),
+                objects=tuple(map(parse_database_object, stored.get("objects", ()))),
+                schema_state=_parse_schema_state(stored),
                 # With "replace", 0.6.0 has cleared "whole" even if nothing had been loaded.
                 lacks_object_list=not (stored.get("whole") or stored.get("replace")),
-                was_left_empty=bool(stored.get("empty")),
-                colliding_tables=frozenset(map(str, stored.get("mistaken", ()))),
+                load_wrote_no_rows=bool(stored.get("empty")),
+                colliding_user_tables=frozenset(map(str, stored.get("mistaken", ()))),
                 hook_checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
                 sent_ddl_checksums=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
-                planned_tables=tuple(map(str, stored.get("planned_tables", ()))),
-                planned_properties={name: str(text) for name, text in stored.get("planned_properties", {}).items()},
+                tables_to_create=tuple(map(str, stored.get("planned_tables", ()))),
+                properties_for_resume={name: str(text) for name, text in stored.get("planned_properties", {}).items()},
             )
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return None
@@ -94,23 +94,23 @@ class CreatedObjects:
             "tables": self.tables,
             "objects": [each._asdict() for each in self.objects],
             "ready": self.is_schema_ready,
-            "unfinished": self.stage is SchemaStage.BEGUN,
+            "unfinished": self.schema_state is SchemaCreationState.IN_PROGRESS,
             "whole": not self.lacks_object_list,
-            "empty": self.was_left_empty,
+            "empty": self.load_wrote_no_rows,
             "sent": None if self.sent_ddl_checksums is None else sorted(self.sent_ddl_checksums),
-            "mistaken": sorted(self.colliding_tables),
+            "mistaken": sorted(self.colliding_user_tables),
             "checksums": self.hook_checksums,
-            "planned_tables": self.planned_tables if self.stage is SchemaStage.BEGUN else (),
-            "planned_properties": self.planned_properties,
+            "planned_tables": self.tables_to_create if self.schema_state is SchemaCreationState.IN_PROGRESS else (),
+            "planned_properties": self.properties_for_resume,
         }
-        return json.dumps(FORMAT.version_field | members)
+        return json.dumps(CREATED_OBJECTS_FORMAT.version_field | members)
 
 
-def parse_object(stored: Mapping[str, object]) -> DatabaseObject:
+def parse_database_object(stored: Mapping[str, object]) -> DatabaseObject:
     return DatabaseObject(*(str(stored[member]) for member in DatabaseObject._fields))
 
 
-def _parse_stage(stored: Mapping[str, object]) -> SchemaStage:
+def _parse_schema_state(stored: Mapping[str, object]) -> SchemaCreationState:
     if stored.get("ready"):
-        return SchemaStage.READY
-    return SchemaStage.BEGUN if stored.get("unfinished") else SchemaStage.NONE
+        return SchemaCreationState.READY
+    return SchemaCreationState.IN_PROGRESS if stored.get("unfinished") else SchemaCreationState.NOT_CREATED

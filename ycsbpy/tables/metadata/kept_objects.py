@@ -15,18 +15,18 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import DatabaseObject, SchemaHook
 from ycsbpy.formats import Format
-from ycsbpy.tables.metadata.created_objects import parse_object
+from ycsbpy.tables.metadata.created_objects import parse_database_object
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
 
-__all__ = ["KeepReason", "KeptObjectStore", "KeptObjects"]
+__all__ = ["KeepOnDropReason", "KeptOnDropRegistry", "ObjectsKeptOnDrop"]
 
-FORMAT = Format("note of kept objects", key="format")
+KEPT_OBJECTS_FORMAT = Format("note of kept objects", key="format")
 _METADATA_KEY = "kept"
 
 
-class KeepReason(Enum):
+class KeepOnDropReason(Enum):
     """The reason why dropping a scenario leaves a database object in place. The member names are stored in the
     metadata, and the values appear in messages."""
 
@@ -36,46 +36,48 @@ class KeepReason(Enum):
     REPLACED = "which somebody has rebuilt or replaced since the load"
     INTERRUPTED = "which an interrupted load may have created"
 
-    def allows_replacement(self, hook: SchemaHook) -> bool:
+    def hook_may_replace_object(self, hook: SchemaHook) -> bool:
         """Return whether the scenario's own ``hook`` may drop, truncate or replace an object, although ycsbpy itself
         does not drop the object for this reason."""
-        if self is KeepReason.DOUBTFUL:
+        if self is KeepOnDropReason.DOUBTFUL:
             return hook is SchemaHook.BEFORE_RUN
-        return self in (KeepReason.BEFORE_RUN, KeepReason.UNLISTED)
+        return self in (KeepOnDropReason.BEFORE_RUN, KeepOnDropReason.UNLISTED)
 
 
-KeptObjects = dict[DatabaseObject, KeepReason]
+ObjectsKeptOnDrop = dict[DatabaseObject, KeepOnDropReason]
 
 
-class KeptObjectStore:
+class KeptOnDropRegistry:
     """Reads and writes the list of objects that dropping a scenario must keep."""
 
     def __init__(self, catalog: Catalog, table: str, scenario: str, *, may_write: bool) -> None:
         schema, dot, _ = table.rpartition(".")  # metadata is stored in the table's schema
         self._metadata_table = f"{schema}{dot}ycsbpy_kept_{hashlib.sha256(ascii(scenario).encode()).hexdigest()[:16]}"
         self._catalog, self._scenario, self._may_write = catalog, scenario, may_write
-        self._entries: KeptObjects | None = None
+        self._entries: ObjectsKeptOnDrop | None = None
 
-    async def read(self) -> KeptObjects:
+    async def read(self) -> ObjectsKeptOnDrop:
         """Read the objects that a drop must leave in place, each with the reason. Raises ``NotSupportedError`` for a
         newer format version."""
         if self._entries is None:
             self._entries = self._parse((await self._catalog.notes(self._metadata_table)).get(_METADATA_KEY, ""))
         return dict(self._entries)
 
-    def _parse(self, text: str) -> KeptObjects:
+    def _parse(self, text: str) -> ObjectsKeptOnDrop:
         try:
             stored = json.loads(text)
-            FORMAT.check_version(stored, f"scenario {printable(self._scenario)}")
-            return {parse_object(each): KeepReason[each["reason"]] for each in stored["objects"]}
+            KEPT_OBJECTS_FORMAT.check_version(stored, f"scenario {printable(self._scenario)}")
+            return {parse_database_object(each): KeepOnDropReason[each["reason"]] for each in stored["objects"]}
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return {}
 
-    async def write(self, entries: KeptObjects) -> None:
+    async def write(self, entries: ObjectsKeptOnDrop) -> None:
         if self._may_write and entries != await self.read():
             if objects := [{**each._asdict(), "reason": reason.name} for each, reason in entries.items()]:
                 await self._catalog.write_note(
-                    self._metadata_table, _METADATA_KEY, json.dumps({**FORMAT.version_field, "objects": objects})
+                    self._metadata_table,
+                    _METADATA_KEY,
+                    json.dumps({**KEPT_OBJECTS_FORMAT.version_field, "objects": objects}),
                 )
             else:
                 await self._catalog.delete_note(self._metadata_table, _METADATA_KEY)

@@ -15,13 +15,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["CHECKPOINT_PREFIX", "LoadPart", "first_unwritten_record"]
+__all__ = ["CHECKPOINT_PREFIX", "ShardLoadRange", "first_unwritten_record"]
 
 CHECKPOINT_PREFIX = "load-"
 """The name prefix of the metadata entries that hold load checkpoints."""
 
 
-class LoadPart(NamedTuple):
+class ShardLoadRange(NamedTuple):
     """The range of records that one process (shard) of a load has to write, and its progress.
 
     The records from ``first`` up to ``end`` are dealt out round-robin to ``shards`` processes, ``batch`` records at a
@@ -38,7 +38,7 @@ class LoadPart(NamedTuple):
     recordcount: int
 
     @classmethod
-    def from_config(cls, config: Config) -> LoadPart:
+    def from_config(cls, config: Config) -> ShardLoadRange:
         """Return the record range and shard that the configuration selects for loading, with no progress yet."""
         settings = RunSettings.from_config(config, "load")
         first, shard = config.integer("insertstart"), settings.shard
@@ -53,15 +53,15 @@ class LoadPart(NamedTuple):
             recordcount=config._total_load_count(),  # noqa: SLF001  ours
         )
 
-    def record_at(self, offset: int) -> int:
+    def record_at_offset(self, offset: int) -> int:
         """Return the record number of this shard's n-th record, where n is ``offset``. Shards take batches
         round-robin."""
         turn, index = divmod(offset, self.batch)
         return self.first + (turn * self.shards + self.shard) * self.batch + index
 
-    def offset_of(self, record: int) -> int:
+    def offset_of_record(self, record: int) -> int:
         """Return how many of this shard's records come before the record number ``record``."""
-        turn, index = divmod(record - self.record_at(0), self.shards * self.batch)
+        turn, index = divmod(record - self.record_at_offset(0), self.shards * self.batch)
         return turn * self.batch + min(index, self.batch)
 
     def checkpoint_name(self, config: Config, loaded_with: Mapping[str, str] | None = None) -> str:
@@ -75,7 +75,7 @@ class LoadPart(NamedTuple):
         return CHECKPOINT_PREFIX + blake2b(text.encode(), digest_size=8).hexdigest()
 
 
-def first_unwritten_record(parts: Iterable[LoadPart], start: int) -> int:
+def first_unwritten_record(parts: Iterable[ShardLoadRange], start: int) -> int:
     """Return the first record from ``start`` on that the checkpoints do not show as written."""
     loads = defaultdict(list)
     for part in parts:

@@ -26,32 +26,32 @@ if TYPE_CHECKING:
     from ycsbpy.errors import UsageError
 
 __all__ = [
-    "CREATED_OBJECTS_ENTRY",
-    "DELETES_ENTRY",
-    "DROP_MARKER",
-    "EMPTIED_MARKER",
-    "INSERTS_ENTRY",
-    "MANIFEST_ENTRY",
+    "CREATED_OBJECTS_KEY",
+    "DELETES_METADATA_KEY",
+    "DROP_IN_PROGRESS_KEY",
+    "EMPTIED_BY_RUN_KEY",
+    "INSERTS_METADATA_KEY",
+    "MANIFEST_METADATA_KEY",
     "Manifest",
     "apply_manifest",
-    "is_explicit",
+    "is_set_by_user",
     "manifest_may_fix_error",
     "manifest_properties",
     "with_legacy_masking",
 ]
 
-MANIFEST_ENTRY, DROP_MARKER, DELETES_ENTRY = "", "drop", "deletes"
+MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY = "", "drop", "deletes"
 """The keys of three entries in a table's metadata: the manifest, the "drop in progress" marker, and the ranges of
 deleted records."""
-CREATED_OBJECTS_ENTRY = "created"
+CREATED_OBJECTS_KEY = "created"
 """The name of the metadata entry that lists the tables created by a scenario's load."""
-EMPTIED_MARKER = "emptied"
+EMPTIED_BY_RUN_KEY = "emptied"
 """The name of the metadata entry which records that a scenario's run may have emptied its tables."""
-INSERTS_ENTRY = "inserts"
+INSERTS_METADATA_KEY = "inserts"
 """The key of the metadata entry that lists unacknowledged inserts. Shard 0 uses it as is, shard 1 uses ``inserts-1``,
 and so on."""
 
-FORMAT = Format("table description", key="format")
+MANIFEST_FORMAT = Format("table description", key="format")
 
 _RECORD_PROPERTIES = (
     "profile",
@@ -80,7 +80,7 @@ def manifest_properties(config: Config) -> dict[str, str]:
     """Return the properties that determine which records a table has, and what they contain."""
     everything = config.everything()
     names, usual = (
-        (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_load_parameters(config)),
+        (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_load_parameter_names(config)),
         _defaults_for_omitted_properties(config),
     )
     return {name: everything[name] for name in names if everything[name] != usual.get(name)}
@@ -104,18 +104,18 @@ def with_legacy_masking(manifest: Mapping[str, str]) -> dict[str, str]:
     return {name: text for name, text in shown.items() if name in _RECORD_PROPERTIES or MASK not in text}
 
 
-def _load_parameters(config: Config) -> list[str]:
+def _load_parameter_names(config: Config) -> list[str]:
     """Return the names of the scenario parameters that affect the load, excluding secrets."""
     names = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
     everything = config.everything() if names else {}
     return [name for name in sorted(names) if MASK not in everything[name]]
 
 
-def _schema_parameters(config: Config) -> list[str]:
+def _schema_parameter_names(config: Config) -> list[str]:
     """Return the names of the scenario parameters that affect how tables are created, but not which records are
     loaded."""
     names = config.schema_properties() if isinstance(config, ConfigWithWorkload) else ()
-    return [name for name in _load_parameters(config) if name in names]
+    return [name for name in _load_parameter_names(config) if name in names]
 
 
 def _secret_fingerprints(config: Config) -> dict[str, str]:
@@ -123,13 +123,13 @@ def _secret_fingerprints(config: Config) -> dict[str, str]:
     parameters = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
     everything = config.everything()
     return {
-        name: _fingerprint(config, name)
+        name: _fingerprint_secret_property(config, name)
         for name in (*_RECORD_PROPERTIES, *_LOAD_ONLY_PROPERTIES, *parameters)
         if MASK in everything[name]
     }
 
 
-def _fingerprint(config: Config, name: str) -> str:
+def _fingerprint_secret_property(config: Config, name: str) -> str:
     return secret_fingerprint(str(config.value(name)))
 
 
@@ -150,7 +150,7 @@ class Manifest:
     """The names of the properties that the user set explicitly for the load."""
     has_unrelated_keys: bool = field(default=False, compare=False, repr=False)
     """Whether the table already held someone else's keys when the scenario was loaded."""
-    secrets: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
+    secret_fingerprints: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
     """Fingerprints of the load's secret property values, by name."""
     schema_parameters: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
     """The names of the scenario parameters that affect how tables are created, but not their records. ``None`` if
@@ -164,7 +164,7 @@ class Manifest:
         workload = "core" if workload in CORE_NAMES else workload
         properties = manifest_properties(config)
         secrets = _secret_fingerprints(config)
-        given = tuple(name for name in properties | secrets if is_explicit(config, name))
+        given = tuple(name for name in properties | secrets if is_set_by_user(config, name))
         return cls(
             properties=properties,
             total_records=config.integer("recordcount"),
@@ -172,8 +172,8 @@ class Manifest:
             workload=workload,
             load_properties=load_properties,
             explicit_properties=given,
-            secrets=secrets,
-            schema_parameters=tuple(_schema_parameters(config)),
+            secret_fingerprints=secrets,
+            schema_parameters=tuple(_schema_parameter_names(config)),
         )
 
     @classmethod
@@ -181,7 +181,7 @@ class Manifest:
         """Parse a manifest, or return ``None`` if it is invalid. Raises ``NotSupportedError`` for a newer version."""
         try:
             stored = json.loads(text)
-            FORMAT.check_version(stored, f"table {printable(table)}")
+            MANIFEST_FORMAT.check_version(stored, f"table {printable(table)}")
             usual = {name: str(stored[name]) for name in _RECORD_PROPERTIES}
             more = {name: str(value) for name, value in stored.get("more", {}).items()}
             return cls(
@@ -192,7 +192,7 @@ class Manifest:
                 load_properties={name: str(stored[name]) for name in _LOAD_ONLY_PROPERTIES if name in stored},
                 explicit_properties=tuple(map(str, stored["given"])) if "given" in stored else None,
                 has_unrelated_keys=bool(stored.get("shared")),
-                secrets={name: str(trace) for name, trace in stored.get("secrets", {}).items()},
+                secret_fingerprints={name: str(trace) for name, trace in stored.get("secrets", {}).items()},
                 schema_parameters=None if stored.get("schema") is None else tuple(map(str, stored["schema"])),
             )
         except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
@@ -204,15 +204,17 @@ class Manifest:
         signs = {
             "given": self.explicit_properties or (),
             "shared": self.has_unrelated_keys,
-            "secrets": dict(self.secrets),
+            "secrets": dict(self.secret_fingerprints),
         }
         more = dict(self.properties)
         usual = {name: more.pop(name) for name in _RECORD_PROPERTIES}
         parameters = {"more": more, "schema": self.schema_parameters}
-        return json.dumps({**FORMAT.version_field, **usual, **parameters, **self.load_properties, **info, **signs})
+        return json.dumps(
+            {**MANIFEST_FORMAT.version_field, **usual, **parameters, **self.load_properties, **info, **signs}
+        )
 
     @property
-    def is_scenario(self) -> bool:
+    def is_from_scenario(self) -> bool:
         """Whether a scenario loaded the table, which then holds arbitrary keys and values instead of YCSB rows."""
         return self.workload.startswith("scenario ")
 
@@ -227,10 +229,10 @@ class Manifest:
         checkpoint belongs to a load only if these properties match."""
         return {name: text for name, text in self.properties.items() if name not in (self.schema_parameters or ())}
 
-    def unknown_parameters(self, config: Config) -> list[str]:
+    def unrecorded_schema_parameters(self, config: Config) -> list[str]:
         """Return the names of the scenario parameters that affect the table definitions, if this manifest is too old to
         store their values. Otherwise return an empty list."""
-        return _schema_parameters(config) if self.schema_parameters is None else []
+        return _schema_parameter_names(config) if self.schema_parameters is None else []
 
     def check_same_schema(self, config: Config, except_for: Collection[str] = ()) -> None:
         """Raise ``PropertyError`` if a parameter that affects the table definitions has changed since the tables were
@@ -238,58 +240,67 @@ class Manifest:
         usual = {
             name: text
             for name, text in _defaults_for_omitted_properties(config).items()
-            if name in _schema_parameters(config)
+            if name in _schema_parameter_names(config)
         }
         wanted, loaded = usual | manifest_properties(config), {**usual, **self.properties}
         for name in (*(self.schema_parameters or ()), *usual):
             if wanted.get(name, stored := loaded.get(name, "")) != stored and name not in except_for:
-                _raise_contradiction(
+                _raise_manifest_conflict(
                     config, name, f"was created with {printable(stored)}; use the same setting, or drop the table"
                 )
 
-    def applies_to(self, config: Config) -> bool:
+    def matches_workload(self, config: Config) -> bool:
         """Return whether the configured workload can use the records that this manifest describes."""
         workload = Manifest.from_config(config).workload
         return workload == self.workload or (workload in _BUILT_IN_WORKLOADS and self.workload in _BUILT_IN_WORKLOADS)
 
-    def changed_parameters(self, config: Config) -> str:
+    def describe_parameter_changes(self, config: Config) -> str:
         """Describe the parameters that were added to or removed from the scenario's load since this manifest was
         written. Return an empty string if there are none."""
-        then, now = self.properties.keys() - {*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS}, set(_load_parameters(config))
-        implied = {*self.unknown_parameters(config), *_defaults_for_omitted_properties(config)}
+        then, now = (
+            self.properties.keys() - {*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS},
+            set(_load_parameter_names(config)),
+        )
+        implied = {*self.unrecorded_schema_parameters(config), *_defaults_for_omitted_properties(config)}
         gained = (now - then - implied) & with_legacy_masking(manifest_properties(config)).keys()
         changes = [f"without the parameter {name}" for name in sorted(gained)]
         changes += [
             f"with {name}={self.properties[name]}, which the load step no longer has" for name in sorted(then - now)
         ]
-        return printable(" and ".join(changes), 400) if self.is_scenario else ""
+        return printable(" and ".join(changes), 400) if self.is_from_scenario else ""
 
-    def changed_defaults(self, config: Config) -> list[str]:
+    def properties_with_changed_defaults(self, config: Config) -> list[str]:
         """Return the names of the properties that the user has not set, and whose current default differs from the
         value that the table was loaded with."""
-        names = _load_parameters(config)
-        if self.is_scenario and self.explicit_properties is not None:
+        names = _load_parameter_names(config)
+        if self.is_from_scenario and self.explicit_properties is not None:
             names = [name for name in ("recordcount", *names) if name not in self.explicit_properties]
         now = config.everything()
         return [
             name
             for name in names
-            if not is_explicit(config, name) and self.properties.get(name, now[name]) != now[name]
+            if not is_set_by_user(config, name) and self.properties.get(name, now[name]) != now[name]
         ]
 
-    def subset_parameters(self, config: Config) -> dict[str, str]:
+    def lowered_size_parameters(self, config: Config) -> dict[str, str]:
         """Return the size parameters that the user has set below their loaded values, such as ``warehouses=2`` after a
         load of 10. The run then uses only part of the data."""
         names = config.subset_properties() if isinstance(config, ConfigWithWorkload) else ()
         loaded = {name: int(text) for name, text in self.properties.items() if name in names and text.isdecimal()}
-        lower = (name for name in loaded if is_explicit(config, name) and config.integer(name) < loaded[name])
+        lower = (name for name in loaded if is_set_by_user(config, name) and config.integer(name) < loaded[name])
         return {name: str(config.integer(name)) for name in lower}
 
     def changed_secrets(self, config: Config) -> list[str]:
         """Return the names of the secret properties that are known to differ from their values during the load."""
-        names = [name for name in self.secrets if name in config.properties]
-        omitted = [name for name in self.explicit_properties or () if name in names and not is_explicit(config, name)]
-        return [name for name in names if name in omitted or self.secrets[name] != _fingerprint(config, name)]
+        names = [name for name in self.secret_fingerprints if name in config.properties]
+        omitted = [
+            name for name in self.explicit_properties or () if name in names and not is_set_by_user(config, name)
+        ]
+        return [
+            name
+            for name in names
+            if name in omitted or self.secret_fingerprints[name] != _fingerprint_secret_property(config, name)
+        ]
 
     def missing_secrets(self, config: Config) -> list[str]:
         """Return the names of the secret properties that the user must supply again to resume the load.
@@ -298,18 +309,20 @@ class Manifest:
         required.
         """
         unknown = [
-            name for name in _secret_fingerprints(config) if name not in self.secrets and name not in self.properties
+            name
+            for name in _secret_fingerprints(config)
+            if name not in self.secret_fingerprints and name not in self.properties
         ]
-        return [name for name in (*self.changed_secrets(config), *unknown) if not is_explicit(config, name)]
+        return [name for name in (*self.changed_secrets(config), *unknown) if not is_set_by_user(config, name)]
 
-    def apply_values(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
+    def apply_stored_properties(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
         """Return ``config`` with the stored ``values``. Raises ``PropertyError`` if the user has set different ones."""
         table, wanted = printable(config.text("table")), config.everything()
         known = {
             *_RECORD_PROPERTIES,
             *_KEY_LENGTH_DEFAULTS,
             *_LOAD_ONLY_PROPERTIES,
-            *_load_parameters(config),
+            *_load_parameter_names(config),
         }  # a cluster must not set other ones
         usual = {
             name: value
@@ -319,17 +332,17 @@ class Manifest:
         for name, stored in {**usual, **values}.items():
             if name not in known:
                 continue
-            if not is_explicit(config, name):
+            if not is_set_by_user(config, name):
                 if MASK in stored and stored != wanted[name]:
                     raise config.error(name, f"the table {table} was loaded with a secret in it; pass the value again")
                 where = f"the manifest of the table {table}"
                 config = config if wanted[name] == stored else config.with_value(name, stored, where)
             elif stored not in (wanted[name], legacy_mask_property_value(name, wanted[name])):
-                _raise_contradiction(config, name, f"was loaded with {printable(stored)}; {advice}")
+                _raise_manifest_conflict(config, name, f"was loaded with {printable(stored)}; {advice}")
         return config
 
 
-def is_explicit(config: Config, name: str) -> bool:
+def is_set_by_user(config: Config, name: str) -> bool:
     """Return whether the user set a property. Example values in built-in workload files do not count."""
     return config.was_set(name) and not config.is_example(name)
 
@@ -344,13 +357,13 @@ def manifest_may_fix_error(config: Config, error: UsageError, *extra_names: str)
         *_RECORD_PROPERTIES,
         *_KEY_LENGTH_DEFAULTS,
         *_LOAD_ONLY_PROPERTIES,
-        *_load_parameters(config),
+        *_load_parameter_names(config),
         "insertcount",
         *extra_names,
     )
     # Errors from a custom workload class name their properties only in the message.
     about = error._properties if isinstance(error, PropertyError) else str(error)  # noqa: SLF001  ours
-    return any(name in about and not is_explicit(config, name) for name in names)
+    return any(name in about and not is_set_by_user(config, name) for name in names)
 
 
 def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
@@ -364,13 +377,13 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
     if manifest is None and text.startswith('{"'):  # null stores have a row for every key
         reason = f"this version cannot read the manifest of the table {table}"
         return config.with_warning(f"{reason}, so set recordcount as for the load")
-    if manifest is None or not manifest.applies_to(config):
+    if manifest is None or not manifest.matches_workload(config):
         return config
-    values = {**manifest.properties, **manifest.subset_parameters(config)}
-    advice = _override_advice(manifest, config)
-    for warning in _parameter_warnings(manifest, config, table):
+    values = {**manifest.properties, **manifest.lowered_size_parameters(config)}
+    advice = _ignore_manifest_advice(manifest, config)
+    for warning in _changed_parameter_warnings(manifest, config, table):
         config = config.with_warning(warning)
-    if is_explicit(config, "recordcount"):
+    if is_set_by_user(config, "recordcount"):
         wanted, stored = config.integer("recordcount"), int(values.pop("recordcount"))
         if wanted > (records := max(records, manifest.total_records)):
             config = _with_absent_record_reads(config, records, advice)
@@ -379,19 +392,19 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
             config = config.with_warning(f"{part} ({config.origin('recordcount')}: recordcount)")
     if config.as_go_ycsb and values["dataintegrity"] == "false":  # its scripts may write other sizes than they loaded
         for name in ("fieldlength", "fieldlengthdistribution"):
-            if is_explicit(config, name) and (loaded := values.pop(name)) != config.everything()[name]:
+            if is_set_by_user(config, name) and (loaded := values.pop(name)) != config.everything()[name]:
                 config = config.with_warning(f"the table {table} was loaded with {name}={printable(loaded)}")
-    return manifest.apply_values(config, values, advice)
+    return manifest.apply_stored_properties(config, values, advice)
 
 
-def _override_advice(manifest: Manifest, config: Config) -> str:
+def _ignore_manifest_advice(manifest: Manifest, config: Config) -> str:
     """Return the hint for a user whose setting contradicts the manifest: pass ``--ignore-manifest``, plus ``-p`` flags
     for the values that the manifest would have supplied."""
     loaded, wanted = {**_defaults_for_omitted_properties(config), **manifest.properties}, config.everything()
     names = (
         name
-        for name in (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_load_parameters(config))
-        if not is_explicit(config, name)
+        for name in (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_load_parameter_names(config))
+        if not is_set_by_user(config, name)
     )
     flags = [f"-p {name}={loaded[name]}" for name in names if loaded.get(name, wanted[name]) != wanted[name]]
     advice = "--ignore-manifest keeps your value"
@@ -400,17 +413,17 @@ def _override_advice(manifest: Manifest, config: Config) -> str:
     return advice
 
 
-def _parameter_warnings(manifest: Manifest, config: Config, table: str) -> Iterator[str]:
+def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) -> Iterator[str]:
     """Yield a warning for each scenario parameter that may differ from its value during the load."""
-    if changes := manifest.changed_parameters(config):
+    if changes := manifest.describe_parameter_changes(config):
         yield f"the table {table} was loaded {changes}; load it again if that changes its data"
-    for name in manifest.unknown_parameters(config):
-        if is_explicit(config, name):
+    for name in manifest.unrecorded_schema_parameters(config):
+        if is_set_by_user(config, name):
             unknown = f"{name} shapes the schema, but the table {table} was loaded by a version that did not store it"
             yield f"{unknown}; load it again if it had another value"
     for name in manifest.changed_secrets(config):
         yield f"the table {table} was loaded with another value of {name}, which is not stored"
-    for name in manifest.changed_defaults(config):
+    for name in manifest.properties_with_changed_defaults(config):
         used = f"{name}={printable(manifest.properties[name])} is used, not the default {config.everything()[name]}"
         yield f"{used}, because the table {table} was loaded with it"
 
@@ -426,7 +439,7 @@ def _with_absent_record_reads(config: Config, records: int, advice: str) -> Conf
     flags = " ".join(f"-p {name}={text}" for name, text in values.items())
     is_plain = not any(config.value(name) for name in (*PROPORTION_PROPERTIES[1:], "insertstart", "insertcount"))
     if not (config.as_go_ycsb and is_plain):
-        _raise_contradiction(
+        _raise_manifest_conflict(
             config, "recordcount", f"has {records} records; {advice}; for reads that miss, write {flags}"
         )
     for name, text in values.items():
@@ -434,7 +447,7 @@ def _with_absent_record_reads(config: Config, records: int, advice: str) -> Conf
     return config.with_warning(f"the table has only {records:,} of {wanted:,} records, so reads miss as with {flags}")
 
 
-def _raise_contradiction(config: Config, name: str, detail: str) -> NoReturn:
+def _raise_manifest_conflict(config: Config, name: str, detail: str) -> NoReturn:
     raise config.error(
         name, f"is {config.everything()[name]}, but the table {printable(config.text('table'))} {detail}"
     )

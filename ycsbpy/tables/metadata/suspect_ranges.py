@@ -11,7 +11,7 @@ from ycsbpy.config.properties import MAX_COUNT
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-__all__ = ["SuspectRanges", "merge_ranges"]
+__all__ = ["PossiblyLostRanges", "merge_ranges"]
 
 _MAX_STORED_RANGES = 32
 """The maximum length of each list of possibly lost record ranges in a checkpoint, which must fit in a few kB. In a
@@ -30,40 +30,40 @@ def merge_ranges(ranges: Iterable[range], gap: int = 0) -> list[range]:
 
 
 @dataclass(frozen=True, slots=True)
-class SuspectRanges:
+class PossiblyLostRanges:
     """The ranges of record numbers in which a load may have lost records."""
 
-    interruptions: Sequence[range] = ()
+    during_interruptions: Sequence[range] = ()
     """The record ranges most at risk of loss: those being written when a connection broke, a server failed over or a
     load ended. Ranges with confirmed losses are listed here too."""
-    stalls: Sequence[range] = ()
+    during_stalls: Sequence[range] = ()
     """The record ranges that were being written when operations stalled. Most stalls are harmless, but behind a proxy a
     stall can be the only sign of a server restart."""
 
     def __bool__(self) -> bool:
-        return bool(self.interruptions or self.stalls)
+        return bool(self.during_interruptions or self.during_stalls)
 
-    def __add__(self, other: SuspectRanges) -> SuspectRanges:
-        return SuspectRanges(
-            merge_ranges([*self.interruptions, *other.interruptions]),
-            merge_ranges([*self.stalls, *other.stalls], gap=-1),
+    def __add__(self, other: PossiblyLostRanges) -> PossiblyLostRanges:
+        return PossiblyLostRanges(
+            merge_ranges([*self.during_interruptions, *other.during_interruptions]),
+            merge_ranges([*self.during_stalls, *other.during_stalls], gap=-1),
         )
 
     @classmethod
-    def at_records(cls, *records: int) -> SuspectRanges:
+    def from_record_numbers(cls, *records: int) -> PossiblyLostRanges:
         """Return ranges that mark each of the given record numbers as possibly lost."""
         return cls([range(record, record + 1) for record in records])
 
-    def before(self, record: int) -> SuspectRanges:
+    def before_record(self, record: int) -> PossiblyLostRanges:
         """Return a copy that covers only the record numbers below ``record``."""
 
         def cut(ranges: Sequence[range]) -> list[range]:
             return [range(one.start, min(one.stop, record)) for one in ranges if one.start < record]
 
-        return SuspectRanges(cut(self.interruptions), cut(self.stalls))
+        return PossiblyLostRanges(cut(self.during_interruptions), cut(self.during_stalls))
 
     @classmethod
-    def from_checkpoint(cls, checkpoint: Mapping[str, Any]) -> SuspectRanges:
+    def from_checkpoint(cls, checkpoint: Mapping[str, Any]) -> PossiblyLostRanges:
         """Parse the ranges of possibly lost records from a checkpoint. Older or corrupt checkpoints have none."""
         try:
             return cls(_parse_ranges(checkpoint.get("suspect", ())), _parse_ranges(checkpoint.get("stalls", ())))
@@ -71,7 +71,7 @@ class SuspectRanges:
             return cls()
 
     def to_checkpoint(self) -> dict[str, list[list[int]]]:
-        members = {"suspect": self.interruptions, "stalls": self.stalls}
+        members = {"suspect": self.during_interruptions, "stalls": self.during_stalls}
         return {
             name: [[one.start, one.stop] for one in _merge_to_limit(ranges)]
             for name, ranges in members.items()

@@ -1,7 +1,7 @@
 """Stores load checkpoints, so that ``--resume`` can continue after Ctrl-C, ``kill -9`` or a reboot.
 
 Once a second, each load generator writes a checkpoint to the table's metadata. It holds the number of the first
-unacknowledged record, and the earlier ranges in which the database may have lost records (``SuspectRanges``).
+unacknowledged record, and the earlier ranges in which the database may have lost records (``PossiblyLostRanges``).
 """
 
 from __future__ import annotations
@@ -19,9 +19,15 @@ from ycsbpy.formats import Format
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.tables.heartbeat import HEARTBEAT_TIMEOUT_S
-from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, LoadPart, first_unwritten_record
-from ycsbpy.tables.metadata.manifest import DELETES_ENTRY, DROP_MARKER, MANIFEST_ENTRY, Manifest, with_legacy_masking
-from ycsbpy.tables.metadata.suspect_ranges import SuspectRanges
+from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, ShardLoadRange, first_unwritten_record
+from ycsbpy.tables.metadata.manifest import (
+    DELETES_METADATA_KEY,
+    DROP_IN_PROGRESS_KEY,
+    MANIFEST_METADATA_KEY,
+    Manifest,
+    with_legacy_masking,
+)
+from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRanges
 from ycsbpy.tables.progress.outage import retry_after_outage
 from ycsbpy.tables.records.failover_watch import FailoverWatch
 
@@ -34,9 +40,9 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Checkpointer", "read_checkpoints", "read_suspect_ranges", "suspect_ranges_for_resume"]
+__all__ = ["Checkpointer", "ranges_to_check_on_resume", "read_checkpoints", "read_possibly_lost_ranges"]
 
-FORMAT = Format("load progress", 2, key="format")
+CHECKPOINT_FORMAT = Format("load progress", 2, key="format")
 """The storage format of a load checkpoint. Version 2 is a JSON object. Version 1 was a list of two record numbers,
 ``[first, next]``."""
 
@@ -46,7 +52,7 @@ _WRITE_TIMEOUT_S = 3.0
 
 def read_checkpoints(
     table: Table, config: Config, loaded_with: Mapping[str, str] | None = None
-) -> dict[str, LoadPart | None]:
+) -> dict[str, ShardLoadRange | None]:
     """Return the table's load checkpoints by their metadata keys.
 
     A checkpoint maps to ``None`` if its load used another record format than ``config``. A version 1 checkpoint must
@@ -56,16 +62,18 @@ def read_checkpoints(
     return {name: _parse_checkpoint(config, name, text, loaded_with) for name, text in entries.items()}
 
 
-def _parse_checkpoint(config: Config, name: str, text: str, loaded_with: Mapping[str, str] | None) -> LoadPart | None:
+def _parse_checkpoint(
+    config: Config, name: str, text: str, loaded_with: Mapping[str, str] | None
+) -> ShardLoadRange | None:
     try:
         stored = json.loads(text)
         if isinstance(stored, list):
             first, behind = map(int, stored)
-            own = LoadPart.from_config(config)._replace(first=first, next=behind)
+            own = ShardLoadRange.from_config(config)._replace(first=first, next=behind)
             possible = [own, own._replace(end=own.recordcount, shard=0, shards=1, batch=1)]
         else:
-            FORMAT.check_version(stored, f"table {printable(config.text('table'))}")
-            possible = [LoadPart(*(int(stored[field]) for field in LoadPart._fields))]
+            CHECKPOINT_FORMAT.check_version(stored, f"table {printable(config.text('table'))}")
+            possible = [ShardLoadRange(*(int(stored[field]) for field in ShardLoadRange._fields))]
             if (
                 stored.get("after")
                 and isinstance(config, LoadConfig)
@@ -77,44 +85,49 @@ def _parse_checkpoint(config: Config, name: str, text: str, loaded_with: Mapping
     return next((part for part in possible if part.checkpoint_name(config, loaded_with) == name), None)
 
 
-def read_suspect_ranges(table: Table, names: Iterable[str]) -> SuspectRanges:
+def read_possibly_lost_ranges(table: Table, names: Iterable[str]) -> PossiblyLostRanges:
     """Return the record ranges that the named checkpoints mark as possibly lost."""
     return sum(
-        (SuspectRanges.from_checkpoint(table.parse_metadata_entry(name, FORMAT) or {}) for name in names),
-        SuspectRanges(),
+        (
+            PossiblyLostRanges.from_checkpoint(table.parse_metadata_entry(name, CHECKPOINT_FORMAT) or {})
+            for name in names
+        ),
+        PossiblyLostRanges(),
     )
 
 
-def suspect_ranges_for_resume(table: Table, config: Config, start: int) -> SuspectRanges:
+def ranges_to_check_on_resume(table: Table, config: Config, start: int) -> PossiblyLostRanges:
     """Return the record ranges to check for data loss before a load resumes at ``start``.
 
     Besides the ranges that checkpoints mark as possibly lost, this includes the last record before each checkpoint. If
     ycsbpy crashed together with the server, it had no chance to mark those records.
     """
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
-    ends = SuspectRanges.at_records(start - 1, *(part.next - 1 for part in parts.values() if part.next > part.first))
-    return (read_suspect_ranges(table, parts) + ends).before(start)
+    ends = PossiblyLostRanges.from_record_numbers(
+        start - 1, *(part.next - 1 for part in parts.values() if part.next > part.first)
+    )
+    return (read_possibly_lost_ranges(table, parts) + ends).before_record(start)
 
 
 class Checkpointer(NullObserver):
     """Observes a load, and periodically stores its checkpoint in the table's metadata."""
 
-    has_ordered_steps = False
+    is_multi_step_load = False
     """Whether the load has stages that must run in order: several load steps, or an ``after_load`` hook."""
 
     def __init__(self, table: Table, config: Config, workload: Workload) -> None:
         self._table = table
         self._config = config
         self._workload = workload
-        self.part = LoadPart.from_config(config)
+        self.load_range = ShardLoadRange.from_config(config)
         """The records that this command has to write."""
-        self.failover_watch = FailoverWatch(self.part, workload, HEARTBEAT_TIMEOUT_S)
-        self.previously_loaded = range(self.part.first, self.part.first)
+        self.failover_watch = FailoverWatch(self.load_range, workload, HEARTBEAT_TIMEOUT_S)
+        self.previously_loaded = range(self.load_range.first, self.load_range.first)
         """The records that earlier commands have already loaded. Empty without ``--resume``."""
-        self._first = self._next = self.part.first
+        self._first = self._next = self.load_range.first
         """The bounds of the records that have been acknowledged, in this command or earlier ones."""
-        self._end_of_records = self.part.end
-        self._name = self.part.checkpoint_name(config)
+        self._end_of_records = self.load_range.end
+        self._name = self.load_range.checkpoint_name(config)
         self._write_task: asyncio.Task[None] | None = None
         self.has_batch_log = False
         """Whether each batch commits a log row together with its records, so that the log shows which records exist."""
@@ -131,12 +144,14 @@ class Checkpointer(NullObserver):
         if not self.is_unverifiable or not (failover_watch.server_loss_count or failover_watch.has_lost_metadata):
             return False
         return bool(self.previously_loaded) or any(
-            span.stop > self.part.first + 1 for span in failover_watch.possibly_lost_ranges.interruptions
+            span.stop > self.load_range.first + 1 for span in failover_watch.possibly_lost_ranges.during_interruptions
         )
 
-    async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
+    async def store_initial_checkpoint(
+        self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]
+    ) -> None:
         """Store the manifest and the first checkpoint, and delete outdated metadata."""
-        table, config, part = self._table, self._config, self.part
+        table, config, part = self._table, self._config, self.load_range
         old, new, parts = table.manifest, Manifest.from_config(config, seed), read_checkpoints(table, config)
         if is_resume_origin(config.origin("insertstart")):
             self.previously_loaded = range(
@@ -147,53 +162,59 @@ class Checkpointer(NullObserver):
         ):  # the values of its schema are not known
             new = replace(new, properties=new.record_properties, schema_parameters=None)
         outdated = [
-            name for name in (DROP_MARKER, DELETES_ENTRY) if name in table.metadata and not self.previously_loaded
+            name
+            for name in (DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY)
+            if name in table.metadata and not self.previously_loaded
         ]
-        if DROP_MARKER in outdated:
+        if DROP_IN_PROGRESS_KEY in outdated:
             warn(f"the drop of {table} was interrupted; records that this load does not replace may remain")
         shapes = (new.record_format, with_legacy_masking(new.record_format))
         if old is not None and old.record_format in shapes and not outdated:  # the later records are still there
             new = replace(new, total_records=max(new.total_records, old.total_records))
         else:
-            outdated += [name for name, each in parts.items() if each is None or DROP_MARKER in outdated]
+            outdated += [name for name, each in parts.items() if each is None or DROP_IN_PROGRESS_KEY in outdated]
             parts = {name: each for name, each in parts.items() if name not in outdated}
         if (
             self.is_unverifiable and not self.previously_loaded
         ):  # this load rewrites the suspect records of earlier loads
             outdated += [
-                name for name in parts if name != self._name and read_suspect_ranges(table, [name]).interruptions
+                name
+                for name in parts
+                if name != self._name and read_possibly_lost_ranges(table, [name]).during_interruptions
             ]
-        if new.is_scenario and await self._has_unrelated_keys(old, new):
+        if new.is_from_scenario and await self._has_unrelated_keys(old, new):
             new = replace(new, has_unrelated_keys=True)
             warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")
-        await table.delete(*outdated)
-        if reason := await self._write_with_retries(MANIFEST_ENTRY, new.serialize(), notify):
+        await table.delete_metadata(*outdated)
+        if reason := await self._write_with_retries(MANIFEST_METADATA_KEY, new.serialize(), notify):
             warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
-        self._first = self._checkpoint_start(parts)
+        self._first = self._first_covered_record(parts)
         if not self.previously_loaded:
-            self.failover_watch.possibly_lost_ranges += read_suspect_ranges(table, parts.keys() & {self._name}).before(
-                part.first
-            )
-        elif table.failover_watch is not None and not new.is_scenario:  # which means that the holes will be searched
-            self.failover_watch.possibly_lost_ranges += suspect_ranges_for_resume(table, config, part.first)
-        await self._write()
+            self.failover_watch.possibly_lost_ranges += read_possibly_lost_ranges(
+                table, parts.keys() & {self._name}
+            ).before_record(part.first)
+        elif (
+            table.failover_watch is not None and not new.is_from_scenario
+        ):  # which means that the holes will be searched
+            self.failover_watch.possibly_lost_ranges += ranges_to_check_on_resume(table, config, part.first)
+        await self._write_checkpoint()
         if new.total_records > (loaded := config.integer("recordcount")):
             notify(
                 f"the table has {new.total_records:,} records from an earlier load; later commands use the first "
                 f"{loaded:,}, and all with -p recordcount={new.total_records}"
             )
 
-    def _checkpoint_start(self, parts: dict[str, LoadPart | None]) -> int:
+    def _first_covered_record(self, parts: dict[str, ShardLoadRange | None]) -> int:
         """Return the record number at which the checkpoint's range of loaded records begins. If this load continues an
         earlier one, that is where the earlier load began."""
-        part = self.part
+        part = self.load_range
         earlier = [each for each in parts.values() if each is not None and each.end == part.end]
         firsts = [each.first for each in earlier if first_unwritten_record(earlier, each.first) >= part.first]
         if (own := parts.get(self._name)) is not None and own.next >= part.first:
             firsts.append(own.first)
         return min([part.first, *firsts])
 
-    def _extra_fields(self) -> dict[str, Any]:
+    def _extra_checkpoint_fields(self) -> dict[str, Any]:
         return {}
 
     async def _has_unrelated_keys(self, old: Manifest | None, new: Manifest) -> bool:
@@ -202,29 +223,29 @@ class Checkpointer(NullObserver):
             return old.has_unrelated_keys
         if self._table.was_empty or await self._table.is_empty():
             return False
-        await self._table.refresh()  # another shard may have stored the manifest and started loading
+        await self._table.refresh_metadata()  # another shard may have stored the manifest and started loading
         now = self._table.manifest
         return now is None or now.workload != new.workload or now.has_unrelated_keys
 
     def progress(self, progress: Progress) -> None:
-        self.failover_watch.window_ended(progress.window)
+        self.failover_watch.on_time_window_end(progress.window)
         if self._write_task is None or self._write_task.done():
             self._update_next_record()
-            self._write_task = asyncio.create_task(self._write())
+            self._write_task = asyncio.create_task(self._write_checkpoint())
 
-    async def end(self, summary: Summary) -> None:
+    async def store_final_checkpoint(self, summary: Summary) -> None:
         """Store the final checkpoint after the last operation."""
-        self.failover_watch.window_ended(summary.windows[-1] if summary.windows else None)
+        self.failover_watch.on_time_window_end(summary.windows[-1] if summary.windows else None)
         self._update_next_record()
         if summary.accounting.ok == summary.accounting.planned:
             self._next = self._end_of_records
         ended = summary.accounting
         self._ended_cleanly = (
-            ended.done == ended.ok and ended.ok * self.part.batch == self._workload.loaded_operations()
+            ended.done == ended.ok and ended.ok * self.load_range.batch == self._workload.loaded_operations()
         )
         await self._write_with_timeout()
 
-    async def ensure_stored(self, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
+    async def ensure_checkpoint_stored(self, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Write the last checkpoint again if an outage has kept it from being stored."""
         text = await self._build_checkpoint()
         is_outdated = self._table.last_known_metadata.get(self._name, text) != text
@@ -235,7 +256,7 @@ class Checkpointer(NullObserver):
         """Write a metadata entry, retrying after an outage. Return the error message, or an empty string."""
 
         async def write() -> None:
-            if reason := await self._table.write(name, text):
+            if reason := await self._table.write_metadata(name, text):
                 raise ClusterError(reason)
 
         try:
@@ -249,16 +270,16 @@ class Checkpointer(NullObserver):
         self._rewound_to_record = record
         await self._write_with_timeout()
 
-    async def replace_suspect_ranges(self, lost_ranges: list[range]) -> None:
+    async def store_confirmed_losses(self, lost_ranges: list[range]) -> None:
         """Update the checkpoint after a search for lost records: replace the ranges of possible losses with the ranges
         of actual losses."""
-        self.failover_watch.possibly_lost_ranges = self.failover_watch.possibly_lost_ranges.before(
+        self.failover_watch.possibly_lost_ranges = self.failover_watch.possibly_lost_ranges.before_record(
             self.previously_loaded.start
-        ) + SuspectRanges(lost_ranges)
+        ) + PossiblyLostRanges(lost_ranges)
         await self._write_with_timeout()
 
     def _update_next_record(self) -> None:
-        part = self.part
+        part = self.load_range
         whole_turns = self._workload.loaded_operations() // part.batch
         self._next = min(part.end, part.first + whole_turns * part.batch * part.shards)
 
@@ -268,20 +289,25 @@ class Checkpointer(NullObserver):
             async with asyncio.timeout(_WRITE_TIMEOUT_S):
                 if self._write_task is not None and not self._write_task.done():
                     await self._write_task
-                await self._write()
+                await self._write_checkpoint()
 
-    async def _write(self) -> None:
-        await self._table.write(self._name, await self._build_checkpoint())
+    async def _write_checkpoint(self) -> None:
+        await self._table.write_metadata(self._name, await self._build_checkpoint())
 
     async def _build_checkpoint(self) -> str:
-        part = self.part._replace(first=self._first, next=self._next)
+        part = self.load_range._replace(first=self._first, next=self._next)
         if (end := self._first if self.may_have_lost_records else self._rewound_to_record) is not None:
             part = part._replace(next=min(part.next, end))
             await self._delete_checkpoints_beyond(end)
-        suspects = self.failover_watch.possibly_lost_ranges.before(
+        suspects = self.failover_watch.possibly_lost_ranges.before_record(
             part.next
         )  # --resume writes the later records anyway
-        checkpoint = {**FORMAT.version_field, **part._asdict(), **suspects.to_checkpoint(), **self._extra_fields()}
+        checkpoint = {
+            **CHECKPOINT_FORMAT.version_field,
+            **part._asdict(),
+            **suspects.to_checkpoint(),
+            **self._extra_checkpoint_fields(),
+        }
         if self.is_unverifiable and self._ended_cleanly and end is None:
             checkpoint["exact"] = True
         return json.dumps(checkpoint)
@@ -292,12 +318,12 @@ class Checkpointer(NullObserver):
         others = {
             name: part for name, part in read_checkpoints(self._table, self._config).items() if name != self._name
         }
-        await self._table.delete(
-            *(name for name, part in others.items() if part and part.end == self.part.end and part.next > record)
+        await self._table.delete_metadata(
+            *(name for name, part in others.items() if part and part.end == self.load_range.end and part.next > record)
         )
 
 
-def _first_written_record(parts: list[LoadPart], end: int) -> int:
+def _first_written_record(parts: list[ShardLoadRange], end: int) -> int:
     """Return the lowest record number from which the checkpoints show everything up to ``end`` as loaded.
 
     One shard's checkpoint is enough evidence, even if other shards lag behind.

@@ -16,11 +16,11 @@ from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
-from ycsbpy.tables.heartbeat import call_every_second, table_writers
-from ycsbpy.tables.metadata.manifest import DELETES_ENTRY
+from ycsbpy.tables.heartbeat import call_every_second, writers_with_heartbeat
+from ycsbpy.tables.metadata.manifest import DELETES_METADATA_KEY
 from ycsbpy.tables.metadata.suspect_ranges import merge_ranges
 from ycsbpy.tables.records.lookup import (
-    MIN_UNUSED_RECORDS,
+    END_OF_TABLE_GAP_RECORDS,
     first_existing_record,
     first_unused_record,
     records_exist,
@@ -39,9 +39,9 @@ if TYPE_CHECKING:
 
 __all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "track_deletes"]
 
-FORMAT = Format("note of deletes", key="format")
+DELETED_RANGES_FORMAT = Format("note of deletes", key="format")
 
-_MAX_UNRECORDED_INTERVALS = 10
+_MAX_UNRECORDED_DELETE_SECONDS = 10
 """How many seconds' worth of deletes a killed run may have failed to record. If more records are missing, data loss is
 suspected."""
 _MAX_IN_FLIGHT_DELETES = 4096
@@ -59,24 +59,24 @@ def has_deletes(workload: Workload) -> bool:
 class DeletedRanges:
     """The ranges of record numbers that runs have deleted, and those that killed runs may have deleted."""
 
-    confirmed: tuple[range, ...] = ()
+    certainly_deleted: tuple[range, ...] = ()
     possibly_deleted: tuple[range, ...] = ()
     suggests_data_loss: bool = False
     """Whether more records are missing than the delete rate of a killed run can explain."""
 
     def __bool__(self) -> bool:
-        return bool(self.confirmed or self.possibly_deleted)
+        return bool(self.certainly_deleted or self.possibly_deleted)
 
-    def remaining(self, records: range) -> list[range]:
+    def undeleted_subranges(self, records: range) -> list[range]:
         """Return the subranges of ``records`` that no run can have deleted."""
         parts, start = [], records.start
-        for gone in _join_ranges((*self.confirmed, *self.possibly_deleted)):
+        for gone in _join_ranges((*self.certainly_deleted, *self.possibly_deleted)):
             parts.append(range(start, min(gone.start, records.stop)))
             start = max(start, gone.stop)
         return [part for part in (*parts, range(start, records.stop)) if part]
 
-    def first_remaining(self, start: int) -> int:
-        return self.remaining(range(start, MAX_COUNT + 1))[0].start
+    def first_undeleted_record(self, start: int) -> int:
+        return self.undeleted_subranges(range(start, MAX_COUNT + 1))[0].start
 
     def in_doubt_message(self, records: range = range(MAX_COUNT)) -> str:
         """Return a message that counts the ``records`` which a killed run may have deleted; empty if there are none."""
@@ -88,15 +88,15 @@ class DeletedRanges:
         return f"a run that was killed, or still runs, may have deleted {format_count(count, 'record')}, now in doubt"
 
 
-class _UnfinishedRun(NamedTuple):
+class _UnfinishedDeletes(NamedTuple):
     """The last recorded delete progress of a run that was killed or is still running.
 
-    All records below ``next`` are deleted. ``max_likely_deletes`` estimates how many more the run can have deleted
-    since. Up to ``in_flight`` deletes ran concurrently, and may have completed in any order.
+    All records below ``next_record_to_delete`` are deleted. ``max_likely_deletes`` estimates how many more the run can have deleted
+    since. Up to ``max_in_flight`` deletes ran concurrently, and may have completed in any order.
     """
 
-    next: int
-    in_flight: int
+    next_record_to_delete: int
+    max_in_flight: int
     max_likely_deletes: int
 
 
@@ -111,7 +111,7 @@ async def read_deleted_ranges(
 
     Sample reads confirm the result, because another tool may have reloaded the records.
     """
-    if table is None or (stored := table.parse_metadata_entry(DELETES_ENTRY, FORMAT)) is None:
+    if table is None or (stored := table.parse_metadata_entry(DELETES_METADATA_KEY, DELETED_RANGES_FORMAT)) is None:
         return DeletedRanges()
     try:
         recorded, unfinished = _parse_deleted_ranges(stored, table)
@@ -120,7 +120,7 @@ async def read_deleted_ranges(
     done = tuple(
         [
             part
-            for part in recorded.confirmed
+            for part in recorded.certainly_deleted
             if await sample_missing_fraction(driver, workload, part, include_gaps=True)
         ]
     )
@@ -133,7 +133,7 @@ async def read_deleted_ranges(
     )
     is_suspect = recorded.suggests_data_loss and bool(doubtful)
     if unfinished is not None:
-        more = range(unfinished.next, await _find_end_of_deletes(driver, workload, unfinished))
+        more = range(unfinished.next_record_to_delete, await _find_end_of_deletes(driver, workload, unfinished))
         is_unlikely = (
             possibly_missing_records(workload).only_exact().count_outside(more) > unfinished.max_likely_deletes
         )
@@ -141,41 +141,48 @@ async def read_deleted_ranges(
     return DeletedRanges(done, doubtful, is_suspect)
 
 
-def _parse_deleted_ranges(stored: dict[str, Any], table: Table) -> tuple[DeletedRanges, _UnfinishedRun | None]:
+def _parse_deleted_ranges(stored: dict[str, Any], table: Table) -> tuple[DeletedRanges, _UnfinishedDeletes | None]:
     if "done" not in stored:  # the legacy format; a killed run has left its heartbeat behind
-        oldest = _parse_number(stored["oldest"])
+        oldest = _parse_record_number(stored["oldest"])
         was_killed = any(
-            user.numbers for name, user in table_writers(table).items() if name not in table.written_metadata
+            user.numbers for name, user in writers_with_heartbeat(table).items() if name not in table.written_metadata
         )
         killed_run = (
-            _UnfinishedRun(next=oldest, in_flight=MIN_UNUSED_RECORDS, max_likely_deletes=0) if was_killed else None
+            _UnfinishedDeletes(
+                next_record_to_delete=oldest, max_in_flight=END_OF_TABLE_GAP_RECORDS, max_likely_deletes=0
+            )
+            if was_killed
+            else None
         )
         return DeletedRanges(_join_ranges([range(oldest)])), killed_run
     done, doubtful = (
-        _join_ranges(range(_parse_number(a), _parse_number(b)) for a, b in stored[name])
+        _join_ranges(range(_parse_record_number(a), _parse_record_number(b)) for a, b in stored[name])
         for name in ("done", "doubtful")
     )
-    unfinished = _UnfinishedRun(*map(_parse_number, stored["unfinished"])) if stored["unfinished"] else None
+    unfinished = _UnfinishedDeletes(*map(_parse_record_number, stored["unfinished"])) if stored["unfinished"] else None
     return DeletedRanges(done, doubtful, bool(stored["suspect"])), unfinished
 
 
-def _parse_number(value: object) -> int:
+def _parse_record_number(value: object) -> int:
     if type(value) is not int or not 0 <= value <= MAX_COUNT:
         raise ValueError(value)
     return value
 
 
-async def _find_end_of_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedRun) -> int:
+async def _find_end_of_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedDeletes) -> int:
     """Find out how far a killed or still running run got with its deletes, by reading records. Return the last deleted
     record number plus one."""
     records = initial_records(workload)
-    first = await first_existing_record(driver, workload, run.next, max(1, len(records)), search_beyond=True)
+    first = await first_existing_record(
+        driver, workload, run.next_record_to_delete, max(1, len(records)), search_beyond=True
+    )
     if first is None:
         return records.stop
     end = await first_unused_record(driver, workload, max(first, records.stop))
     gaps = possibly_missing_records(workload)
     following = (
-        gaps.advance_skipping_gaps(first, offset) for offset in range(min(2 * run.in_flight, _MAX_IN_FLIGHT_DELETES))
+        gaps.advance_skipping_gaps(first, offset)
+        for offset in range(min(2 * run.max_in_flight, _MAX_IN_FLIGHT_DELETES))
     )
     near = [number for number in following if number < end]
     existing = await records_exist(driver, workload, near)
@@ -203,39 +210,40 @@ class _DeleteTracker:
     async def save_progress(self) -> None:
         self._update_next_to_delete()
         done = max(initial_records(self._workload).start, self._next_to_delete - self._in_flight)
-        likely = min(MAX_COUNT, 2 * self._in_flight + _MAX_UNRECORDED_INTERVALS * self._max_deletes_per_interval)
-        await self._write(done, _UnfinishedRun(done, self._in_flight, likely))
+        likely = min(MAX_COUNT, 2 * self._in_flight + _MAX_UNRECORDED_DELETE_SECONDS * self._max_deletes_per_interval)
+        await self._write_deleted_ranges(done, _UnfinishedDeletes(done, self._in_flight, likely))
 
-    async def end(self, driver: Driver | SyncDriver) -> None:
+    async def save_final_ranges(self, driver: Driver | SyncDriver) -> None:
         """Store the range of deleted records when the run ends. The run's last deletes may have failed or never been
         sent, so reads first confirm where the range ends."""
         self._update_next_to_delete()
         first, done = initial_records(self._workload).start, self._next_to_delete
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_FINAL_READ_TIMEOUT_S):
-                while last := range(done - 1, max(first, done - MIN_UNUSED_RECORDS) - 1, -1):
+                while last := range(done - 1, max(first, done - END_OF_TABLE_GAP_RECORDS) - 1, -1):
                     existing = await records_exist(driver, self._workload, last)
                     if not all(existing):
                         done -= existing.index(False)
                         break
                     done -= len(last)
-        await self._write(done, None)
+        await self._write_deleted_ranges(done, None)
 
-    async def _write(self, end: int, unfinished: _UnfinishedRun | None) -> None:
+    async def _write_deleted_ranges(self, end: int, unfinished: _UnfinishedDeletes | None) -> None:
         records = initial_records(self._workload)
         loaded, inserted = range(records.start, min(end, records.stop)), range(self._workload.settings.recordcount, end)
         now = replace(
-            self._earlier_deletes, confirmed=_join_ranges((*self._earlier_deletes.confirmed, loaded, inserted))
+            self._earlier_deletes,
+            certainly_deleted=_join_ranges((*self._earlier_deletes.certainly_deleted, loaded, inserted)),
         )
         entry = {
-            **FORMAT.version_field,
+            **DELETED_RANGES_FORMAT.version_field,
             "oldest": end,  # the only key that earlier releases read
-            "done": [[part.start, part.stop] for part in now.confirmed],
+            "done": [[part.start, part.stop] for part in now.certainly_deleted],
             "doubtful": [[part.start, part.stop] for part in now.possibly_deleted],
             "suspect": now.suggests_data_loss,
             "unfinished": unfinished,
         }
-        await self._table.write(DELETES_ENTRY, json.dumps(entry))
+        await self._table.write_metadata(DELETES_METADATA_KEY, json.dumps(entry))
 
 
 @asynccontextmanager
@@ -258,4 +266,4 @@ async def track_deletes(
         async with call_every_second(tracker.save_progress):
             yield
     finally:
-        await tracker.end(driver)
+        await tracker.save_final_ranges(driver)

@@ -22,7 +22,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
 from ycsbpy.tables.heartbeat import call_every_second
-from ycsbpy.tables.metadata.manifest import INSERTS_ENTRY
+from ycsbpy.tables.metadata.manifest import INSERTS_METADATA_KEY
 from ycsbpy.tables.records.lookup import first_unused_record, records_exist, sample_missing_fraction
 from ycsbpy.workload.core import CoreWorkload, initial_records, insert_tracker, reset_insert_tracking
 from ycsbpy.workload.gaps import RecordGap, RecordGaps
@@ -36,11 +36,11 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["end_of_inserts", "narrow_insert_gaps", "read_insert_gaps", "track_inserts"]
+__all__ = ["end_of_inserts", "read_unacknowledged_inserts", "resolve_unacknowledged_inserts", "track_inserts"]
 
-FORMAT = Format("note of inserts", key="format")
+INSERT_STATE_FORMAT = Format("note of inserts", key="format")
 
-_METADATA_KEY_PATTERN = re.compile(rf"{INSERTS_ENTRY}(?:-(?P<shard>[0-9]{{1,4}}))?")
+_METADATA_KEY_PATTERN = re.compile(rf"{INSERTS_METADATA_KEY}(?:-(?P<shard>[0-9]{{1,4}}))?")
 _READ_BATCH_SIZE = 256
 _PROGRESS_INTERVAL_S = 5.0
 
@@ -60,30 +60,35 @@ class _PendingInserts(NamedTuple):
 
 
 class _ShardInsertState(NamedTuple):
-    """One shard's metadata entry about unacknowledged inserts. ``end`` is one past the last acknowledged record."""
+    """One shard's metadata entry about unacknowledged inserts. ``end_of_acknowledged_records`` is one past the last acknowledged record."""
 
     shard: int
-    gaps: RecordGaps
-    end: int
+    unacknowledged_ranges: RecordGaps
+    end_of_acknowledged_records: int
     pending: _PendingInserts | None
 
 
 def _metadata_key(shard: int) -> str:
-    return f"{INSERTS_ENTRY}-{shard}" if shard else INSERTS_ENTRY
+    return f"{INSERTS_METADATA_KEY}-{shard}" if shard else INSERTS_METADATA_KEY
 
 
-def _serialize(entry: _ShardInsertState) -> str:
+def _serialize_shard_state(entry: _ShardInsertState) -> str:
     """Serialise a shard's unacknowledged inserts as compact JSON.
 
     Each record range becomes ``[distance from the previous range, length]``. A range that also covers acknowledged
     records gets a third element: the maximum number of missing records.
     """
     gaps, previous_stop = [], 0
-    for gap in entry.gaps.merge_down_to(MAX_GAPS):
+    for gap in entry.unacknowledged_ranges.merge_down_to(MAX_GAPS):
         numbers = [gap.start - previous_stop, len(gap.records)]
         gaps.append(numbers if gap.is_exact else [*numbers, gap.max_missing])
         previous_stop = gap.stop
-    stored: dict[str, Any] = {**FORMAT.version_field, "end": entry.end, "gaps": gaps, "rest": None}
+    stored: dict[str, Any] = {
+        **INSERT_STATE_FORMAT.version_field,
+        "end": entry.end_of_acknowledged_records,
+        "gaps": gaps,
+        "rest": None,
+    }
     if entry.pending is not None:
         stored["rest"] = {**entry.pending._asdict(), "numbering": entry.pending.numbering._asdict()}
     return json.dumps(stored, separators=(",", ":"))
@@ -92,22 +97,25 @@ def _serialize(entry: _ShardInsertState) -> str:
 def _parse_shard_state(shard: int, stored: dict[str, Any]) -> _ShardInsertState:
     gaps, stop = [], 0
     for distance, length, *max_missing in stored["gaps"]:
-        start = stop + _parse_number(distance)
-        stop = _parse_number(start + _parse_number(length))
+        start = stop + _parse_record_number(distance)
+        stop = _parse_record_number(start + _parse_record_number(length))
         if max_missing:
-            gaps.append(RecordGap(start, stop, _parse_number(max_missing[0]), is_exact=False))
+            gaps.append(RecordGap(start, stop, _parse_record_number(max_missing[0]), is_exact=False))
         else:
             gaps.append(RecordGap.from_range(range(start, stop)))
     pending = None
     if (members := stored["rest"]) is not None:
         numbering = InsertNumbering(*(members["numbering"][name] for name in InsertNumbering._fields))
         pending = _PendingInserts(
-            _parse_number(members["insert"]), _parse_number(members["record"]), bool(members["may_be_sent"]), numbering
+            _parse_record_number(members["insert"]),
+            _parse_record_number(members["record"]),
+            bool(members["may_be_sent"]),
+            numbering,
         )
-    return _ShardInsertState(shard, RecordGaps.coalesce(gaps), _parse_number(stored["end"]), pending)
+    return _ShardInsertState(shard, RecordGaps.coalesce(gaps), _parse_record_number(stored["end"]), pending)
 
 
-def _parse_number(value: object) -> int:
+def _parse_record_number(value: object) -> int:
     if type(value) is not int or not 0 <= value <= MAX_COUNT:
         raise ValueError(value)
     return value
@@ -117,29 +125,31 @@ def _read_shard_states(table: Table) -> list[_ShardInsertState]:
     entries = []
     for name in table.metadata:
         if (found := _METADATA_KEY_PATTERN.fullmatch(name)) and (
-            stored := table.parse_metadata_entry(name, FORMAT)
+            stored := table.parse_metadata_entry(name, INSERT_STATE_FORMAT)
         ) is not None:
             with suppress(KeyError, TypeError, ValueError):
                 entries.append(_parse_shard_state(int(found["shard"] or 0), stored))
     return entries
 
 
-def _collect_gaps(entries: Iterable[_ShardInsertState], workload: CoreWorkload, end: int) -> RecordGaps:
+def _collect_unacknowledged_ranges(
+    entries: Iterable[_ShardInsertState], workload: CoreWorkload, end: int
+) -> RecordGaps:
     """Combine the shards' stored states into the record ranges below ``end`` whose inserts failed or were still
     pending."""
     gaps: list[RecordGap] = []
     for entry in entries:
-        gaps += entry.gaps
+        gaps += entry.unacknowledged_ranges
         if entry.pending is not None and entry.pending.record < end:
             is_exact = not entry.pending.may_be_sent
             gaps += (
                 RecordGap.from_range(records, is_exact=is_exact)
-                for records in _pending_records(entry.pending, workload, end)
+                for records in _pending_insert_ranges(entry.pending, workload, end)
             )
     return RecordGaps.coalesce(gaps).within(range(end))
 
 
-def _pending_records(pending: _PendingInserts, workload: CoreWorkload, end: int) -> list[range]:
+def _pending_insert_ranges(pending: _PendingInserts, workload: CoreWorkload, end: int) -> list[range]:
     """Return the records that a shard's pending inserts would have written, computed from the shard's seed."""
     if pending.numbering.shards == 1:
         return [range(pending.record, end)]
@@ -157,13 +167,13 @@ async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Wo
     ``loaded`` is the number of records that the load wrote. Return 0 if runs have added none. Also return 0 if the
     added records no longer exist, as after another tool has reloaded the table.
     """
-    end = max((entry.end for entry in _read_shard_states(table)), default=0)
+    end = max((entry.end_of_acknowledged_records for entry in _read_shard_states(table)), default=0)
     if end > loaded and await sample_missing_fraction(driver, workload, range(loaded, end)) != 1:
         return end
     return 0
 
 
-async def read_insert_gaps(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
+async def read_unacknowledged_inserts(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
     """Load the ranges of unacknowledged inserts from the metadata into the workload, so that lookups skip them."""
     reset_insert_tracking(workload, RecordGaps(), 0)
     if table is None or not (entries := _read_shard_states(table)):
@@ -175,10 +185,12 @@ async def read_insert_gaps(driver: Driver | SyncDriver, table: Table | None, wor
         entry.pending.record for entry in entries if entry.pending is not None and entry.pending.numbering.shards > 1
     ]:
         end = await first_unused_record(driver, workload, max(acknowledged_end, min(rests)))
-    reset_insert_tracking(workload, _collect_gaps(entries, workload, end).without(range(loaded)), acknowledged_end)
+    reset_insert_tracking(
+        workload, _collect_unacknowledged_ranges(entries, workload, end).without(range(loaded)), acknowledged_end
+    )
 
 
-async def narrow_insert_gaps(
+async def resolve_unacknowledged_inserts(
     driver: Driver | SyncDriver,
     workload: CoreWorkload,
     records: range,
@@ -251,14 +263,16 @@ class _InsertTracker:
 
     async def save_progress(self) -> bool:
         """Update the metadata entry, and return whether the write succeeded."""
-        return not await self._table.write(self._name, _serialize(self._build_shard_state(has_ended=False)))
+        return not await self._table.write_metadata(
+            self._name, _serialize_shard_state(self._build_shard_state(has_ended=False))
+        )
 
-    async def end(self) -> None:
+    async def save_final_state(self) -> None:
         entry = self._build_shard_state(has_ended=True)
-        if entry.gaps or entry.pending is not None:
-            await self._table.write(self._name, _serialize(entry))
+        if entry.unacknowledged_ranges or entry.pending is not None:
+            await self._table.write_metadata(self._name, _serialize_shard_state(entry))
         else:
-            await self._table.delete(self._name)
+            await self._table.delete_metadata(self._name)
 
 
 def _has_inserts(workload: CoreWorkload) -> bool:
@@ -284,11 +298,13 @@ async def track_inserts(
     if inherited and not job.settings.insert_from_found:
         with suppress(ClusterError):  # the run itself reports what is wrong with the database
             end = await first_unused_record(driver, workload, end)
-    writer = _InsertTracker(table, workload, _collect_gaps(inherited, workload, end), end)
+    writer = _InsertTracker(table, workload, _collect_unacknowledged_ranges(inherited, workload, end), end)
     if await writer.save_progress():
-        await table.delete(*(_metadata_key(entry.shard) for entry in inherited if entry.shard != numbering.shard))
+        await table.delete_metadata(
+            *(_metadata_key(entry.shard) for entry in inherited if entry.shard != numbering.shard)
+        )
     try:
         async with call_every_second(writer.save_progress):
             yield
     finally:
-        await writer.end()
+        await writer.save_final_state()

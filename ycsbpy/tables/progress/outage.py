@@ -25,7 +25,7 @@ T = TypeVar("T")
 _MAX_UNCLASSIFIED_ERROR_RETRIES = 2
 """The maximum number of retries after errors that are not known to be either transient or permanent."""
 _FIRST_PAUSE_S, _MAX_PAUSE_S = 0.1, 60.0
-_POLL_S, _PROGRESS_DELAY_S = 0.5, 5.0
+_POLL_INTERVAL_S, _PROGRESS_MESSAGE_DELAY_S = 0.5, 5.0
 
 
 async def retry_after_outage(
@@ -52,17 +52,17 @@ async def retry_after_outage(
             notify(f"retrying after an error: {error}")
             await asyncio.sleep(pause_s)
             pause_s, paused_s = min(2 * pause_s, _MAX_PAUSE_S), paused_s + pause_s
-            with report_elapsed_time(notify, "waiting for the database:", _PROGRESS_DELAY_S):
-                if not await _responds_within(table, max_outage_s):
+            with report_elapsed_time(notify, "waiting for the database:", _PROGRESS_MESSAGE_DELAY_S):
+                if not await _database_responds_within(table, max_outage_s):
                     raise
 
 
-async def _responds_within(table: Table, seconds: float | None) -> bool:
+async def _database_responds_within(table: Table, seconds: float | None) -> bool:
     with suppress(TimeoutError):
         async with asyncio.timeout(seconds):
             while True:
                 with suppress(ClusterError):
-                    await table.refresh()
+                    await table.refresh_metadata()
                     return True
-                await asyncio.sleep(_POLL_S)
+                await asyncio.sleep(_POLL_INTERVAL_S)
     return False

@@ -13,7 +13,7 @@ from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
     LostRecordSearch,
     has_numbered_records,
-    search_margin,
+    loss_search_margin,
 )
 from ycsbpy.workload.core import CoreWorkload
 
@@ -23,30 +23,30 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.job_view import JobView
-    from ycsbpy.tables.metadata.load_parts import LoadPart
+    from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.records.lost_records import LostRecords
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["RepairPlan", "can_detect_lost_records", "plan_repair", "records_expire", "undeleted_ranges"]
+__all__ = ["RepairPlan", "can_detect_lost_records", "plan_repair", "records_have_ttl", "undeleted_ranges"]
 
 
 class RepairPlan(NamedTuple):
     """The ranges of lost records, and the configurations of the small loads that rewrite them."""
 
-    lost: LostRecords
-    loads: list[Config]
+    lost_records: LostRecords
+    reload_configs: list[Config]
 
 
-def records_expire(config: Config, workload: Workload) -> bool:
+def records_have_ttl(config: Config, workload: Workload) -> bool:
     """Return whether the loaded records have a TTL."""
     return bool(config.integer("tikv.ttl")) or workload.sets_ttl(Phase.LOAD)
 
 
 def can_detect_lost_records(config: Config, workload: Workload) -> bool:
     """Return whether lost records can be detected: they can be looked up, and neither expire nor get evicted."""
-    return has_numbered_records(workload) and not allows_eviction(config) and not records_expire(config, workload)
+    return has_numbered_records(workload) and not allows_eviction(config) and not records_have_ttl(config, workload)
 
 
 async def undeleted_ranges(
@@ -55,7 +55,7 @@ async def undeleted_ranges(
     """Return the subranges of ``records`` that no run has deleted."""
     if not records or not isinstance(workload, CoreWorkload):
         return [records]
-    return (await read_deleted_ranges(driver, table, workload)).remaining(records)
+    return (await read_deleted_ranges(driver, table, workload)).undeleted_subranges(records)
 
 
 async def plan_repair(
@@ -69,14 +69,18 @@ async def plan_repair(
         return None
     kept = await undeleted_ranges(driver, table, job.workload, checkpointer.previously_loaded)
     search = LostRecordSearch(
-        driver, job.workload, AcknowledgedRecords(checkpointer.part, kept), search_margin(job.settings), notify
+        driver,
+        job.workload,
+        AcknowledgedRecords(checkpointer.load_range, kept),
+        loss_search_margin(job.settings),
+        notify,
     )
     holes = await search.find_all(checkpointer.failover_watch.possibly_lost_ranges)
     if not checkpointer.failover_watch.server_loss_count:  # otherwise, the suspect ranges are read again after the load
-        await checkpointer.replace_suspect_ranges(holes.ranges)
+        await checkpointer.store_confirmed_losses(holes.ranges)
     loads = [
         _repair_load_config(
-            job.config, checkpointer.part, range(max(hole.start, run.start), min(hole.stop, run.stop)), run.start
+            job.config, checkpointer.load_range, range(max(hole.start, run.start), min(hole.stop, run.stop)), run.start
         )
         for hole in holes.ranges
         for run in kept
@@ -85,7 +89,7 @@ async def plan_repair(
     return RepairPlan(holes, loads) if holes else None
 
 
-def _repair_load_config(config: Config, part: LoadPart, records: range, min_record: int) -> Config:
+def _repair_load_config(config: Config, part: ShardLoadRange, records: range, min_record: int) -> Config:
     """Return the configuration for a small load that rewrites this shard's records within the lost range ``records``.
 
     The load may start earlier, at a batch boundary, but never below ``min_record``.

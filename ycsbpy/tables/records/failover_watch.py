@@ -7,13 +7,13 @@ from collections import deque
 from time import monotonic
 from typing import TYPE_CHECKING, TypeGuard
 
-from ycsbpy.tables.metadata.suspect_ranges import SuspectRanges
+from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRanges
 from ycsbpy.tables.records.lost_records import has_numbered_records
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from ycsbpy.measure.windows import Window
-    from ycsbpy.tables.metadata.load_parts import LoadPart
+    from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.workload.base import Workload
 
 __all__ = ["FailoverWatch"]
@@ -31,9 +31,9 @@ class FailoverWatch:
     before other commands consider it dead.
     """
 
-    def __init__(self, part: LoadPart, workload: Workload, heartbeat_timeout_s: float) -> None:
+    def __init__(self, part: ShardLoadRange, workload: Workload, heartbeat_timeout_s: float) -> None:
         self._part, self._workload, self._heartbeat_timeout_s = part, workload, heartbeat_timeout_s
-        self.possibly_lost_ranges = SuspectRanges()
+        self.possibly_lost_ranges = PossiblyLostRanges()
         self.server_loss_count = 0
         self.has_lost_metadata = False
         self._positions = deque([part.first], maxlen=_ROLLBACK_DETECTION_WINDOWS)
@@ -45,26 +45,28 @@ class FailoverWatch:
         """Called when a connection breaks or a server changes its role. Marks the records being written as possibly
         lost."""
         self.server_loss_count += 1
-        part, position = self._part, self._position()
+        part, position = self._part, self._first_unfinished_record()
         start = position
         if not has_numbered_records(self._workload):  # no search can find where the hole begins
             start = max(part.first, min(self._positions[0], position - part.batch * part.shards))
-        self.possibly_lost_ranges += SuspectRanges([range(start, position + 1)])
+        self.possibly_lost_ranges += PossiblyLostRanges([range(start, position + 1)])
 
-    def window_ended(self, window: Window | None) -> None:
-        position = self._position()
+    def on_time_window_end(self, window: Window | None) -> None:
+        position = self._first_unfinished_record()
         if window is not None and any(one.service.max_ns >= _STALL_THRESHOLD_NS for one in window.series.values()):
-            self.possibly_lost_ranges += SuspectRanges(stalls=[range(self._positions[-1], position)])
+            self.possibly_lost_ranges += PossiblyLostRanges(during_stalls=[range(self._positions[-1], position)])
         self._positions.append(position)
-        self._stalled_earlier, self._last_window_s = self._has_stalled(), monotonic()
+        self._stalled_earlier, self._last_window_s = self._has_process_stalled(), monotonic()
 
     def on_metadata_rollback(self) -> None:
         """Called when the database has lost a recent metadata write. Marks the recently written records as possibly
         lost."""
         self.has_lost_metadata = True
-        lately = [range(self._positions[0], self._position() + 1)]
+        lately = [range(self._positions[0], self._first_unfinished_record() + 1)]
         self.possibly_lost_ranges += (
-            SuspectRanges(stalls=lately) if self.server_loss_count else SuspectRanges(interruptions=lately)
+            PossiblyLostRanges(during_stalls=lately)
+            if self.server_loss_count
+            else PossiblyLostRanges(during_interruptions=lately)
         )
 
     def explains_missing_metadata(self) -> bool:
@@ -73,16 +75,16 @@ class FailoverWatch:
         That requires a lost server, and that this process was never paused for long. During a pause, another command
         could have considered this process dead and dropped the table.
         """
-        return self.server_loss_count > 0 and not self._has_stalled()
+        return self.server_loss_count > 0 and not self._has_process_stalled()
 
-    def _has_stalled(self) -> bool:
+    def _has_process_stalled(self) -> bool:
         return self._stalled_earlier or monotonic() > self._last_window_s + self._heartbeat_timeout_s
 
-    def _position(self) -> int:
+    def _first_unfinished_record(self) -> int:
         """Return the number of the first record whose insert has not finished."""
         workload = self._workload
         ended = workload.source.finished_load_inserts if _tracks_each_insert(workload) else workload.loaded_operations()
-        return min(self._part.end, self._part.record_at(ended))
+        return min(self._part.end, self._part.record_at_offset(ended))
 
     def acknowledged_ranges(self) -> list[range]:
         """Return the record ranges in which the database has acknowledged all of this load generator's inserts."""
@@ -92,7 +94,7 @@ class FailoverWatch:
             ended = workload.source.finished_load_inserts
             failed = workload.source.failed_load_inserts(0, ended)
             edges = [0, *(edge for run in failed for edge in (run.start, run.stop)), ended]
-        records = [min(part.end, part.record_at(edge)) for edge in edges]
+        records = [min(part.end, part.record_at_offset(edge)) for edge in edges]
         return [range(start, stop) for start, stop in zip(records[::2], records[1::2], strict=True)]
 
 

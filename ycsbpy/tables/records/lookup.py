@@ -32,25 +32,25 @@ if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
 
 __all__ = [
-    "MIN_UNUSED_RECORDS",
-    "SAMPLE_SIZE",
+    "END_OF_TABLE_GAP_RECORDS",
+    "RECORD_SAMPLE_SIZE",
     "first_existing_record",
     "first_unused_record",
     "records_exist",
     "sample_missing_fraction",
 ]
 
-MIN_UNUSED_RECORDS = 64
+END_OF_TABLE_GAP_RECORDS = 64
 """The number of consecutive unused record numbers that marks the end of a table."""
 
-SAMPLE_SIZE = 32
+RECORD_SAMPLE_SIZE = 32
 _PROBES_PER_ROUND = 64
-_LOOKAHEAD_ROUNDS = 4
+_MAX_EXTRA_PROBE_ROUNDS = 4
 _DISTANT_PROBE_OFFSETS = [
-    round((MIN_UNUSED_RECORDS << step) * (1 + place * 0.618034 % 1)) for step in range(20) for place in range(8)
+    round((END_OF_TABLE_GAP_RECORDS << step) * (1 + place * 0.618034 % 1)) for step in range(20) for place in range(8)
 ]
 
-LOOKAHEAD_OFFSETS = [*range(MIN_UNUSED_RECORDS), *_DISTANT_PROBE_OFFSETS]
+END_OF_TABLE_PROBE_OFFSETS = [*range(END_OF_TABLE_GAP_RECORDS), *_DISTANT_PROBE_OFFSETS]
 """The offsets at which to probe past a table's apparent last record, to confirm that it really is the last. They reach
 about 60 million records ahead."""
 
@@ -60,7 +60,7 @@ async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, s
 
     If the database returns a record for every key, as the null test cluster does, return ``start``.
     """
-    if await _exists(driver, workload, MAX_COUNT):  # no run inserts this record
+    if await _record_exists(driver, workload, MAX_COUNT):  # no run inserts this record
         return start
     free = start
     if isinstance(workload, CoreWorkload):
@@ -68,23 +68,23 @@ async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, s
         results.fetch_insert_results()
         free = max(start, results.end)
     while True:
-        free = await _end_of_records(driver, workload, free)
-        existing = await records_exist(driver, workload, [free + ahead for ahead in LOOKAHEAD_OFFSETS])
+        free = await _bisect_end_of_records(driver, workload, free)
+        existing = await records_exist(driver, workload, [free + ahead for ahead in END_OF_TABLE_PROBE_OFFSETS])
         if not any(existing):
             return free
-        free += max(ahead for ahead, exists in zip(LOOKAHEAD_OFFSETS, existing, strict=True) if exists) + 1
+        free += max(ahead for ahead, exists in zip(END_OF_TABLE_PROBE_OFFSETS, existing, strict=True) if exists) + 1
 
 
-async def _end_of_records(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
+async def _bisect_end_of_records(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
     """Binary-search for the first unused record number from ``start`` on, assuming that records are numbered without
     gaps."""
     step = 1
-    while start + step < MAX_COUNT and await _exists(driver, workload, start + step - 1):
+    while start + step < MAX_COUNT and await _record_exists(driver, workload, start + step - 1):
         step *= 2
     low, high = start + step // 2, start + step - 1  # records below low exist, high does not
     while low < high:
         middle = (low + high) // 2
-        if await _exists(driver, workload, middle):
+        if await _record_exists(driver, workload, middle):
             low = middle + 1
         else:
             high = middle
@@ -104,9 +104,9 @@ async def first_existing_record(
     async def exist_at(offsets: Iterable[int]) -> list[bool]:
         return await records_exist(driver, workload, [gaps.advance_skipping_gaps(start, offset) for offset in offsets])
 
-    if await _exists(driver, workload, first := gaps.advance_skipping_gaps(start, 0)):
+    if await _record_exists(driver, workload, first := gaps.advance_skipping_gaps(start, 0)):
         return first
-    rounds = _LOOKAHEAD_ROUNDS if search_beyond else 0
+    rounds = _MAX_EXTRA_PROBE_ROUNDS if search_beyond else 0
     near = sorted({(size - 1) * step // _PROBES_PER_ROUND for step in range(_PROBES_PER_ROUND + 1)} | {size})
     far = range(size, min(MAX_COUNT - start, size * (1 + rounds * _PROBES_PER_ROUND // 2)), max(1, size // 2))
     low = 0
@@ -136,7 +136,7 @@ async def sample_missing_fraction(
     driver: Driver | SyncDriver,
     workload: Workload,
     numbers: range,
-    size: int = SAMPLE_SIZE,
+    size: int = RECORD_SAMPLE_SIZE,
     *,
     include_gaps: bool = False,
 ) -> float | None:
@@ -172,7 +172,7 @@ async def records_exist(driver: Driver | SyncDriver, workload: Workload, numbers
     return [_is_found(result) for result in results]
 
 
-async def _exists(driver: Driver | SyncDriver, workload: Workload, number: int) -> bool:
+async def _record_exists(driver: Driver | SyncDriver, workload: Workload, number: int) -> bool:
     (is_there,) = await records_exist(driver, workload, [number])
     return is_there
 

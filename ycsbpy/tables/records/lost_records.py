@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.tables.metadata.suspect_ranges import merge_ranges
-from ycsbpy.tables.records.lookup import SAMPLE_SIZE, records_exist
+from ycsbpy.tables.records.lookup import RECORD_SAMPLE_SIZE, records_exist
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.settings import RunSettings
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.metadata.load_parts import LoadPart
-    from ycsbpy.tables.metadata.suspect_ranges import SuspectRanges
+    from ycsbpy.tables.metadata.load_parts import ShardLoadRange
+    from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRanges
     from ycsbpy.workload.base import Workload
 
-__all__ = ["AcknowledgedRecords", "LostRecordSearch", "LostRecords", "has_numbered_records", "search_margin"]
+__all__ = ["AcknowledgedRecords", "LostRecordSearch", "LostRecords", "has_numbered_records", "loss_search_margin"]
 
 _MIN_SEARCH_MARGIN = 4096
 _READ_BATCH_SIZE = 256
@@ -43,14 +43,14 @@ _PROBES_BEFORE_FAILURE, _PROBES_PER_STALL, _MAX_PROBED_GAPS = 64, 192, 64
 - the number of records to read among those written during a stall;
 - the number of ranges of failed inserts to check.
 """
-_LOOKBACK_DISTANCES = [round(2 ** (step / 4)) for step in range(4, 64)]
-"""How far before a suspected failover to spot-check for lost records. Each factor is multiplied by ``search_margin`` to
+_SPOT_CHECK_LOOKBACK_FACTORS = [round(2 ** (step / 4)) for step in range(4, 64)]
+"""How far before a suspected failover to spot-check for lost records. Each factor is multiplied by ``loss_search_margin`` to
 give a distance in records."""
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
 
-def search_margin(settings: RunSettings) -> int:
+def loss_search_margin(settings: RunSettings) -> int:
     """Return how many consecutive records must exist before the search for lost records stops.
 
     The number grows with the concurrency, because records in flight are written in any order.
@@ -74,30 +74,30 @@ class AcknowledgedRecords:
     inserts.
     """
 
-    def __init__(self, part: LoadPart, ranges: Iterable[range]) -> None:
+    def __init__(self, part: ShardLoadRange, ranges: Iterable[range]) -> None:
         self._part = part
-        offsets = (range(part.offset_of(run.start), part.offset_of(run.stop)) for run in ranges)
+        offsets = (range(part.offset_of_record(run.start), part.offset_of_record(run.stop)) for run in ranges)
         self._ranges = merge_ranges(filter(None, offsets))
         self._starts = [run.start for run in self._ranges]
-        self.first_ranks = [0, *accumulate(map(len, self._ranges))]
+        self.range_start_indexes = [0, *accumulate(map(len, self._ranges))]
         """For each range, the number of acknowledged records before it. The last element is the total."""
 
     def __len__(self) -> int:
-        return self.first_ranks[-1]
+        return self.range_start_indexes[-1]
 
-    def record_at_rank(self, rank: int) -> int:
-        index = bisect_right(self.first_ranks, rank) - 1
-        return self._part.record_at(self._ranges[index][rank - self.first_ranks[index]])
+    def record_at_index(self, record_index: int) -> int:
+        index = bisect_right(self.range_start_indexes, record_index) - 1
+        return self._part.record_at_offset(self._ranges[index][record_index - self.range_start_indexes[index]])
 
-    def ranks(self, records: range) -> range:
-        return range(self._count_before(records.start), self._count_before(records.stop))
+    def indexes_of_records(self, records: range) -> range:
+        return range(self._count_records_before(records.start), self._count_records_before(records.stop))
 
-    def _count_before(self, record: int) -> int:
-        offset = self._part.offset_of(record)
+    def _count_records_before(self, record: int) -> int:
+        offset = self._part.offset_of_record(record)
         index = bisect_right(self._starts, offset) - 1
         if index < 0:
             return 0
-        return self.first_ranks[index] + min(offset - self._starts[index], len(self._ranges[index]))
+        return self.range_start_indexes[index] + min(offset - self._starts[index], len(self._ranges[index]))
 
 
 @dataclass(slots=True)
@@ -106,19 +106,19 @@ class LostRecords:
     ones."""
 
     ranges: list[range] = field(default_factory=list)
-    missing: int = 0
-    is_exact: bool = True
-    """Whether ``missing`` is an exact count. If part of a range was not read, it is a lower bound."""
+    missing_count: int = 0
+    is_count_exact: bool = True
+    """Whether ``missing_count`` is an exact count. If part of a range was not read, it is a lower bound."""
 
     def __bool__(self) -> bool:
         return bool(self.ranges)
 
     def __str__(self) -> str:
         first, last = self.ranges[0].start, self.ranges[-1][-1]
-        count = format_count(self.missing, "acknowledged record")
-        text = f"{count} is gone" if self.missing == 1 else f"{count} are gone"
+        count = format_count(self.missing_count, "acknowledged record")
+        text = f"{count} is gone" if self.missing_count == 1 else f"{count} are gone"
         span = f"number {first:,}" if first == last else f"between the numbers {first:,} and {last:,}"
-        return f"{text} ({span})" if self.is_exact else f"at least {text} ({span})"
+        return f"{text} ({span})" if self.is_count_exact else f"at least {text} ({span})"
 
 
 class LostRecordSearch:
@@ -143,46 +143,52 @@ class LostRecordSearch:
         self._reads = 0
         self._last_progress_s = monotonic()
 
-    async def find_all(self, suspects: SuspectRanges) -> LostRecords:
+    async def find_all(self, suspects: PossiblyLostRanges) -> LostRecords:
         """Find and count the lost records. Search around each possible failover, and around each record that a spot
         check finds missing."""
-        spans = [self._records.ranks(span) for span in suspects.interruptions]
-        spans += [range(rank, rank + 1) for rank in await self._missing_ranks(self._choose_spot_checks(suspects))]
+        spans = [self._records.indexes_of_records(span) for span in suspects.during_interruptions]
+        spans += [
+            range(record_index, record_index + 1)
+            for record_index in await self._find_missing_indexes(self._choose_spot_checks(suspects))
+        ]
         read_until = 0
         for span in merge_ranges(spans):
-            await self._scan_from(span.start, -1, limit=read_until, at_least=0)
+            await self._scan_for_missing_records(span.start, -1, limit=read_until, at_least=0)
             if span.stop + self._margin > read_until:
                 start = max(span.start, read_until)
-                read_until = await self._scan_from(start, 1, limit=len(self._records), at_least=span.stop - start)
+                read_until = await self._scan_for_missing_records(
+                    start, 1, limit=len(self._records), at_least=span.stop - start
+                )
         return self.lost
 
-    async def is_any_lost(self, suspects: SuspectRanges) -> bool:
+    async def is_any_lost(self, suspects: PossiblyLostRanges) -> bool:
         """Return whether any record is found missing. Unlike ``find_all``, stop at the first one."""
-        if await self._missing_ranks(self._choose_spot_checks(suspects)):
+        if await self._find_missing_indexes(self._choose_spot_checks(suspects)):
             return True
-        spans = map(self._records.ranks, suspects.interruptions)
+        spans = map(self._records.indexes_of_records, suspects.during_interruptions)
         for around in merge_ranges(range(one.start - self._margin, one.stop + self._margin) for one in spans):
             for start in range(around.start, around.stop, _READ_BATCH_SIZE):
-                if await self._missing_ranks(range(start, min(around.stop, start + _READ_BATCH_SIZE))):
+                if await self._find_missing_indexes(range(start, min(around.stop, start + _READ_BATCH_SIZE))):
                     return True
         return False
 
-    def _choose_spot_checks(self, suspects: SuspectRanges) -> list[int]:
+    def _choose_spot_checks(self, suspects: PossiblyLostRanges) -> list[int]:
         """Choose records to spot-check for data loss: an even sample of the load, plus records near failovers, stalls
         and failed inserts. Return their indexes among the acknowledged records."""
         records = self._records
-        ranks = _evenly_spaced(range(len(records)), SAMPLE_SIZE)
-        for span in map(records.ranks, suspects.interruptions):
-            ranks.update(span.start - distance * self._margin for distance in _LOOKBACK_DISTANCES)
-        for stall in map(records.ranks, suspects.stalls):
-            ranks.update(
-                range(stall.start - _PROBES_BEFORE_FAILURE, stall.start), _evenly_spaced(stall, _PROBES_PER_STALL)
+        indexes = _evenly_spaced_sample(range(len(records)), RECORD_SAMPLE_SIZE)
+        for span in map(records.indexes_of_records, suspects.during_interruptions):
+            indexes.update(span.start - distance * self._margin for distance in _SPOT_CHECK_LOOKBACK_FACTORS)
+        for stall in map(records.indexes_of_records, suspects.during_stalls):
+            indexes.update(
+                range(stall.start - _PROBES_BEFORE_FAILURE, stall.start),
+                _evenly_spaced_sample(stall, _PROBES_PER_STALL),
             )
-        for after_gap in records.first_ranks[1:-1][:_MAX_PROBED_GAPS]:
-            ranks.update(range(after_gap - _PROBES_BEFORE_FAILURE, after_gap))
-        return sorted(ranks)
+        for after_gap in records.range_start_indexes[1:-1][:_MAX_PROBED_GAPS]:
+            indexes.update(range(after_gap - _PROBES_BEFORE_FAILURE, after_gap))
+        return sorted(indexes)
 
-    async def _scan_from(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
+    async def _scan_for_missing_records(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
         """Read records from the index ``start`` on, and add the missing ones to ``lost``. Return the index where the
         scan stopped.
 
@@ -192,39 +198,43 @@ class LostRecordSearch:
         max_distance = (limit - start) * direction
         distance, wanted = 0, at_least + self._margin
 
-        def next_ranks(count: int) -> range:
+        def next_indexes(count: int) -> range:
             ends = (start + direction * distance, start + direction * min(max_distance, distance + count))
             return range(min(ends), max(ends))
 
         while distance < min(max_distance, wanted):
-            ranks = next_ranks(_READ_BATCH_SIZE)
-            distance += len(ranks)
-            if missing := await self._missing_ranks(ranks):
+            indexes = next_indexes(_READ_BATCH_SIZE)
+            distance += len(indexes)
+            if missing := await self._find_missing_indexes(indexes):
                 self._add_lost_range(missing[0], missing[-1], len(missing))
-                if distance >= _MAX_EXHAUSTIVE_READS and (skipped := next_ranks(distance // 8)):
+                if distance >= _MAX_EXHAUSTIVE_READS and (skipped := next_indexes(distance // 8)):
                     self._add_lost_range(skipped[0], skipped[-1], 0)
-                    self.lost.is_exact = False
+                    self.lost.is_count_exact = False
                     distance += len(skipped)
                 wanted = max(wanted, distance + self._margin)
         return start + direction * distance
 
-    def _add_lost_range(self, first_rank: int, last_rank: int, missing: int) -> None:
-        hole = range(self._records.record_at_rank(first_rank), self._records.record_at_rank(last_rank) + 1)
+    def _add_lost_range(self, first_index: int, last_index: int, missing: int) -> None:
+        hole = range(self._records.record_at_index(first_index), self._records.record_at_index(last_index) + 1)
         self.lost.ranges = merge_ranges([*self.lost.ranges, hole], gap=self._margin)
-        self.lost.missing += missing
+        self.lost.missing_count += missing
 
-    async def _missing_ranks(self, ranks: Sequence[int]) -> list[int]:
+    async def _find_missing_indexes(self, indexes: Sequence[int]) -> list[int]:
         """Read the acknowledged records at the given indexes, and return the indexes of those that are missing. Indexes
         out of range are ignored."""
-        ranks, missing = [rank for rank in ranks if 0 <= rank < len(self._records)], []
-        for at in range(0, len(ranks), _READ_BATCH_SIZE):
-            some = ranks[at : at + _READ_BATCH_SIZE]
-            existing = await self._exist_with_retries([self._records.record_at_rank(rank) for rank in some])
-            missing += [rank for rank, is_there in zip(some, existing, strict=True) if not is_there]
+        indexes, missing = [record_index for record_index in indexes if 0 <= record_index < len(self._records)], []
+        for at in range(0, len(indexes), _READ_BATCH_SIZE):
+            some = indexes[at : at + _READ_BATCH_SIZE]
+            existing = await self._exist_with_retries(
+                [self._records.record_at_index(record_index) for record_index in some]
+            )
+            missing += [record_index for record_index, is_there in zip(some, existing, strict=True) if not is_there]
             self._reads += len(some)
             if monotonic() > self._last_progress_s + _PROGRESS_INTERVAL_S:
                 self._last_progress_s = monotonic()
-                self._notify(f"looking for lost records: {self._reads:,} read, {self.lost.missing:,} missing so far …")
+                self._notify(
+                    f"looking for lost records: {self._reads:,} read, {self.lost.missing_count:,} missing so far …"
+                )
         return missing
 
     async def _exist_with_retries(self, numbers: list[int]) -> list[bool]:
@@ -238,6 +248,6 @@ class LostRecordSearch:
         return await records_exist(self._driver, self._workload, numbers)
 
 
-def _evenly_spaced(ranks: range, count: int) -> set[int]:
+def _evenly_spaced_sample(indexes: range, count: int) -> set[int]:
     """Return up to ``count`` evenly spaced values from the range, including the first and the last."""
-    return {ranks[(len(ranks) - 1) * step // (count - 1)] for step in range(count) if ranks}
+    return {indexes[(len(indexes) - 1) * step // (count - 1)] for step in range(count) if indexes}

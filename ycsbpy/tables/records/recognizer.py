@@ -9,14 +9,14 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Row
     from ycsbpy.tables.metadata.manifest import Manifest
 
-__all__ = ["RecordRecognizer"]
+__all__ = ["BenchmarkDataRecognizer"]
 
 _MIN_HASHED_KEY = 10**12
 """The lowest number in a key that counts as a YCSB hash rather than an application's id. Ids count up from 1, and
 almost no hash is this small."""
 
 
-class RecordRecognizer:
+class BenchmarkDataRecognizer:
     """Recognises benchmark keys and fields, using both the command's properties and the stored manifest."""
 
     def __init__(self, configured: Manifest, stored: Manifest | None) -> None:
@@ -27,7 +27,7 @@ class RecordRecognizer:
         self._field_pattern = re.compile(f"(?:{'|'.join(map(re.escape, field_starts))})[0-9]+")
         self._first_fields = {f"{start}0" for start in field_starts}
         self._loaded_key_numbers = range(0)
-        if stored is not None and not stored.is_scenario:
+        if stored is not None and not stored.is_from_scenario:
             self._loaded_key_numbers = range(_MIN_HASHED_KEY, 2**63 + 1)
             if stored.properties["insertorder"] == "ordered":
                 self._loaded_key_numbers = range(stored.total_records)
@@ -36,7 +36,7 @@ class RecordRecognizer:
         """Return whether a key consists of ``keyprefix`` and a number."""
         return self._numbered_key_pattern.fullmatch(key) is not None
 
-    def was_loaded(self, key: bytes) -> bool:
+    def matches_loaded_keys(self, key: bytes) -> bool:
         """Return whether the load described by the manifest could have generated this key. If so, a drop need not
         inspect the value."""
         found = self._numbered_key_pattern.fullmatch(key)

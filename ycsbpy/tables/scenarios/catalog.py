@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.catalog import Catalog
-from ycsbpy.tables.metadata.manifest import MANIFEST_ENTRY
+from ycsbpy.tables.metadata.manifest import MANIFEST_METADATA_KEY
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.tables.scenarios.drop import ScenarioDropper
-    from ycsbpy.tables.scenarios.ownership import ObjectInventory
+    from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory
 
 __all__ = ["KeyValueScenarioCatalog", "ScenarioCatalog"]
 
@@ -25,7 +25,7 @@ class ScenarioCatalog(Catalog):
 
     _ycsbpy_drops_whole = True
 
-    def __init__(self, inventory: ObjectInventory, dropper: ScenarioDropper) -> None:
+    def __init__(self, inventory: ScenarioObjectInventory, dropper: ScenarioDropper) -> None:
         self.inventory, self.dropper = inventory, dropper
         self._catalog, self.table_manager, self.table_names = (
             inventory.catalog,
@@ -69,7 +69,7 @@ class KeyValueScenarioCatalog(ScenarioCatalog):
         """
         if await self.table_manager.has_key_table(table):
             return await self._catalog.is_empty(table)
-        return self.inventory.uses_metadata and MANIFEST_ENTRY not in await self.notes(table)
+        return self.inventory.uses_metadata and MANIFEST_METADATA_KEY not in await self.notes(table)
 
     async def analyze(self, table: str) -> None:
         if await self.table_manager.has_key_table(table):

@@ -1,7 +1,7 @@
 """Drops what a scenario owns, and lists what is deleted and what stays.
 
 A table that has rows is deleted only on request: by ``drop``, by ``dropdata=true``, or by the sweep that loaded it.
-``ScenarioDropper._delete`` enforces that rule, and every deletion of ``tables=`` and other objects goes through it.
+``ScenarioDropper._delete_owned_objects`` enforces that rule, and every deletion of ``tables=`` and other objects goes through it.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import SchemaHook
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.scenario.before_drop import drop_with_hooks
-from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaStage
-from ycsbpy.tables.metadata.kept_objects import KeepReason
+from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
+from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason
 from ycsbpy.tables.scenarios.legacy import find_unrecorded_objects
 from ycsbpy.tables.scenarios.ownership import format_object_names, use_schema_guard
 
@@ -27,8 +27,8 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.scenario_tables import DatabaseObject
-    from ycsbpy.tables.metadata.kept_objects import KeptObjects
-    from ycsbpy.tables.scenarios.ownership import ObjectInventory, Ownership
+    from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
+    from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory, TableOwnership
 
 __all__ = ["ScenarioDropper"]
 
@@ -36,7 +36,7 @@ _TEXT_WRAPPER = textwrap.TextWrapper(79, "  ", "    ", break_long_words=False, b
 
 
 class ScenarioDropper:
-    def __init__(self, inventory: ObjectInventory, driver: DriverBase, *, has_keys: bool) -> None:
+    def __init__(self, inventory: ScenarioObjectInventory, driver: DriverBase, *, has_keys: bool) -> None:
         """Create a dropper for the objects in ``inventory``. With ``has_keys``, it also drops the table behind the
         scenario's ``get`` and ``put`` calls."""
         self._inventory, self._table_manager, self._driver, self._has_keys = (
@@ -55,8 +55,8 @@ class ScenarioDropper:
         """Return a prompt that lists what would be deleted and kept. Raises ``UsageError`` if the drop is not
         allowed."""
         ownership, kept = await self._plan_drop(await self._require_ownership())
-        doomed = self._format_by_kind(
-            [*await self._existing_key_value_tables(), *ownership.owned_tables], ownership.created.objects
+        doomed = self._format_names_by_object_type(
+            [*await self._existing_key_value_tables(), *ownership.owned_tables], ownership.created_objects.objects
         )
         if self._should_call_before_drop(ownership):
             doomed.append("whatever before_drop removes")
@@ -76,40 +76,42 @@ class ScenarioDropper:
         are never dropped, even with ``--all-keys``."""
         recorded = await self._require_ownership()
         ownership, kept = await self._plan_drop(recorded)
-        not_found = await self._describe_missing(recorded, [*ownership.created.objects, *kept])
+        not_found = await self._describe_missing_objects(recorded, [*ownership.created_objects.objects, *kept])
         try:
-            self._remaining_objects, kept = await self._delete(ownership, kept, selection.say, is_requested=True)
+            self._remaining_objects, kept = await self._delete_owned_objects(
+                ownership, kept, selection.say, is_requested=True
+            )
         except ClusterError as error:
-            if not (gone := await self._already_deleted(ownership)):
+            if not (gone := await self._already_deleted_names(ownership)):
                 raise
             selection.dropped_whole()
             raise ClusterError(f"{error}; gone already: {printable(', '.join(gone), 1000)}") from error
         if key_table := await self._existing_key_value_tables():
             await self._table_manager.drop_key_table(self._inventory.table)
         shared, taken = self._remaining_objects.objects, self._removed_by_before_drop
-        dropped = self._format_by_kind(
+        dropped = self._format_names_by_object_type(
             [name for name in (*key_table, *ownership.owned_tables) if name not in taken],
-            [each for each in ownership.created.objects if each not in shared and each not in taken],
+            [each for each in ownership.created_objects.objects if each not in shared and each not in taken],
         )
         lines = [f"dropped {'; '.join(dropped)}" if dropped else "the scenario has no data of its own to drop"]
-        renamed = self._format_by_kind(
+        renamed = self._format_names_by_object_type(
             [name for name in ownership.owned_tables if name in taken],
-            [each for each in ownership.created.objects if each in taken],
+            [each for each in ownership.created_objects.objects if each in taken],
         )
         lines += [f"before_drop has renamed or removed {text}" for text in renamed]
         lines += [f"kept {text}" for text in await self._describe_retained_objects(ownership, kept)]
-        lines += [f"kept {text}, which others use" for text in self._format_by_kind([], shared)]
+        lines += [f"kept {text}, which others use" for text in self._format_names_by_object_type([], shared)]
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
 
     async def record_remaining_objects(self) -> None:
         """Store the list of the scenario's objects that the drop did not delete, so that the scenario still owns them.
         Call this after the old metadata has been deleted."""
         if self._remaining_objects != CreatedObjects():
-            await self._inventory.write(self._remaining_objects)
+            await self._inventory.write_created_objects(self._remaining_objects)
 
     async def drop_empty_tables(
-        self, ownership: Ownership, notify: Callable[[str], None]
-    ) -> tuple[CreatedObjects, KeptObjects]:
+        self, ownership: TableOwnership, notify: Callable[[str], None]
+    ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
         """Drop the empty tables of an earlier load, before the schema is recreated.
 
         Return what remains: the objects that the scenario still owns, and those that it must not delete. Raises
@@ -117,44 +119,46 @@ class ScenarioDropper:
         """
         ownership, kept = await self._plan_drop(ownership)
         if (
-            ownership.created.lacks_object_list
+            ownership.created_objects.lacks_object_list
         ):  # only a drop that the user has asked for lets the schema replace such a table
             kept |= {
-                each: KeepReason.DOUBTFUL for each in kept if each.kind == "table" and kept[each] is KeepReason.UNLISTED
+                each: KeepOnDropReason.DOUBTFUL
+                for each in kept
+                if each.kind == "table" and kept[each] is KeepOnDropReason.UNLISTED
             }
-        return await self._delete(ownership, kept, notify, is_requested=False)
+        return await self._delete_owned_objects(ownership, kept, notify, is_requested=False)
 
-    async def check_tables_empty(self, ownership: Ownership) -> None:
+    async def check_tables_empty(self, ownership: TableOwnership) -> None:
         """Raise ``UsageError`` if clearing the earlier load's tables would delete rows. Nothing is written."""
         await self._check_no_rows(*await self._plan_drop(ownership))
 
-    async def _check_no_rows(self, ownership: Ownership, kept: KeptObjects) -> None:
-        objects = list(ownership.created.objects)
+    async def _check_no_rows(self, ownership: TableOwnership, kept: ObjectsKeptOnDrop) -> None:
+        objects = list(ownership.created_objects.objects)
         if self._should_call_before_drop(ownership):
-            objects += [each for each, reason in kept.items() if reason.allows_replacement(SchemaHook.BEFORE_DROP)]
+            objects += [each for each, reason in kept.items() if reason.hook_may_replace_object(SchemaHook.BEFORE_DROP)]
         names = [
             *ownership.owned_tables,
             *(each.reference for each in objects if each.kind in ("table", "materialized view")),
         ]
         if names and not await self._table_manager.are_empty(names):
             raise UsageError(
-                f"this load would delete the rows of an earlier load in {self._inventory.format_names(names)}; "
+                f"this load would delete the rows of an earlier load in {self._inventory.format_table_names(names)}; "
                 "-p dropdata=true allows that, and a copy with other tables needs another name in Scenario(…)"
             )
 
-    async def _require_ownership(self) -> Ownership:
-        ownership = await self._inventory.ownership()
+    async def _require_ownership(self) -> TableOwnership:
+        ownership = await self._inventory.read_ownership()
         if ownership.unowned_tables:
             raise await self._inventory.ownership_error(ownership, "so nothing is dropped")
         return ownership
 
-    async def _plan_drop(self, ownership: Ownership) -> tuple[Ownership, KeptObjects]:
+    async def _plan_drop(self, ownership: TableOwnership) -> tuple[TableOwnership, ObjectsKeptOnDrop]:
         """Decide what a drop deletes. Return ``ownership`` updated to list the objects to delete, and the objects to
         leave in place with their reasons."""
         created, kept = await self._inventory.verify_objects(ownership)
         if created.lacks_object_list and (created.is_schema_ready or ownership.owned_tables):
             kept = await find_unrecorded_objects(self._table_manager, self._inventory.scenario) | kept
-        of_before_run = [each for each in kept if kept[each] is KeepReason.BEFORE_RUN]
+        of_before_run = [each for each in kept if kept[each] is KeepOnDropReason.BEFORE_RUN]
         views = await self._table_manager.dependent_views(of_before_run, ownership.owned_tables, created.objects)
         created = replace(
             created, objects=(*created.objects, *views)
@@ -163,52 +167,57 @@ class ScenarioDropper:
         kept = {
             each: reason for each, reason in kept.items() if each.identity not in tables and each not in created.objects
         }
-        return replace(ownership, created=created), kept
+        return replace(ownership, created_objects=created), kept
 
-    async def _delete(
-        self, ownership: Ownership, kept: KeptObjects, notify: Callable[[str], None], *, is_requested: bool
-    ) -> tuple[CreatedObjects, KeptObjects]:
+    async def _delete_owned_objects(
+        self, ownership: TableOwnership, kept: ObjectsKeptOnDrop, notify: Callable[[str], None], *, is_requested: bool
+    ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
         inventory, manager = self._inventory, self._table_manager
         if not is_requested:
             await self._check_no_rows(ownership, kept)
-            await inventory.write(replace(ownership.stored_objects or ownership.created, stage=SchemaStage.NONE))
+            await inventory.write_created_objects(
+                replace(
+                    ownership.objects_in_metadata or ownership.created_objects,
+                    schema_state=SchemaCreationState.NOT_CREATED,
+                )
+            )
         if self._should_call_before_drop(ownership):
             rights = inventory.hook_permissions(SchemaHook.BEFORE_DROP, ownership, kept, notify)
             rights.may_remove_user_objects = not self._can_validate_drop_hook(ownership)
             with use_schema_guard(manager.create_schema_guard(rights)):
-                drop_proven = partial(self._drop_still_owned, ownership, notify)
+                drop_proven = partial(self._drop_still_owned_objects, ownership, notify)
                 await drop_with_hooks(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
         else:
-            await manager.drop(ownership.owned_tables, ownership.created.objects, notify, all_or_nothing=True)
+            await manager.drop(ownership.owned_tables, ownership.created_objects.objects, notify, all_or_nothing=True)
         await manager.clear_load_log(inventory.table)
         existing = {each.reference for each in await manager.objects_named_like(list(kept))}
         kept = {each: reason for each, reason in kept.items() if each.reference in existing}
         await inventory.kept_object_store.write(kept)
-        tables = {name: ownership.created.tables[name] for name in await self._undeclared_tables(ownership)}
-        return CreatedObjects(tables, tuple(await manager.verified_objects(ownership.created.objects))), kept
+        tables = {name: ownership.created_objects.tables[name] for name in await self._undeclared_tables(ownership)}
+        return CreatedObjects(tables, tuple(await manager.verified_objects(ownership.created_objects.objects))), kept
 
-    async def _drop_still_owned(self, ownership: Ownership, notify: Callable[[str], None]) -> None:
+    async def _drop_still_owned_objects(self, ownership: TableOwnership, notify: Callable[[str], None]) -> None:
         """Drop the objects that the scenario still owns after ``before_drop``, which may have renamed tables."""
         manager, lasting = self._table_manager, self._table_manager.stable_identity
         present = await manager.fetch_table_identities(ownership.owned_tables)
         tables = [name for name in present if lasting(present[name]) == lasting(ownership.existing_tables[name])]
-        objects = await manager.verified_objects(ownership.created.objects)
+        objects = await manager.verified_objects(ownership.created_objects.objects)
         if self._can_validate_drop_hook(ownership):
             references = {each.reference for each in objects}
-            gone = (each for each in ownership.created.objects if each.reference not in references)
+            gone = (each for each in ownership.created_objects.objects if each.reference not in references)
             self._removed_by_before_drop = [*set(ownership.owned_tables).difference(tables), *gone]
         await manager.drop(tables, objects, notify, all_or_nothing=self._can_validate_drop_hook(ownership))
 
-    def _can_validate_drop_hook(self, ownership: Ownership) -> bool:
+    def _can_validate_drop_hook(self, ownership: TableOwnership) -> bool:
         """Return whether ycsbpy can check that the ``before_drop`` hook removes only the scenario's own objects. That
         requires a complete list of the objects that the load has created."""
         return (
             self._table_manager.has_non_table_objects
             and self._inventory.workload.needs_load
-            and not ownership.created.lacks_object_list
+            and not ownership.created_objects.lacks_object_list
         )
 
-    def _should_call_before_drop(self, ownership: Ownership) -> bool:
+    def _should_call_before_drop(self, ownership: TableOwnership) -> bool:
         """Return whether to call the scenario's ``before_drop`` hook.
 
         If creating the schema failed, a table that the hook drops may be a user's table of the same name. The hook then
@@ -218,7 +227,7 @@ class ScenarioDropper:
             return False
         leaves_no_metadata = not (self._inventory.table_names or self._inventory.workload.needs_load)
         return (
-            ownership.created.is_schema_ready
+            ownership.created_objects.is_schema_ready
             or leaves_no_metadata
             or (ownership.has_metadata and self._can_validate_drop_hook(ownership))
         )
@@ -227,29 +236,33 @@ class ScenarioDropper:
         table = self._inventory.table
         return [table] if self._has_keys and await self._table_manager.has_key_table(table) else []
 
-    async def _undeclared_tables(self, ownership: Ownership) -> dict[str, str]:
+    async def _undeclared_tables(self, ownership: TableOwnership) -> dict[str, str]:
         """Return the tables that a load created but the scenario no longer declares, each with its current identity
         (such as an OID)."""
         return await self._table_manager.fetch_table_identities(
-            [name for name in ownership.created.tables if name not in ownership.existing_tables]
+            [name for name in ownership.created_objects.tables if name not in ownership.existing_tables]
         )
 
     # -- messages
 
-    async def _describe_retained_objects(self, ownership: Ownership, kept: KeptObjects) -> list[str]:
+    async def _describe_retained_objects(self, ownership: TableOwnership, kept: ObjectsKeptOnDrop) -> list[str]:
         """Describe the objects that the drop leaves in place, with reasons. An index or trigger is omitted if its table
         is itself dropped or listed."""
         unnamed = await self._undeclared_tables(ownership)
-        proven = await self._table_manager.tables_with_same_identity(ownership.created.tables, unnamed)
-        texts = [f"{text}, which tables= does not name any more" for text in self._format_by_kind(proven, [])]
-        parents = {*ownership.owned_tables, *(each.name for each in (*ownership.created.objects, *kept))}
-        for reason in KeepReason:
-            tables = [name for name in unnamed if name not in proven and reason is KeepReason.REPLACED]
+        proven = await self._table_manager.tables_with_same_identity(ownership.created_objects.tables, unnamed)
+        texts = [
+            f"{text}, which tables= does not name any more" for text in self._format_names_by_object_type(proven, [])
+        ]
+        parents = {*ownership.owned_tables, *(each.name for each in (*ownership.created_objects.objects, *kept))}
+        for reason in KeepOnDropReason:
+            tables = [name for name in unnamed if name not in proven and reason is KeepOnDropReason.REPLACED]
             objects = [each for each in kept if kept[each] is reason and not (each.table and each.table in parents)]
-            texts += [f"{text}, {reason.value}" for text in self._format_by_kind(tables, objects)]
+            texts += [f"{text}, {reason.value}" for text in self._format_names_by_object_type(tables, objects)]
         return texts
 
-    async def _describe_missing(self, ownership: Ownership, existing: Iterable[DatabaseObject]) -> list[str]:
+    async def _describe_missing_objects(
+        self, ownership: TableOwnership, existing: Iterable[DatabaseObject]
+    ) -> list[str]:
         """Describe the objects that the load created but that no longer exist.
 
         On Redis, a "table" is a key prefix. It is never reported, because an empty prefix cannot be distinguished from
@@ -260,26 +273,28 @@ class ScenarioDropper:
             *await self._undeclared_tables(ownership),
             *(each.reference for each in existing),
         }
-        tables = [name for name, identity in ownership.created.tables.items() if identity and name not in present]
-        return self._format_by_kind(
-            tables, [each for each in ownership.created.objects if each.reference not in present]
+        tables = [
+            name for name, identity in ownership.created_objects.tables.items() if identity and name not in present
+        ]
+        return self._format_names_by_object_type(
+            tables, [each for each in ownership.created_objects.objects if each.reference not in present]
         )
 
-    async def _already_deleted(self, ownership: Ownership) -> list[str]:
+    async def _already_deleted_names(self, ownership: TableOwnership) -> list[str]:
         """Return the names of the objects that a failed drop has already deleted, if the database responds."""
         gone = []
         with suppress(ClusterError):
             present, left = (
                 await self._table_manager.fetch_table_identities(ownership.owned_tables),
-                await self._table_manager.verified_objects(ownership.created.objects),
+                await self._table_manager.verified_objects(ownership.created_objects.objects),
             )
             gone += [name for name in ownership.owned_tables if name not in present]
-            gone += [each.name for each in ownership.created.objects if each not in left]
+            gone += [each.name for each in ownership.created_objects.objects if each not in left]
         if self._should_call_before_drop(ownership) and not self._can_validate_drop_hook(ownership):
             gone.append("what before_drop removes")
         return gone
 
-    def _format_by_kind(self, tables: Sequence[str], objects: Iterable[DatabaseObject]) -> list[str]:
+    def _format_names_by_object_type(self, tables: Sequence[str], objects: Iterable[DatabaseObject]) -> list[str]:
         names = {self._table_manager.word_for_table: list(tables)}
         for each in sorted(objects):
             names.setdefault(each.kind, []).append(each.reference.replace("`", ""))

@@ -9,40 +9,40 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.formats import Format
-from ycsbpy.tables.metadata.manifest import EMPTIED_MARKER
+from ycsbpy.tables.metadata.manifest import EMPTIED_BY_RUN_KEY
 
 if TYPE_CHECKING:
-    from ycsbpy.tables.scenarios.ownership import ObjectInventory
+    from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory
     from ycsbpy.tables.table import Table
 
-__all__ = ["record_load_end", "record_run_end", "record_run_start"]
+__all__ = ["mark_tables_may_be_emptied", "record_emptiness_after_load", "update_emptied_marker"]
 
-_MARKER_JSON = json.dumps(Format("note of emptied tables", key="format").version_field)
+_EMPTIED_MARKER_JSON = json.dumps(Format("note of emptied tables", key="format").version_field)
 _CHECK_TIMEOUT_S = 5.0
 
 
-async def record_run_start(table: Table) -> None:
+async def mark_tables_may_be_emptied(table: Table) -> None:
     """Record that this run may empty the tables. This is done in advance, because the run may be killed."""
-    await table.write(EMPTIED_MARKER, _MARKER_JSON)
+    await table.write_metadata(EMPTIED_BY_RUN_KEY, _EMPTIED_MARKER_JSON)
 
 
-async def record_run_end(table: Table) -> None:
+async def update_emptied_marker(table: Table) -> None:
     """After a run, delete the metadata entry that allows the tables to be empty, if they still have rows.
 
     Raises ``ClusterError`` or ``TimeoutError``.
     """
-    if EMPTIED_MARKER not in table.written_metadata or table.is_lost:
+    if EMPTIED_BY_RUN_KEY not in table.written_metadata or table.is_lost:
         return
     async with asyncio.timeout(_CHECK_TIMEOUT_S):
         if not await table.is_empty():
-            await table.delete(EMPTIED_MARKER)
+            await table.delete_metadata(EMPTIED_BY_RUN_KEY)
         if await table.is_empty():  # another load generator may have just deleted the marker or the last row
-            await table.write(EMPTIED_MARKER, _MARKER_JSON)
+            await table.write_metadata(EMPTIED_BY_RUN_KEY, _EMPTIED_MARKER_JSON)
 
 
-async def record_load_end(table: Table, inventory: ObjectInventory) -> None:
-    if EMPTIED_MARKER in table.metadata:
-        await table.delete(EMPTIED_MARKER)
+async def record_emptiness_after_load(table: Table, inventory: ScenarioObjectInventory) -> None:
+    if EMPTIED_BY_RUN_KEY in table.metadata:
+        await table.delete_metadata(EMPTIED_BY_RUN_KEY)
     created = await inventory.read_created_objects()
-    if created is not None and created.is_schema_ready and created.was_left_empty != await table.is_empty():
-        await inventory.write(replace(created, was_left_empty=not created.was_left_empty))
+    if created is not None and created.is_schema_ready and created.load_wrote_no_rows != await table.is_empty():
+        await inventory.write_created_objects(replace(created, load_wrote_no_rows=not created.load_wrote_no_rows))

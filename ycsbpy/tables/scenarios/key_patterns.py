@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.scenario.config import ScenarioConfig
 
-__all__ = ["key_pattern"]
+__all__ = ["make_scenario_key_matcher"]
 
-_SAMPLES_PER_STEP = 100
+_DRY_RUN_CALLS_PER_FUNCTION = 100
 _MAX_KEY_GROUPS = 32
 _MAX_DISTINCT_TAG_BYTES = 4
 _WORD_PATTERN = re.compile(rb"[A-Za-z_.-]*")
@@ -28,7 +28,7 @@ _WORD_AND_SEPARATOR_PATTERN = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
 _TAG_BYTES_PATTERN = re.compile(rb"[ -/:-~]+")  # printable, but no digits
 
 
-def key_pattern(config: ScenarioConfig, *, load_only: bool = False) -> Callable[[bytes], bool] | None:
+def make_scenario_key_matcher(config: ScenarioConfig, *, load_only: bool = False) -> Callable[[bytes], bool] | None:
     """Return a predicate that matches keys like those that the scenario writes.
 
     Return ``None`` if the keys have no recognisable prefixes, as with random tokens. With ``load_only``, consider only
@@ -36,10 +36,10 @@ def key_pattern(config: ScenarioConfig, *, load_only: bool = False) -> Callable[
     """
     kinds = defaultdict(list)
     for key in _sample_keys(config, load_only=load_only):
-        kinds[_key_group(key)].append(key)
+        kinds[_key_grouping_prefix(key)].append(key)
     if not kinds or len(kinds) > _MAX_KEY_GROUPS:
         return None
-    patterns = [_prefix_pattern(keys) for keys in kinds.values()]
+    patterns = [_common_prefix_regex(keys) for keys in kinds.values()]
     if None in patterns:
         return None
     if isinstance(config.source, Script):  # a rare branch may write keys such as b"refund/%d"
@@ -54,23 +54,23 @@ def _sample_keys(config: ScenarioConfig, *, load_only: bool) -> set[bytes]:
     dry_run = DryRun(scenario, config, 0)
     done = [*map(dry_run.simulate_hook, scenario.schema_steps.values())]
     for step, numbers in config.load_step_ranges():
-        done += dry_run.simulate(step, Phase.LOAD, range(min(_SAMPLES_PER_STEP, len(numbers))))
+        done += dry_run.simulate(step, Phase.LOAD, range(min(_DRY_RUN_CALLS_PER_FUNCTION, len(numbers))))
     done += map(dry_run.simulate_hook, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
     if not load_only:
         done += map(dry_run.simulate_hook, scenario._before_run_hooks_that_write)  # noqa: SLF001  hidden from users
         for step in scenario.operations.values():
-            done += dry_run.simulate(step, Phase.RUN, range(_SAMPLES_PER_STEP))
+            done += dry_run.simulate(step, Phase.RUN, range(_DRY_RUN_CALLS_PER_FUNCTION))
     return {key for operation in done for key in operation.written_pairs}
 
 
-def _key_group(key: bytes) -> bytes:
+def _key_grouping_prefix(key: bytes) -> bytes:
     """Return the prefix by which similar keys are grouped, such as ``order/`` for ``order/17``. If the key does not
     start with a word and a separator, return its first byte."""
     word = _WORD_AND_SEPARATOR_PATTERN.match(key)
     return word[0] if word else key[:1]
 
 
-def _prefix_pattern(keys: Collection[bytes]) -> bytes | None:
+def _common_prefix_regex(keys: Collection[bytes]) -> bytes | None:
     """Return a regular expression for the common prefix of the keys, or ``None`` if they start with a number."""
     if word := _WORD_AND_SEPARATOR_PATTERN.match(min(keys)):
         return re.escape(word[0])

@@ -12,15 +12,15 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.scenario.source_literals import collect_literals
-from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaStage
-from ycsbpy.tables.metadata.kept_objects import KeepReason
+from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
+from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ycsbpy.drivers.scenario_tables import DatabaseObject, ScenarioTableManager
     from ycsbpy.scenario.definition import Scenario
-    from ycsbpy.tables.metadata.kept_objects import KeptObjects
+    from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
 
 __all__ = ["find_unrecorded_objects", "infer_created_objects", "split_legacy_objects"]
 
@@ -35,13 +35,13 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
     stored = json.loads(manifest)
     is_old = str(stored.get("version")).startswith(_VERSIONS_WITHOUT_OBJECT_LIST)
     if is_old and stored["workload"] == f"scenario {scenario.name}":
-        return CreatedObjects(stage=SchemaStage.READY, lacks_object_list=True, sent_ddl_checksums=None)
-    return CreatedObjects(stage=SchemaStage.READY)
+        return CreatedObjects(schema_state=SchemaCreationState.READY, lacks_object_list=True, sent_ddl_checksums=None)
+    return CreatedObjects(schema_state=SchemaCreationState.READY)
 
 
 async def split_legacy_objects(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
-) -> tuple[CreatedObjects, KeptObjects]:
+) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
     """Correct a list of created objects from before version 0.7.0, which may include objects that the load did not
     create.
 
@@ -52,18 +52,18 @@ async def split_legacy_objects(
     created_objects = replace(created_objects, hook_checksums={})
     if not (created_objects.objects or scenario._before_run_hooks_that_write):
         return created_objects, {}
-    load_texts, run_texts = _load_statements(scenario), collect_literals(scenario._before_run_hooks_that_write)
-    created_by_load = _references((await manager.find_defined_objects(load_texts)).created)
-    created_by_run = _references((await manager.find_defined_objects(run_texts)).created)
+    load_texts, run_texts = _load_hook_literals(scenario), collect_literals(scenario._before_run_hooks_that_write)
+    created_by_load = _object_references((await manager.find_defined_objects(load_texts)).created)
+    created_by_run = _object_references((await manager.find_defined_objects(run_texts)).created)
     renamed = (await manager.find_defined_objects([*load_texts, *run_texts])).renamed if run_texts else ()
-    kept: KeptObjects = {}
+    kept: ObjectsKeptOnDrop = {}
     for each in created_objects.objects:
-        if each.reference in _references(renamed):
-            kept[each] = KeepReason.DOUBTFUL
+        if each.reference in _object_references(renamed):
+            kept[each] = KeepOnDropReason.DOUBTFUL
         elif each.reference in created_by_run:
-            kept[each] = KeepReason.BEFORE_RUN
+            kept[each] = KeepOnDropReason.BEFORE_RUN
         elif each.reference not in created_by_load and (each.kind == "table" or scenario._before_run_hooks_that_write):
-            kept[each] = KeepReason.DOUBTFUL
+            kept[each] = KeepOnDropReason.DOUBTFUL
     doubtful = {manager.stable_identity(each.identity) for each in renamed}
     tables = {
         name: identity
@@ -75,17 +75,17 @@ async def split_legacy_objects(
     ), kept
 
 
-async def find_unrecorded_objects(manager: ScenarioTableManager, scenario: Scenario) -> KeptObjects:
+async def find_unrecorded_objects(manager: ScenarioTableManager, scenario: Scenario) -> ObjectsKeptOnDrop:
     """Return the existing objects that a load before version 0.6.0 probably created without recording them."""
     created, renamed = await manager.find_defined_objects(
-        [*_load_statements(scenario), *collect_literals(scenario._before_run_hooks_that_write)]
+        [*_load_hook_literals(scenario), *collect_literals(scenario._before_run_hooks_that_write)]
     )
-    return {each: KeepReason.UNLISTED for each in created if each not in renamed}
+    return {each: KeepOnDropReason.UNLISTED for each in created if each not in renamed}
 
 
-def _load_statements(scenario: Scenario) -> list[str]:
+def _load_hook_literals(scenario: Scenario) -> list[str]:
     return collect_literals([*scenario.schema_steps.values(), *scenario._after_load_steps.values()])
 
 
-def _references(objects: Iterable[DatabaseObject]) -> set[str]:
+def _object_references(objects: Iterable[DatabaseObject]) -> set[str]:
     return {each.reference for each in objects}

@@ -3,7 +3,7 @@
 There is one rule: a scenario owns the tables in ``tables=`` that it has created, and whatever else its schema or
 ``after_load`` has newly created. A rename or a move never changes the owner. Everything else belongs to the user.
 
-The metadata entry ``created`` holds the identity of each owned object. ``schema.py`` adds objects to that
+The metadata entry ``created_objects`` holds the identity of each owned object. ``schema.py`` adds objects to that
 entry, and ``drop.py`` deletes only those whose identity still matches.
 """
 
@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD, HookPermissions, SchemaHook, ScriptRefusedError
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaStage
-from ycsbpy.tables.metadata.kept_objects import KeepReason, KeptObjectStore
-from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_ENTRY, MANIFEST_ENTRY, Manifest
+from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
+from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason, KeptOnDropRegistry
+from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, MANIFEST_METADATA_KEY, Manifest
 from ycsbpy.tables.scenarios.legacy import infer_created_objects, split_legacy_objects
 
 if TYPE_CHECKING:
@@ -27,20 +27,20 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.drivers.scenario_tables import ScenarioTableManager, SchemaGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
-    from ycsbpy.tables.metadata.kept_objects import KeptObjects
+    from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
 
-__all__ = ["ObjectInventory", "Ownership", "format_object_names", "use_schema_guard"]
+__all__ = ["ScenarioObjectInventory", "TableOwnership", "format_object_names", "use_schema_guard"]
 
 
 @dataclass(frozen=True, slots=True)
-class Ownership:
+class TableOwnership:
     """Which of a scenario's tables it has created itself, which belong to someone else, and which are missing."""
 
-    created: CreatedObjects
+    created_objects: CreatedObjects
     """The objects that the metadata lists as created by the scenario, minus any that an earlier release listed
     wrongly."""
-    stored_objects: CreatedObjects | None
-    disowned: KeptObjects
+    objects_in_metadata: CreatedObjects | None
+    wrongly_claimed_objects: ObjectsKeptOnDrop
     """The objects that an earlier release recorded as the scenario's, but which the scenario does not own."""
     has_manifest: bool
     """Whether a manifest exists, which means that a load got past creating the schema."""
@@ -59,15 +59,15 @@ class Ownership:
 
     @property
     def has_metadata(self) -> bool:
-        return self.stored_objects is not None
+        return self.objects_in_metadata is not None
 
     @property
-    def is_legacy(self) -> bool:
+    def has_legacy_metadata(self) -> bool:
         """Whether a release before 0.7.0 wrote the list of created objects."""
-        return self.stored_objects is not None and self.stored_objects.hook_checksums is None
+        return self.objects_in_metadata is not None and self.objects_in_metadata.hook_checksums is None
 
 
-class ObjectInventory:
+class ScenarioObjectInventory:
     """Tracks which tables and other database objects a scenario has created. It stores their list in the metadata, and
     compares the list with the database."""
 
@@ -83,7 +83,7 @@ class ObjectInventory:
         self.catalog, self.table_manager, self.table, self.workload = catalog, manager, table, workload
         self.table_names, self.scenario = workload.tables, workload.scenario
         self.uses_metadata = uses_metadata
-        self.kept_object_store = KeptObjectStore(
+        self.kept_object_store = KeptOnDropRegistry(
             catalog, table, self.scenario.name, may_write=uses_metadata and manager.has_non_table_objects
         )
         self.absent_tables: set[str] = set()
@@ -99,16 +99,16 @@ class ObjectInventory:
 
     async def read_metadata(self) -> dict[str, str]:
         metadata = await self.catalog.notes(self.table)
-        self._last_created_objects_json = metadata.get(CREATED_OBJECTS_ENTRY, self._last_created_objects_json)
+        self._last_created_objects_json = metadata.get(CREATED_OBJECTS_KEY, self._last_created_objects_json)
         return metadata
 
     async def read_created_objects(self) -> CreatedObjects | None:
-        return CreatedObjects.parse((await self.read_metadata()).get(CREATED_OBJECTS_ENTRY, ""), self.table)
+        return CreatedObjects.parse((await self.read_metadata()).get(CREATED_OBJECTS_KEY, ""), self.table)
 
-    async def write(self, created: CreatedObjects) -> None:
+    async def write_created_objects(self, created: CreatedObjects) -> None:
         if self.uses_metadata:
             self._last_created_objects_json = created.serialize()
-            await self.catalog.write_note(self.table, CREATED_OBJECTS_ENTRY, self._last_created_objects_json)
+            await self.catalog.write_note(self.table, CREATED_OBJECTS_KEY, self._last_created_objects_json)
         else:
             self._in_memory_created_objects = created
 
@@ -118,31 +118,33 @@ class ObjectInventory:
         Without the list, the data written after the restart would count as the user's, and could be neither dropped nor
         reloaded.
         """
-        if not self._last_created_objects_json or CREATED_OBJECTS_ENTRY in await self.read_metadata():
+        if not self._last_created_objects_json or CREATED_OBJECTS_KEY in await self.read_metadata():
             return
         state = await self._resolve_ownership(CreatedObjects.parse(self._last_created_objects_json, self.table), "")
         if state.owned_tables:
-            await self.write(replace(state.created, stage=SchemaStage.NONE))
+            await self.write_created_objects(
+                replace(state.created_objects, schema_state=SchemaCreationState.NOT_CREATED)
+            )
 
     # -- ownership
 
-    async def ownership(self) -> Ownership:
+    async def read_ownership(self) -> TableOwnership:
         metadata, table = await self.read_metadata(), self.table
-        manifest = Manifest.parse(metadata.get(MANIFEST_ENTRY, ""), table)
-        if manifest is not None and not manifest.is_scenario:
+        manifest = Manifest.parse(metadata.get(MANIFEST_METADATA_KEY, ""), table)
+        if manifest is not None and not manifest.is_from_scenario:
             raise UsageError(f"the table {printable(table)} belongs to another workload; name another with --table")
-        stored = self._in_memory_created_objects or CreatedObjects.parse(metadata.get(CREATED_OBJECTS_ENTRY, ""), table)
-        return await self._resolve_ownership(stored, metadata[MANIFEST_ENTRY] if manifest else "")
+        stored = self._in_memory_created_objects or CreatedObjects.parse(metadata.get(CREATED_OBJECTS_KEY, ""), table)
+        return await self._resolve_ownership(stored, metadata[MANIFEST_METADATA_KEY] if manifest else "")
 
-    async def _resolve_ownership(self, stored: CreatedObjects | None, manifest: str) -> Ownership:
+    async def _resolve_ownership(self, stored: CreatedObjects | None, manifest: str) -> TableOwnership:
         created = stored or CreatedObjects()
-        disowned: KeptObjects = {}
+        disowned: ObjectsKeptOnDrop = {}
         if stored is None and manifest:
             created = infer_created_objects(manifest, self.scenario)
         elif created.hook_checksums is None:
             created, disowned = await split_legacy_objects(created, self.table_manager, self.scenario)
         present = await self.table_manager.fetch_table_identities(
-            list(dict.fromkeys([*self.table_names, *created.planned_tables]))
+            list(dict.fromkeys([*self.table_names, *created.tables_to_create]))
         )
         if self.scenario._tables_function is not None:  # noqa: SLF001  a load with other parameters has other names
             others = await self.table_manager.fetch_table_identities(
@@ -156,31 +158,33 @@ class ObjectInventory:
         recorded = {**{name: identity for name, identity in present.items() if identity in unnamed}, **created.tables}
         missing = [name for name in self.table_names if name not in present and recorded.get(name) != ""]
         owned_tables = await self.table_manager.tables_with_same_identity(recorded, present)
-        return Ownership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
+        return TableOwnership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
 
-    async def verify_objects(self, state: Ownership) -> tuple[CreatedObjects, KeptObjects]:
+    async def verify_objects(self, state: TableOwnership) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
         """Check which of the objects listed in the metadata still exist. Return the objects that the scenario still
         owns, and those that a drop must leave in place, such as an index that someone has replaced."""
         manager = self.table_manager
         if not manager.has_non_table_objects:
-            return state.created, {}
-        proven = await manager.verified_objects(state.created.objects)
+            return state.created_objects, {}
+        proven = await manager.verified_objects(state.created_objects.objects)
         owned = {each.reference for each in proven}
-        entries = {each: KeepReason.REPLACED for each in state.created.objects if each.reference not in owned}
-        entries |= await self.kept_object_store.read() | state.disowned
-        kept: KeptObjects = {}
-        for reason in KeepReason:
+        entries = {
+            each: KeepOnDropReason.REPLACED for each in state.created_objects.objects if each.reference not in owned
+        }
+        entries |= await self.kept_object_store.read() | state.wrongly_claimed_objects
+        kept: ObjectsKeptOnDrop = {}
+        for reason in KeepOnDropReason:
             objects = [each for each in entries if entries[each] is reason]
-            has_identity = reason not in (KeepReason.REPLACED, KeepReason.INTERRUPTED)
+            has_identity = reason not in (KeepOnDropReason.REPLACED, KeepOnDropReason.INTERRUPTED)
             find = manager.verified_objects if has_identity else manager.objects_named_like
             kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
-        return replace(state.created, objects=tuple(proven)), kept
+        return replace(state.created_objects, objects=tuple(proven)), kept
 
     def hook_permissions(
-        self, hook: SchemaHook, state: Ownership, kept: KeptObjects, notify: Callable[[str], None]
+        self, hook: SchemaHook, state: TableOwnership, kept: ObjectsKeptOnDrop, notify: Callable[[str], None]
     ) -> HookPermissions:
-        replaceable = [each for each, reason in kept.items() if reason.allows_replacement(hook)]
-        created = state.created
+        replaceable = [each for each, reason in kept.items() if reason.hook_may_replace_object(hook)]
+        created = state.created_objects
         rights = HookPermissions(
             hook,
             self.table_names,
@@ -191,14 +195,14 @@ class ObjectInventory:
             is_schema_done=created.is_schema_ready,
         )
         if hook is not SchemaHook.SCHEMA:
-            rights.colliding_tables = set(created.colliding_tables)
+            rights.colliding_tables = set(created.colliding_user_tables)
         return rights
 
-    async def unowned_table_ids(self, state: Ownership) -> set[str]:
+    async def unowned_table_ids(self, state: TableOwnership) -> set[str]:
         """Return the database's internal ids of the user's tables. A rename does not change these ids."""
         identities = [
             *(state.existing_tables[name] for name in state.owned_tables),
-            *(each.identity for each in state.created.objects),
+            *(each.identity for each in state.created_objects.objects),
         ]
         return await self.table_manager.table_ids() - {"", *map(self.table_manager.table_id_of, identities)}
 
@@ -216,7 +220,7 @@ class ObjectInventory:
 
     async def remember_absent_tables(self) -> None:
         if self.uses_metadata and self.table_names:
-            state = await self.ownership()
+            state = await self.read_ownership()
             if absent := set(self.table_names) - state.existing_tables.keys():
                 self._table_ids_before_run = await self.unowned_table_ids(state)
                 self.absent_tables = absent
@@ -228,46 +232,48 @@ class ObjectInventory:
         if appeared := await self.table_manager.take_ownership(
             await self.without_renamed_user_tables(names, self._table_ids_before_run)
         ):
-            created = (await self.ownership()).created
-            await self.write(replace(created, tables={**created.tables, **appeared}, stage=SchemaStage.READY))
+            created = (await self.read_ownership()).created_objects
+            await self.write_created_objects(
+                replace(created, tables={**created.tables, **appeared}, schema_state=SchemaCreationState.READY)
+            )
 
     # -- messages
 
-    async def explain_unowned(self, state: Ownership) -> str:
+    async def explain_unowned_tables(self, state: TableOwnership) -> str:
         """Return a message that explains why some existing tables do not count as the scenario's."""
-        names = self.format_names(state.unowned_tables)
-        if state.created.stage is SchemaStage.BEGUN:
+        names = self.format_table_names(state.unowned_tables)
+        if state.created_objects.schema_state is SchemaCreationState.IN_PROGRESS:
             return f"a load has ended during its schema, and it is not known whether it has created {names}"
-        if other := await self._other_owner(state):
+        if other := await self._find_owner_of_unowned_tables(state):
             return f"a load or a sweep with --table {other} has created {names}"
         reason = f"according to the metadata, this scenario's load has not created {names}"
-        if state.created.tables.keys() & state.unowned_tables:
+        if state.created_objects.tables.keys() & state.unowned_tables:
             return f"{reason} (a copy, a restore or a rebuild counts as another one)"
-        if state.stored_objects is not None and state.stored_objects.tables.keys() & state.unowned_tables:
+        if state.objects_in_metadata is not None and state.objects_in_metadata.tables.keys() & state.unowned_tables:
             return f"before_run may have renamed a table of yours to {names}"
         return reason
 
-    async def ownership_error(self, state: Ownership, consequence: str) -> UsageError:
+    async def ownership_error(self, state: TableOwnership, consequence: str) -> UsageError:
         """Build the error for tables that the scenario does not own, including how to delete them."""
         _, kept = await self.verify_objects(state)
-        if interrupted := [str(each) for each, reason in kept.items() if reason is KeepReason.INTERRUPTED]:
+        if interrupted := [str(each) for each, reason in kept.items() if reason is KeepOnDropReason.INTERRUPTED]:
             consequence += f"; an interrupted load may also have left {printable(', '.join(interrupted), 4000)}"
-        if other := await self._other_owner(state):
+        if other := await self._find_owner_of_unowned_tables(state):
             way = f"delete them with ycsbpy drop, the scenario of that load, and --table {other}"
         else:
             way = (
                 "delete them with: "
                 f"{printable(await self.table_manager.manual_drop_statement(list(state.existing_tables)), 1 << 20)}"
             )
-        return UsageError(f"{await self.explain_unowned(state)}, {consequence}; if nobody needs the data, {way}")
+        return UsageError(f"{await self.explain_unowned_tables(state)}, {consequence}; if nobody needs the data, {way}")
 
-    async def _other_owner(self, state: Ownership) -> str:
+    async def _find_owner_of_unowned_tables(self, state: TableOwnership) -> str:
         """Find out whether a load with another ``--table`` value has created all of ``state.unowned_tables``. Return
         that value, or an empty string."""
         foreign = {name: state.existing_tables[name] for name in state.unowned_tables}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
             for other, text in (
-                await self.table_manager.metadata_of_other_tables(self.table, CREATED_OBJECTS_ENTRY)
+                await self.table_manager.metadata_of_other_tables(self.table, CREATED_OBJECTS_KEY)
             ).items():
                 created = CreatedObjects.parse(text, other)
                 if created is not None and len(
@@ -276,7 +282,7 @@ class ObjectInventory:
                     return printable(other)
         return ""
 
-    def format_names(self, names: Sequence[str]) -> str:
+    def format_table_names(self, names: Sequence[str]) -> str:
         return printable(format_object_names(self.table_manager.word_for_table, names), 400)
 
 

@@ -17,7 +17,7 @@ from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WR
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.runner.stop import REFUSED_CALL
-from ycsbpy.tables.progress.checkpoints import FORMAT, read_checkpoints, read_suspect_ranges
+from ycsbpy.tables.progress.checkpoints import CHECKPOINT_FORMAT, read_checkpoints, read_possibly_lost_ranges
 from ycsbpy.tables.scenarios.catalog import ScenarioCatalog
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.scenario.config import ScenarioConfig
     from ycsbpy.scenario.load_steps import LoadStepRange
-    from ycsbpy.tables.metadata.load_parts import LoadPart
+    from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.table import Table
 
 __all__ = [
@@ -45,8 +45,8 @@ __all__ = [
 class ResumePoint(NamedTuple):
     """The record at which a load resumes, and whether it may rewrite existing records."""
 
-    start: int
-    may_rewrite: bool = False
+    start_record: int
+    may_rewrite_records: bool = False
 
 
 def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
@@ -68,11 +68,15 @@ async def why_batch_log_is_unreliable(table: Table) -> str:
     return await table.catalog.table_manager.why_not_durable(table.catalog.table_names)
 
 
-async def scenario_resume_point(table: Table, config: ScenarioConfig, this_part: LoadPart, start: int) -> ResumePoint:
+async def scenario_resume_point(
+    table: Table, config: ScenarioConfig, this_part: ShardLoadRange, start: int
+) -> ResumePoint:
     """Return where a scenario's load resumes, given a checkpoint at ``start``. Raises ``UsageError`` if it cannot."""
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
     log = await table.read_batch_log()
-    was_disturbed = any(span.stop > this_part.first + 1 for span in read_suspect_ranges(table, parts).interruptions)
+    was_disturbed = any(
+        span.stop > this_part.first + 1 for span in read_possibly_lost_ranges(table, parts).during_interruptions
+    )
     if was_disturbed and (log is None or await why_batch_log_is_unreliable(table)):
         start = this_part.first  # version 0.4.0 kept the progress of such a load
     if log is not None:
@@ -83,9 +87,9 @@ async def scenario_resume_point(table: Table, config: ScenarioConfig, this_part:
         return ResumePoint(start)
     if isinstance(table.catalog, ScenarioCatalog) and await table.catalog.table_manager.is_sharded():
         return ResumePoint(
-            this_part.first, may_rewrite=True
+            this_part.first, may_rewrite_records=True
         )  # one server can lose writes while the metadata's server does not
-    return ResumePoint(start, may_rewrite=not _has_ended_cleanly(table, parts, this_part, start))
+    return ResumePoint(start, may_rewrite_records=not _has_ended_cleanly(table, parts, this_part, start))
 
 
 async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None:
@@ -94,19 +98,19 @@ async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None
     log = await table.read_batch_log()
     if log is None or not log.loaded_ranges or not config.scenario._loads_records:  # noqa: SLF001  hidden from users
         return
-    if await table.is_empty() and await _has_tables(table):
+    if await table.is_empty() and await _scenario_tables_exist(table):
         raise UsageError("the tables were emptied since their load; -p dropdata=true, without --resume, reloads them")
 
 
-async def _has_tables(table: Table) -> bool:
+async def _scenario_tables_exist(table: Table) -> bool:
     assert isinstance(table.catalog, ScenarioCatalog)
     return bool(await table.catalog.table_manager.fetch_table_identities(table.catalog.table_names))
 
 
 async def _resume_from_batch_log(
-    table: Table, config: ScenarioConfig, log: LoadLog, this_part: LoadPart, start: int
+    table: Table, config: ScenarioConfig, log: LoadLog, this_part: ShardLoadRange, start: int
 ) -> int:
-    if not await _has_tables(table):
+    if not await _scenario_tables_exist(table):
         return this_part.first  # the load creates the tables again, and empties the log
     with suppress(ClusterError):  # before each worker reads it; the log of an earlier release has a row for each batch
         await log.compact()
@@ -137,7 +141,7 @@ def _has_skipped_records(log: LoadLog, steps: Sequence[LoadStepRange]) -> bool:
     return bool(begun and log.unloaded_ranges(range(begun[-1])))
 
 
-def _has_ended_cleanly(table: Table, parts: dict[str, LoadPart], this_part: LoadPart, start: int) -> bool:
+def _has_ended_cleanly(table: Table, parts: dict[str, ShardLoadRange], this_part: ShardLoadRange, start: int) -> bool:
     """Return whether earlier loads stopped exactly at the record ``start``, as after Ctrl-C. If so, resuming there
     writes no record twice."""
     if this_part.shards > 1:
@@ -148,7 +152,7 @@ def _has_ended_cleanly(table: Table, parts: dict[str, LoadPart], this_part: Load
         }
     furthest = {name: part for name, part in parts.items() if part.next >= start}
     for name, part in furthest.items():
-        is_exact = part.next == part.end or (table.parse_metadata_entry(name, FORMAT) or {}).get("exact")
+        is_exact = part.next == part.end or (table.parse_metadata_entry(name, CHECKPOINT_FORMAT) or {}).get("exact")
         if part.next > start or not is_exact:
             return False
     return bool(furthest)
@@ -164,7 +168,7 @@ class IdempotencyGuard(NullObserver):
         if _find_rejected_call(progress.error_counts) is not None and not self._stop.reason:
             self._stop.request(REFUSED_CALL)
 
-    def check(self, summary: Summary) -> None:
+    def raise_if_violated(self, summary: Summary) -> None:
         """Raise ``UsageError`` if the resumed load attempted a call that is not idempotent."""
         if (rejection := _find_rejected_call(summary.errors)) is not None:
             advice = reload_advice(self._table, has_only_keys=rejection.error == READ_MODIFY_WRITE_ERROR)

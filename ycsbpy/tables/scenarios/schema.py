@@ -13,9 +13,9 @@ from ycsbpy.drivers.scenario_tables import SchemaHook
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.builtin_identity import find_builtin_identity
 from ycsbpy.scenario.source_literals import collect_literals, literals_checksum
-from ycsbpy.tables.metadata.created_objects import SchemaStage
-from ycsbpy.tables.metadata.kept_objects import KeepReason
-from ycsbpy.tables.metadata.manifest import is_explicit, manifest_properties
+from ycsbpy.tables.metadata.created_objects import SchemaCreationState
+from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason
+from ycsbpy.tables.metadata.manifest import is_set_by_user, manifest_properties
 from ycsbpy.tables.scenarios.ownership import use_schema_guard
 
 if TYPE_CHECKING:
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.scenario_tables import DatabaseObject, OwnedObjects, SchemaGuard
     from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.tables.metadata.created_objects import CreatedObjects
-    from ycsbpy.tables.metadata.kept_objects import KeptObjects
+    from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
     from ycsbpy.tables.scenarios.catalog import ScenarioCatalog
-    from ycsbpy.tables.scenarios.ownership import ObjectInventory, Ownership
+    from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory, TableOwnership
 
     Notify = Callable[[str], None]
 
@@ -36,7 +36,7 @@ __all__ = [
     "create_tables",
     "guard_schema_changes",
     "hooks_changed_since_load",
-    "wait_until_created",
+    "wait_for_tables",
 ]
 
 _SCHEMA_TIMEOUT_S, _TIMEOUT_PER_TABLE_S, _POLL_INTERVAL_S = 120.0, 2.0, 0.1
@@ -44,32 +44,32 @@ _SCHEMA_TIMEOUT_S, _TIMEOUT_PER_TABLE_S, _POLL_INTERVAL_S = 120.0, 2.0, 0.1
 table, and the poll interval."""
 _SERVER_RESTART_TIMEOUT_S = 5.0
 _DROPDATA_ADVICE = "; if an earlier version of ycsbpy has created the object, load -p dropdata=true replaces it"
-_OVERRIDE_ADVICE = "; --ignore-manifest sends it all the same"
+_IGNORE_MANIFEST_ADVICE = "; --ignore-manifest sends it all the same"
 
 
-async def _reuses_tables(tables: ScenarioCatalog, state: Ownership, *, is_only_loader: bool) -> bool:
+async def _can_reuse_existing_tables(tables: ScenarioCatalog, state: TableOwnership, *, is_only_loader: bool) -> bool:
     """Return whether a load can use the scenario's existing tables instead of creating them.
 
     If the tables are empty and no other process is loading, they are recreated, in case their definition has changed.
     """
-    if not state.created.is_schema_ready or not state.owned_tables or state.missing_tables:
+    if not state.created_objects.is_schema_ready or not state.owned_tables or state.missing_tables:
         return False
     return not (is_only_loader and await tables.is_empty(tables.inventory.table))
 
 
-def _drops_before_schema(inventory: ObjectInventory, state: Ownership) -> bool:
+def _must_drop_old_objects(inventory: ScenarioObjectInventory, state: TableOwnership) -> bool:
     """Return whether an earlier load's objects must be dropped before the schema is created.
 
     That is always so for a scenario with ``tables=``. For other scenarios, it is so only if the earlier load did not
     finish creating its schema.
     """
-    return bool(inventory.table_names) or (state.has_metadata and not state.created.is_schema_ready)
+    return bool(inventory.table_names) or (state.has_metadata and not state.created_objects.is_schema_ready)
 
 
-async def check_create_tables(tables: ScenarioCatalog, state: Ownership, *, is_only_loader: bool) -> None:
+async def check_create_tables(tables: ScenarioCatalog, state: TableOwnership, *, is_only_loader: bool) -> None:
     """Raise ``UsageError`` if ``create_tables`` would have to delete rows."""
-    may_clear = state.has_metadata and _drops_before_schema(tables.inventory, state)
-    if may_clear and not await _reuses_tables(tables, state, is_only_loader=is_only_loader):
+    may_clear = state.has_metadata and _must_drop_old_objects(tables.inventory, state)
+    if may_clear and not await _can_reuse_existing_tables(tables, state, is_only_loader=is_only_loader):
         await tables.dropper.check_tables_empty(state)
 
 
@@ -78,39 +78,39 @@ async def create_tables(
 ) -> None:
     """Run the scenario's schema function, unless the existing tables can be reused."""
     inventory = tables.inventory
-    state = await inventory.ownership()
-    if await _reuses_tables(tables, state, is_only_loader=is_only_loader):
+    state = await inventory.read_ownership()
+    if await _can_reuse_existing_tables(tables, state, is_only_loader=is_only_loader):
         return
-    if _drops_before_schema(inventory, state):
+    if _must_drop_old_objects(inventory, state):
         created_objects, kept = await tables.dropper.drop_empty_tables(state, notify)
         config = inventory.workload.config
-        given = {name: text for name, text in manifest_properties(config).items() if is_explicit(config, name)}
-        created_objects = replace(created_objects, planned_tables=inventory.table_names, planned_properties=given)
-        await inventory.write(replace(created_objects, stage=SchemaStage.BEGUN))
+        given = {name: text for name, text in manifest_properties(config).items() if is_set_by_user(config, name)}
+        created_objects = replace(created_objects, tables_to_create=inventory.table_names, properties_for_resume=given)
+        await inventory.write_created_objects(replace(created_objects, schema_state=SchemaCreationState.IN_PROGRESS))
     else:
         created_objects, kept = await inventory.verify_objects(state)
     call = _SchemaHookCall(
-        inventory, SchemaHook.SCHEMA, replace(state, created=created_objects, owned_tables=()), kept, notify
+        inventory, SchemaHook.SCHEMA, replace(state, created_objects=created_objects, owned_tables=()), kept, notify
     )
-    async with call.protect_and_record():
+    async with call.guard_and_track_objects():
         await schema()
-        await call.check_load_steps()
+        await call.check_load_spares_user_tables()
     if call.missing_tables:
         raise RunError(
-            f"tables= names {inventory.format_names(call.missing_tables)}, "
+            f"tables= names {inventory.format_table_names(call.missing_tables)}, "
             "which the scenario's schema does not create; "
             "write each name as in the schema, also with its quotes"
         )
 
 
-async def wait_until_created(inventory: ObjectInventory, notify: Notify) -> None:
+async def wait_for_tables(inventory: ScenarioObjectInventory, notify: Notify) -> None:
     """Wait until the load generator that starts at record 0 has created the scenario's tables."""
     if not inventory.uses_metadata or not inventory.table_names:
         return
     limit_s = _SCHEMA_TIMEOUT_S + _TIMEOUT_PER_TABLE_S * len(inventory.table_names)
     for turn in range(round(limit_s / _POLL_INTERVAL_S)):
         if (created_objects := await inventory.read_created_objects()) is not None and created_objects.is_schema_ready:
-            state = await inventory.ownership()
+            state = await inventory.read_ownership()
             if not state.unowned_tables and not state.missing_tables:
                 return
         if turn == round(2 / _POLL_INTERVAL_S):
@@ -121,28 +121,28 @@ async def wait_until_created(inventory: ObjectInventory, notify: Notify) -> None
 
 @asynccontextmanager
 async def guard_schema_changes(
-    inventory: ObjectInventory, hook: SchemaHook, notify: Notify, *, is_retry: bool = False
+    inventory: ScenarioObjectInventory, hook: SchemaHook, notify: Notify, *, is_retry: bool = False
 ) -> AsyncIterator[SchemaGuard]:
     """Run an ``after_load`` or ``before_run`` hook in a context that protects the user's objects, and records the
     objects that the hook creates or rebuilds."""
-    state = await inventory.ownership()
+    state = await inventory.read_ownership()
     created_objects, kept = await inventory.verify_objects(state)
     if hook is SchemaHook.BEFORE_RUN and "schema" in hooks_changed_since_load(
         created_objects, inventory.workload.config
     ):
         created_objects = replace(
             created_objects,
-            colliding_tables=created_objects.colliding_tables
+            colliding_user_tables=created_objects.colliding_user_tables
             | await _colliding_tables_in_source(inventory, state, created_objects, kept),
         )
     async with _SchemaHookCall(
-        inventory, hook, replace(state, created=created_objects), kept, notify, is_retry=is_retry
-    ).protect_and_record() as guard:
+        inventory, hook, replace(state, created_objects=created_objects), kept, notify, is_retry=is_retry
+    ).guard_and_track_objects() as guard:
         yield guard
 
 
 async def _colliding_tables_in_source(
-    inventory: ObjectInventory, state: Ownership, created_objects: CreatedObjects, kept: KeptObjects
+    inventory: ScenarioObjectInventory, state: TableOwnership, created_objects: CreatedObjects, kept: ObjectsKeptOnDrop
 ) -> set[str]:
     """Return the user's tables whose names collide with ``CREATE`` statements in the scenario's ``schema`` hook.
 
@@ -159,16 +159,16 @@ async def _colliding_tables_in_source(
     return {each.reference for each in created if each.kind == "table" and each.identity not in known}
 
 
-async def check_no_user_rows_deleted(inventory: ObjectInventory, notify: Notify) -> None:
+async def check_no_user_rows_deleted(inventory: ScenarioObjectInventory, notify: Notify) -> None:
     """Raise ``UsageError`` if an operation would delete rows from a user's table that has the same name as a table in
     the scenario's schema."""
-    state, workload = await inventory.ownership(), inventory.workload
+    state, workload = await inventory.read_ownership(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
     guard = inventory.table_manager.create_schema_guard(
         inventory.hook_permissions(SchemaHook.BEFORE_RUN, state, {}, notify)
     )
     if reason := await guard.find_colliding_write(collect_literals(operations), only_removals=True):
-        raise UsageError(printable(f"nothing was run, because an operation {reason}{_OVERRIDE_ADVICE}", 600))
+        raise UsageError(printable(f"nothing was run, because an operation {reason}{_IGNORE_MANIFEST_ADVICE}", 600))
 
 
 def hooks_changed_since_load(created_objects: CreatedObjects, config: LoadConfig) -> list[str]:
@@ -193,10 +193,10 @@ class _SchemaHookCall:
 
     def __init__(
         self,
-        inventory: ObjectInventory,
+        inventory: ScenarioObjectInventory,
         hook: SchemaHook,
-        before: Ownership,
-        kept: KeptObjects,
+        before: TableOwnership,
+        kept: ObjectsKeptOnDrop,
         notify: Notify,
         *,
         is_retry: bool = False,
@@ -207,8 +207,8 @@ class _SchemaHookCall:
             before,
             kept,
         )
-        self._created_objects = created_objects = before.created
-        self._planned_objects: KeptObjects = {}
+        self._created_objects = created_objects = before.created_objects
+        self._planned_objects: ObjectsKeptOnDrop = {}
         self.missing_tables: Sequence[str] = ()
         """The tables in ``tables=`` that the schema function did not create."""
         self._permissions = rights = inventory.hook_permissions(hook, before, kept, notify)
@@ -216,18 +216,20 @@ class _SchemaHookCall:
             rights.may_remove_user_objects = not inventory.uses_metadata or (
                 created_objects.lacks_object_list and not inventory.table_names
             )
-            rights.rejection_hint = _OVERRIDE_ADVICE
+            rights.rejection_hint = _IGNORE_MANIFEST_ADVICE
         else:
             rights.save_planned_objects = self._record_planned_objects
             rights.rejection_hint = _DROPDATA_ADVICE if created_objects.lacks_object_list else ""
         if hook is SchemaHook.AFTER_LOAD:
-            rights.save_ddl_checksums = lambda: inventory.write(self._with_sent_ddl(self._created_objects))
+            rights.save_ddl_checksums = lambda: inventory.write_created_objects(
+                self._with_sent_ddl(self._created_objects)
+            )
             if is_retry or inventory.workload.config.is_resumed_load():
                 rights.earlier_ddl_checksums = created_objects.sent_ddl_checksums
         self._guard = self._table_manager.create_schema_guard(rights)
 
     @asynccontextmanager
-    async def protect_and_record(self) -> AsyncIterator[SchemaGuard]:
+    async def guard_and_track_objects(self) -> AsyncIterator[SchemaGuard]:
         """Within the context, reject statements that would harm the user's objects. On exit, record the created
         objects, even after a failure."""
         self._permissions.unowned_table_ids = await self._inventory.unowned_table_ids(self._ownership_before)
@@ -236,11 +238,11 @@ class _SchemaHookCall:
             with use_schema_guard(self._guard):
                 yield self._guard
         except BaseException as error:
-            await self._record_failure(error)
+            await self._record_objects_after_failure(error)
             raise
-        await asyncio.shield(self._record_result(has_failed=False))
+        await asyncio.shield(self._record_created_objects(has_failed=False))
 
-    async def check_load_steps(self) -> None:
+    async def check_load_spares_user_tables(self) -> None:
         """Raise ``UsageError`` if the load would write to a user's table whose name collides with one of the scenario's
         tables.
 
@@ -265,25 +267,25 @@ class _SchemaHookCall:
         before, lasting = self._ownership_before, self._table_manager.stable_identity
         await self._inventory.kept_object_store.write(self._kept_objects)
         self._created_objects = replace(
-            before.created,
+            before.created_objects,
             tables={
-                **before.created.tables,
+                **before.created_objects.tables,
                 **{name: lasting(before.existing_tables[name]) for name in before.owned_tables},
             },
-            objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.created.objects),
+            objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.created_objects.objects),
         )
         if (
             self._permissions.hook is not SchemaHook.SCHEMA
             and before.has_metadata
-            and self._created_objects != before.stored_objects
+            and self._created_objects != before.objects_in_metadata
         ):
-            await self._inventory.write(self._created_objects)
+            await self._inventory.write_created_objects(self._created_objects)
 
     async def _record_planned_objects(self, objects: Sequence[DatabaseObject]) -> None:
-        self._planned_objects |= dict.fromkeys(objects, KeepReason.INTERRUPTED)
+        self._planned_objects |= dict.fromkeys(objects, KeepOnDropReason.INTERRUPTED)
         await self._inventory.kept_object_store.write(self._planned_objects | self._kept_objects)
 
-    async def _record_failure(self, error: BaseException) -> None:
+    async def _record_objects_after_failure(self, error: BaseException) -> None:
         """Record the objects that a hook created before it failed, so that they can be dropped.
 
         If the ``schema`` hook failed with a ``ClusterError``, the server may be restarting, so the recording is retried
@@ -294,13 +296,13 @@ class _SchemaHookCall:
             deadline_s += _SERVER_RESTART_TIMEOUT_S
         while True:
             with suppress(ClusterError):  # the function's own error is more useful
-                await asyncio.shield(self._record_result(has_failed=True))
+                await asyncio.shield(self._record_created_objects(has_failed=True))
                 return
             if time.monotonic() >= deadline_s:
                 return
             await asyncio.sleep(_POLL_INTERVAL_S)
 
-    async def _record_result(self, *, has_failed: bool) -> None:
+    async def _record_created_objects(self, *, has_failed: bool) -> None:
         inventory, hook = self._inventory, self._permissions.hook
         owned_objects = await self._guard.owned_objects(has_failed=has_failed)
         claimable = await inventory.without_renamed_user_tables(
@@ -317,7 +319,7 @@ class _SchemaHookCall:
             }
             created_objects = replace(created_objects, hook_checksums={**(created_objects.hook_checksums or {}), **ran})
         if hook.runs_during_load or created_objects != self._created_objects:
-            await inventory.write(created_objects)
+            await inventory.write_created_objects(created_objects)
         await inventory.kept_object_store.write(self._updated_kept_objects(owned_objects))
 
     async def _with_created_tables(
@@ -328,12 +330,12 @@ class _SchemaHookCall:
         created_objects = replace(
             created_objects,
             tables={**created_objects.tables, **created},
-            colliding_tables=frozenset(self._permissions.colliding_tables),
+            colliding_user_tables=frozenset(self._permissions.colliding_tables),
         )
         if not has_failed and not self.missing_tables:
-            return replace(created_objects, stage=SchemaStage.READY, hook_checksums={})
+            return replace(created_objects, schema_state=SchemaCreationState.READY, hook_checksums={})
         if has_failed and self.missing_tables and self._guard.may_still_be_running:
-            return replace(created_objects, stage=SchemaStage.BEGUN)
+            return replace(created_objects, schema_state=SchemaCreationState.IN_PROGRESS)
         return created_objects
 
     async def _with_altered_tables(self, created_objects: CreatedObjects, names: Sequence[str]) -> CreatedObjects:
@@ -355,15 +357,17 @@ class _SchemaHookCall:
             },
         )
 
-    def _updated_kept_objects(self, owned_objects: OwnedObjects) -> KeptObjects:
+    def _updated_kept_objects(self, owned_objects: OwnedObjects) -> ObjectsKeptOnDrop:
         reasons = {each.reference: reason for each, reason in self._kept_objects.items()}
         kept = {
             each: reason
             for each, reason in self._kept_objects.items()
             if each not in self._permissions.replaceable_objects
         }
-        kept |= {each: reasons.get(each.reference, KeepReason.DOUBTFUL) for each in owned_objects.replaceable_objects}
-        kept |= dict.fromkeys(owned_objects.created_by_before_run, KeepReason.BEFORE_RUN)
+        kept |= {
+            each: reasons.get(each.reference, KeepOnDropReason.DOUBTFUL) for each in owned_objects.replaceable_objects
+        }
+        kept |= dict.fromkeys(owned_objects.created_by_before_run, KeepOnDropReason.BEFORE_RUN)
         if self._guard.may_still_be_running:
             kept |= self._planned_objects
         return kept

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, cast
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
-from ycsbpy.tables.progress.checkpoints import FORMAT, Checkpointer, read_checkpoints
+from ycsbpy.tables.progress.checkpoints import CHECKPOINT_FORMAT, Checkpointer, read_checkpoints
 from ycsbpy.tables.scenarios.resume_point import reload_advice
 
 if TYPE_CHECKING:
@@ -20,33 +20,42 @@ if TYPE_CHECKING:
 
     from ycsbpy.scenario.load import ScenarioLoad
     from ycsbpy.scenario.load_config import LoadConfig
-    from ycsbpy.tables.metadata.load_parts import LoadPart
+    from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.table import Table
 
-__all__ = ["StepCheckpointer", "added_steps_text", "check_same_steps", "unfinished_steps_text"]
+__all__ = [
+    "MultiStepLoadCheckpointer",
+    "check_load_steps_unchanged",
+    "describe_added_load_steps",
+    "describe_unfinished_load",
+]
 
 
-class StepCheckpointer(Checkpointer):
+class MultiStepLoadCheckpointer(Checkpointer):
     """Stores the checkpoints of a multi-step load. The load counts as incomplete until the ``after_load`` hooks have
-    run and ``finish`` is called."""
+    run and ``mark_load_complete`` is called."""
 
-    has_ordered_steps = True
+    is_multi_step_load = True
 
     def __init__(self, table: Table, load: ScenarioLoad) -> None:
         super().__init__(table, load.config, load)
         self._load = load
         self._end_of_records = load.config.load_step_ranges()[-1].record_numbers.stop
 
-    async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
+    async def store_initial_checkpoint(
+        self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]
+    ) -> None:
         """Store the manifest and the first checkpoint. Delete the checkpoints of earlier loads of another size, which
         could be mistaken for this load's progress."""
         others = read_checkpoints(self._table, self._config)
-        await super().begin(seed, notify, warn)
-        await self._table.delete(*(name for name, part in others.items() if part and part.end != self.part.end))
+        await super().store_initial_checkpoint(seed, notify, warn)
+        await self._table.delete_metadata(
+            *(name for name, part in others.items() if part and part.end != self.load_range.end)
+        )
 
-    async def finish(self) -> None:
+    async def mark_load_complete(self) -> None:
         """Store the checkpoint that marks the load as complete."""
-        self._next = self.part.end
+        self._next = self.load_range.end
         await self._write_with_timeout()
 
     async def rewind_to_lost_batches(self) -> int:
@@ -64,30 +73,30 @@ class StepCheckpointer(Checkpointer):
     def _update_next_record(self) -> None:
         self._next = self._load.first_unloaded_record()
 
-    def _checkpoint_start(self, parts: dict[str, LoadPart | None]) -> int:
+    def _first_covered_record(self, parts: dict[str, ShardLoadRange | None]) -> int:
         return 0
 
-    def _extra_fields(self) -> dict[str, Any]:
-        return {"steps": _step_counts(self._load.config), "after": self._load.config.after_load_names}
+    def _extra_checkpoint_fields(self) -> dict[str, Any]:
+        return {"steps": _record_counts_by_load_step(self._load.config), "after": self._load.config.after_load_names}
 
 
-def _step_counts(config: LoadConfig) -> list[list[str | int]]:
+def _record_counts_by_load_step(config: LoadConfig) -> list[list[str | int]]:
     return [[numbered.step.name, len(numbered.record_numbers)] for numbered in config.load_step_ranges()]
 
 
-def check_same_steps(table: Table, config: LoadConfig) -> None:
+def check_load_steps_unchanged(table: Table, config: LoadConfig) -> None:
     """Raise ``UsageError`` if the scenario's load steps have changed since the checkpoint, so that the load cannot
     resume.
 
     One change is allowed: steps may be appended to a single-step load, if the first step keeps its record count.
     """
-    counts = _step_counts(config)
+    counts = _record_counts_by_load_step(config)
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
     was_extended = not config.has_sequential_steps and any(part.recordcount == counts[0][1] for part in parts.values())
     for name, part in parts.items():
         if was_extended and part.next == part.end:  # a later load has added records to this complete one
             continue
-        stored = (table.parse_metadata_entry(name, FORMAT) or {}).get("steps")
+        stored = (table.parse_metadata_entry(name, CHECKPOINT_FORMAT) or {}).get("steps")
         if stored is None and (not config.has_sequential_steps or part.recordcount == counts[0][1]):
             continue
         if stored != counts or not config.has_sequential_steps:
@@ -97,16 +106,16 @@ def check_same_steps(table: Table, config: LoadConfig) -> None:
             )
 
 
-def added_steps_text(table: Table, config: LoadConfig, parts: list[LoadPart]) -> str:
+def describe_added_load_steps(table: Table, config: LoadConfig, parts: list[ShardLoadRange]) -> str:
     """Return a message if the scenario now loads more than it did when the table was loaded, or an empty string.
 
     A new load step, more records or a new ``after_load`` hook count. Renamed and removed steps do not.
     """
     assert table.manifest is not None
     as_loaded = config.with_value("recordcount", table.manifest.properties["recordcount"], "")
-    now = _step_counts(cast("LoadConfig", as_loaded))
+    now = _record_counts_by_load_step(cast("LoadConfig", as_loaded))
     end = max(part.recordcount for part in parts)
-    stored = _stored_steps(table)
+    stored = _checkpointed_load_steps(table)
     if not stored or (
         len(stored) == 1 and not config.has_sequential_steps and now[0][1] == end
     ):  # a later load has added records
@@ -127,22 +136,24 @@ def added_steps_text(table: Table, config: LoadConfig, parts: list[LoadPart]) ->
     return ""
 
 
-def _stored_steps(table: Table) -> list[Any] | None:
+def _checkpointed_load_steps(table: Table) -> list[Any] | None:
     """Return the name and record count of each load step, as stored in the table's checkpoint, or ``None`` if it lists
     no steps."""
     checkpoints = (
-        table.parse_metadata_entry(name, FORMAT) or {} for name in table.metadata if name.startswith(CHECKPOINT_PREFIX)
+        table.parse_metadata_entry(name, CHECKPOINT_FORMAT) or {}
+        for name in table.metadata
+        if name.startswith(CHECKPOINT_PREFIX)
     )
     return next((checkpoint["steps"] for checkpoint in checkpoints if "steps" in checkpoint), None)
 
 
-def unfinished_steps_text(table: Table, parts: list[LoadPart]) -> str:
+def describe_unfinished_load(table: Table, parts: list[ShardLoadRange]) -> str:
     """Describe where an unfinished multi-step load stopped. Return an empty string if the load is complete or has no
     steps.
 
     A run cannot use the partial data of such a load.
     """
-    steps, number = _stored_steps(table), first_unwritten_record(parts, 0)
+    steps, number = _checkpointed_load_steps(table), first_unwritten_record(parts, 0)
     if steps is None or number >= max(part.end for part in parts):
         return ""
     location = "before the end of after_load"

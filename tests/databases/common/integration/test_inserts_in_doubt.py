@@ -140,7 +140,7 @@ def test_a_load_fills_the_gaps(server, table):
 @on(Redis)
 @pytest.mark.parametrize("note", ['{"end": 5000, "gaps": [[100, 9]], "rest": null}', '{"gaps": [[-1]]}', "[]"])
 def test_a_note_that_is_outdated_or_damaged_accuses_nobody(server, table, note):
-    ask(server, table, lambda _, opened: opened.write("inserts", note))
+    ask(server, table, lambda _, opened: opened.write_metadata("inserts", note))
     said(server, "run", table=table, operationcount=5, **INSERTS)
     output = said(server, "verify data", table=table, recordcount=105)
     assert "105 of 105 records are there" in output

@@ -26,7 +26,7 @@ HOLE = [200, 203, 204]
 def _short_stretches(monkeypatch):
     monkeypatch.setattr(lost_records, "_MIN_SEARCH_MARGIN", 32)
     monkeypatch.setattr(lost_records, "_READ_BATCH_SIZE", 16)
-    monkeypatch.setattr(lost_records, "_LOOKBACK_DISTANCES", [])
+    monkeypatch.setattr(lost_records, "_SPOT_CHECK_LOOKBACK_FACTORS", [])
     monkeypatch.setattr(lost_records, "_RETRY_PAUSES_S", (0,))
     monkeypatch.setattr(after_load, "_REPLICA_LAG_PAUSES_S", (0,))
 
@@ -37,14 +37,14 @@ def losing(server, table, monkeypatch):
 
     async def end_with_loss(keeper, summary):
         with monkeypatch.context() as patched:
-            patched.setattr(keeper.failover_watch, "_position", lambda: 210)
+            patched.setattr(keeper.failover_watch, "_first_unfinished_record", lambda: 210)
             connection_log().record_lost_connection("the server")
         await asyncio.to_thread(lose, server, table, HOLE)
-        monkeypatch.setattr(Checkpointer, "end", end)
+        monkeypatch.setattr(Checkpointer, "store_final_checkpoint", end)
         await end(keeper, summary)
 
-    end = Checkpointer.end
-    monkeypatch.setattr(Checkpointer, "end", end_with_loss)
+    end = Checkpointer.store_final_checkpoint
+    monkeypatch.setattr(Checkpointer, "store_final_checkpoint", end_with_loss)
 
 
 def is_whole(server, table, records=400):
@@ -54,7 +54,7 @@ def is_whole(server, table, records=400):
 
 def note_progress(server, table, **members):
     [(name, text)] = [(name, text) for name, text in notes(server, table).items() if name.startswith("load-")]
-    ask(server, table, lambda _, opened: opened.write(name, json.dumps({**json.loads(text), **members})))
+    ask(server, table, lambda _, opened: opened.write_metadata(name, json.dumps({**json.loads(text), **members})))
 
 
 @on(TIKV, *FIVE_DATABASES)

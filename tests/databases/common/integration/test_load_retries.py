@@ -67,10 +67,10 @@ def test_a_workload_class_is_retried_in_the_engine_with_a_warning_that_it_is_unc
 
 @on(Redis)
 def test_the_last_checkpoint_is_stored_after_an_outage(server, table, monkeypatch):
-    async def end_during_outage(keeper, summary, end=Checkpointer.end):
+    async def end_during_outage(keeper, summary, end=Checkpointer.store_final_checkpoint):
         with server.killed():
             await end(keeper, summary)
 
-    monkeypatch.setattr(Checkpointer, "end", end_during_outage)
+    monkeypatch.setattr(Checkpointer, "store_final_checkpoint", end_during_outage)
     said(server, "load", table=table, recordcount=RECORDS)
     assert "the load is complete" in said(server, "load --resume", table=table)

@@ -93,9 +93,9 @@ def test_what_a_killed_run_may_have_deleted_is_in_doubt(server, loaded):
 @pytest.mark.each_value_once
 def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_killed):
     async def write(_, opened):
-        await opened.write("deletes", '{"format": 1, "oldest": 5}')
+        await opened.write_metadata("deletes", '{"format": 1, "oldest": 5}')
         if was_killed:
-            await opened.write("user-1", json.dumps(asdict(heartbeat.TableWriter("run", numbers=True))))
+            await opened.write_metadata("user-1", json.dumps(asdict(heartbeat.TableWriter("run", numbers=True))))
 
     ask(server, loaded, write)
     lose(server, loaded, range(20))
@@ -126,7 +126,7 @@ async def lose_everything(table):
 
 
 async def lose_the_last_writes(table):
-    [name] = heartbeat.table_writers(table)
+    [name] = heartbeat.writers_with_heartbeat(table)
     await table.catalog.write_note(table.name, name, json.dumps({**json.loads(table.metadata[name]), "written_s": 1.0}))
 
 
@@ -141,9 +141,9 @@ def test_a_load_tells_if_the_database_loses_its_notes(server, table, loss, exit_
         await end(keeper, summary)
         await loss(keeper._table)
 
-    end = Checkpointer.end
-    monkeypatch.setattr(Checkpointer, "end", end_with_loss)
-    monkeypatch.setattr(heartbeat.Heartbeat, "beat", lambda _: asyncio.sleep(0))
+    end = Checkpointer.store_final_checkpoint
+    monkeypatch.setattr(Checkpointer, "store_final_checkpoint", end_with_loss)
+    monkeypatch.setattr(heartbeat.Heartbeat, "check_and_renew", lambda _: asyncio.sleep(0))
     monkeypatch.setattr(heartbeat, "HEARTBEAT_INTERVAL_S", 0.05)
     assert why in said(server, "load", exit_code, table=table, recordcount=5)
 
@@ -214,8 +214,8 @@ def test_a_cache_may_evict_records_and_notes(server, table, monkeypatch):
         await end(keeper, summary)
         await lose_everything(keeper._table)
 
-    end = Checkpointer.end
-    monkeypatch.setattr(Checkpointer, "end", end_with_eviction)
+    end = Checkpointer.store_final_checkpoint
+    monkeypatch.setattr(Checkpointer, "store_final_checkpoint", end_with_eviction)
     assert "Metadata evicted" in said(server, "load", table=table, allowmisses="100%", **SHAPE)
     lose(server, table, range(25))
     reads = {"table": table, "requestdistribution": "sequential", "operationcount": 100}
@@ -231,7 +231,7 @@ def test_only_the_last_shard_updates_the_statistics_and_shows_that(server, table
         return type(opened.catalog)
 
     monkeypatch.setattr(ask(server, table, catalog_class), "analyze", lambda *_: asyncio.sleep(0.01))
-    monkeypatch.setattr(analyze, "_PROGRESS_DELAY_S", 0.001)
+    monkeypatch.setattr(analyze, "_PROGRESS_MESSAGE_DELAY_S", 0.001)
     outputs = [said(server, f"load --seed 1 --shard {shard}/3", table=table, recordcount=9) for shard in (0, 2, 1)]
     assert ["updating the statistics" in output for output in outputs] == [False, False, True]
 

@@ -168,9 +168,11 @@ def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
 @on_all
 @pytest.mark.in_ci_with(server=[Etcd])
 def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loaded, monkeypatch):
-    killed = json.dumps({**heartbeat.FORMAT.version_field, **asdict(heartbeat.TableWriter("drop", is_admitted=True))})
+    killed = json.dumps(
+        {**heartbeat.HEARTBEAT_FORMAT.version_field, **asdict(heartbeat.TableWriter("drop", is_admitted=True))}
+    )
     config = make_config(loaded.properties, extra=driver_properties(loaded.database))
-    query_table(loaded.database, config, None, lambda _, table: table.write("user-killed", killed), None)
+    query_table(loaded.database, config, None, lambda _, table: table.write_metadata("user-killed", killed), None)
     monkeypatch.setattr(heartbeat, "HEARTBEAT_TIMEOUT_S", 0.1)
 
     async def refuse(*_):

@@ -54,7 +54,7 @@ def drop(server, scenario):
 def change_note(server, table, name, change):
     stored = json.loads(notes(server, table)[name])
     change(stored)
-    ask(server, table, lambda _, opened: opened.write(name, json.dumps(stored)))
+    ask(server, table, lambda _, opened: opened.write_metadata(name, json.dumps(stored)))
 
 
 def advised_statement(refusal):

@@ -42,7 +42,7 @@ def as_released(app, *members):
     """Leave only these members in the note, beside those that all releases have written."""
     stored = json.loads(notes(app, "app")["created"])
     note = {name: stored[name] for name in ("format", "tables", "ready", "unfinished", *members)}
-    ask(app, "app", lambda _, table: table.write("created", json.dumps(note)))
+    ask(app, "app", lambda _, table: table.write_metadata("created", json.dumps(note)))
 
 
 def function(app, result):

@@ -100,9 +100,15 @@ def app(server, table):
 def as_noted_by_0_5_0(server, table):
     stored = json.loads(notes(server, table)["created"])
     note = {name: stored[name] for name in ("format", "tables", "ready", "unfinished")} | {"others": False}
-    ask(server, table, lambda _, it: it.write("created", json.dumps(note)) if note["tables"] else it.delete("created"))
+    ask(
+        server,
+        table,
+        lambda _, it: (
+            it.write_metadata("created", json.dumps(note)) if note["tables"] else it.delete_metadata("created")
+        ),
+    )
     description = json.loads(notes(server, table)[""]) | {"version": "0.5.0"}
-    ask(server, table, lambda _, it: it.write("", json.dumps(description)))
+    ask(server, table, lambda _, it: it.write_metadata("", json.dumps(description)))
 
 
 @on_both
