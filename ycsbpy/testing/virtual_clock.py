@@ -78,7 +78,7 @@ class VirtualClock(Clock):
             task = loop.create_task(main)
             while not task.done():
                 loop.run_until_idle()
-                if not task.done() and not self._wake_next():
+                if not task.done() and not self._wake_next_sleeper():
                     task.cancel()
                     loop.run_until_complete(asyncio.gather(task, return_exceptions=True))
                     raise RuntimeError("all tasks wait, and none of them for this clock")
@@ -87,7 +87,7 @@ class VirtualClock(Clock):
             loop.run_until_complete(loop.shutdown_asyncgens())
             loop.close()
 
-    def _wake_next(self) -> bool:
+    def _wake_next_sleeper(self) -> bool:
         while self._sleepers:
             deadline, _, sleeper = heapq.heappop(self._sleepers)
             if sleeper.done():
