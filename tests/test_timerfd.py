@@ -28,9 +28,9 @@ def test_a_deadline_in_the_past_fires_at_once(deadline_ns: int) -> None:
     assert not readable(timer)
     timer.arm(deadline_ns)
     assert readable(timer)
-    timer.acknowledge()
+    timer.clear_expiration()
     assert not readable(timer)
-    timer.acknowledge()
+    timer.clear_expiration()
     timer.close()
 
 
@@ -41,7 +41,7 @@ def test_it_never_fires_early() -> None:
         timer.arm(deadline_ns)
         assert readable(timer, 10_000)
         assert time.monotonic_ns() >= deadline_ns
-        timer.acknowledge()
+        timer.clear_expiration()
     timer.close()
 
 

@@ -7,7 +7,7 @@ import logging
 
 import pytest
 
-from ycsbpy.webserver import MAX_BODY_BYTES, Request, Response, listen, make_router, serving
+from ycsbpy.webserver import MAX_BODY_BYTES, Request, Response, listen, make_router, serve_http
 
 
 def shown(request: Request) -> Response:
@@ -26,7 +26,7 @@ def answered(sent: bytes) -> tuple[str, str]:
 
     async def ask() -> bytes:
         listener = listen("127.0.0.1", 0)
-        async with serving(listener, HANDLER, "127.0.0.1"):
+        async with serve_http(listener, HANDLER, "127.0.0.1"):
             reader, writer = await asyncio.open_connection(*listener.getsockname())
             writer.write(sent)
             answer = await reader.read()
@@ -73,7 +73,7 @@ def test_invalid_requests_are_refused_at_once(caplog: pytest.LogCaptureFixture, 
 def test_the_end_closes_open_connections() -> None:
     async def look() -> None:
         listener = listen("127.0.0.1", 0)
-        async with serving(listener, HANDLER, "127.0.0.1"):
+        async with serve_http(listener, HANDLER, "127.0.0.1"):
             reader, writer = await asyncio.open_connection(*listener.getsockname())
             writer.write(b"GET /shown HTTP/1.1\r\nHost: x\r\n\r\nGET /sh")
             assert (await reader.readuntil(b"None 0")).startswith(b"HTTP/1.1 200 OK")

@@ -18,9 +18,9 @@ from ycsbpy import Db, Draw, Scenario
 files = Scenario("filesystem", recordcount=1000, transactions=True, read_timestamps=False)
 files.parameter("directories", 100, "The directories over which the files are spread.", minimum=1)
 
-ATTRIBUTES = struct.Struct(">cQ63x")  # the type, and the time of the last change
-FILE, DIRECTORY = b"f", b"d"
-SLICE_BYTES = 24
+INODE_ATTRIBUTES_STRUCT = struct.Struct(">cQ63x")  # the type, and the time of the last change
+FILE_TYPE, DIRECTORY_TYPE = b"f", b"d"
+CHUNK_SLICE_BYTES = 24
 directory_locks: WeakValueDictionary[bytes, asyncio.Lock] = WeakValueDictionary()
 
 
@@ -33,7 +33,7 @@ def inode_prefix(inode: int) -> bytes:
 
 
 def pack_attributes(kind: bytes) -> bytes:
-    return ATTRIBUTES.pack(kind, time.time_ns())
+    return INODE_ATTRIBUTES_STRUCT.pack(kind, time.time_ns())
 
 
 def new_entry_key(parent: bytes, draw: Draw) -> bytes:
@@ -52,8 +52,8 @@ async def find_temporary_file(db: Db, near: bytes) -> tuple[bytes, bytes]:
 
 async def update_directory_time(db: Db, parent: bytes, found: dict[bytes, bytes]) -> None:
     old = found.get(parent + b"I")
-    if old is None or time.time_ns() - ATTRIBUTES.unpack(old)[1] >= 100_000_000:
-        await db.put(parent + b"I", pack_attributes(DIRECTORY))
+    if old is None or time.time_ns() - INODE_ATTRIBUTES_STRUCT.unpack(old)[1] >= 100_000_000:
+        await db.put(parent + b"I", pack_attributes(DIRECTORY_TYPE))
 
 
 @files.load(transaction=True)
@@ -64,10 +64,10 @@ async def add_files(db: Db, draw: Draw, directories: int) -> None:
         new_inode_prefix(draw),
     )
     if draw.number < directories:
-        await db.put(parent + b"I", pack_attributes(DIRECTORY))
+        await db.put(parent + b"I", pack_attributes(DIRECTORY_TYPE))
     if await db.get(file + b"I") is None:
-        await db.put_many({parent + b"Dfile%d" % draw.number: file, file + b"I": pack_attributes(FILE)})
-        await db.put_many({new_entry_key(parent, draw): temporary, temporary + b"I": pack_attributes(FILE)})
+        await db.put_many({parent + b"Dfile%d" % draw.number: file, file + b"I": pack_attributes(FILE_TYPE)})
+        await db.put_many({new_entry_key(parent, draw): temporary, temporary + b"I": pack_attributes(FILE_TYPE)})
 
 
 @files.operation(weight=35, name="getattr")
@@ -93,8 +93,8 @@ async def write(db: Db, draw: Draw, recordcount: int, directories: int) -> None:
     file = inode_prefix(directories + draw.uniform(recordcount))
     found = await db.get_many([file + b"I", file + b"C"])
     if file + b"I" in found:
-        slices = found.get(file + b"C", b"")[-99 * SLICE_BYTES :] + draw.bytes(SLICE_BYTES)
-        await db.put_many({file + b"I": pack_attributes(FILE), file + b"C": slices})
+        slices = found.get(file + b"C", b"")[-99 * CHUNK_SLICE_BYTES :] + draw.bytes(CHUNK_SLICE_BYTES)
+        await db.put_many({file + b"I": pack_attributes(FILE_TYPE), file + b"C": slices})
 
 
 @files.operation(weight=8)
@@ -105,7 +105,7 @@ async def create(db: Db, draw: Draw, directories: int) -> None:
     async def change(db: Db) -> None:
         found = await db.get_many([parent + b"I", entry, file + b"I"])
         if entry not in found and file + b"I" not in found:  # a run with the same seed repeats these keys
-            await db.put_many({entry: file, file + b"I": pack_attributes(FILE)})
+            await db.put_many({entry: file, file + b"I": pack_attributes(FILE_TYPE)})
             await update_directory_time(db, parent, found)
 
     async with directory_locks.setdefault(parent, asyncio.Lock()):
@@ -122,7 +122,7 @@ async def rename(db: Db, draw: Draw, directories: int) -> None:
         found = await db.get_many([parent + b"I", other + b"I", file + b"I", entry, target]) if entry else {}
         if entry in found and target not in found:
             await db.delete(entry)
-            await db.put_many({target: file, file + b"I": pack_attributes(FILE)})
+            await db.put_many({target: file, file + b"I": pack_attributes(FILE_TYPE)})
             await update_directory_time(db, parent, found)
             await update_directory_time(db, other, found)
 
@@ -153,7 +153,7 @@ async def no_orphans(db: Db, recordcount: int) -> str:
         if key[9:10] == b"D":
             assert value not in named, f"the file {value!r} has two entries"
             named.add(value)
-        elif key[9:] == b"I" and value.startswith(FILE):
+        elif key[9:] == b"I" and value.startswith(FILE_TYPE):
             existing.add(key[:9])
     assert not named - existing, f"an entry names the file {min(named - existing)!r}, which does not exist"
     assert not existing - named, f"the file {min(existing - named)!r} is in no directory"

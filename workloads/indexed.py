@@ -14,8 +14,8 @@ indexed.parameter("skew", 0.0, "The Zipf exponent of the rows; 0 is uniform.", m
 
 ROW_KEY = b"r%010d"
 INDEX_PREFIX = b"i%010d/"  # k; the key of the row follows
-K_COLUMN = struct.Struct(">Q")
-TEXT_BYTES = 178
+K_COLUMN_STRUCT = struct.Struct(">Q")
+ROW_TEXT_BYTES = 178
 
 
 def shuffled_bytes(valueseed: int | None) -> bytes | None:
@@ -30,10 +30,10 @@ indexed.derive("alphabet", shuffled_bytes)
 
 
 def index_key(key: bytes, row: bytes) -> bytes:
-    return INDEX_PREFIX % K_COLUMN.unpack_from(row) + key
+    return INDEX_PREFIX % K_COLUMN_STRUCT.unpack_from(row) + key
 
 
-async def write(db: Db, key: bytes, old: bytes | None, new: bytes) -> None:
+async def write_row_and_index(db: Db, key: bytes, old: bytes | None, new: bytes) -> None:
     """Write a row and update its index entry."""
     if old is not None:
         await db.delete(index_key(key, old))
@@ -49,7 +49,9 @@ async def read_for_update(db: Db, key: bytes) -> bytes:
 @indexed.load(transaction="optimistic")
 async def insert(db: Db, draw: Draw, recordcount: int) -> None:
     key = ROW_KEY % draw.number
-    await write(db, key, await db.get(key), K_COLUMN.pack(draw.uniform(recordcount)) + draw.bytes(TEXT_BYTES))
+    await write_row_and_index(
+        db, key, await db.get(key), K_COLUMN_STRUCT.pack(draw.uniform(recordcount)) + draw.bytes(ROW_TEXT_BYTES)
+    )
 
 
 @indexed.operation(weight=70)
@@ -68,14 +70,16 @@ async def update(db: Db, draw: Draw, recordcount: int, skew: float, alphabet: by
     """Increment one row's k, update another's text, and replace a third. The random lock order can deadlock."""
     first, second, third = (ROW_KEY % draw.zipfian(recordcount, skew) for _ in range(3))
     row = await read_for_update(db, first)
-    await write(db, first, row, K_COLUMN.pack(K_COLUMN.unpack_from(row)[0] + 1) + row[K_COLUMN.size :])
+    await write_row_and_index(
+        db, first, row, K_COLUMN_STRUCT.pack(K_COLUMN_STRUCT.unpack_from(row)[0] + 1) + row[K_COLUMN_STRUCT.size :]
+    )
     row = await read_for_update(db, second)
-    await db.put(second, row[: K_COLUMN.size] + draw.bytes(TEXT_BYTES).translate(alphabet))
-    await write(
+    await db.put(second, row[: K_COLUMN_STRUCT.size] + draw.bytes(ROW_TEXT_BYTES).translate(alphabet))
+    await write_row_and_index(
         db,
         third,
         await read_for_update(db, third),
-        K_COLUMN.pack(draw.uniform(recordcount)) + draw.bytes(TEXT_BYTES).translate(alphabet),
+        K_COLUMN_STRUCT.pack(draw.uniform(recordcount)) + draw.bytes(ROW_TEXT_BYTES).translate(alphabet),
     )
 
 

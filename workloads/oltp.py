@@ -15,7 +15,7 @@ from itertools import takewhile
 from ycsbpy import Db, Draw, Scenario
 from ycsbpy.errors import PropertyError, UsageError
 
-TESTS = (
+SYSBENCH_TESTS = (
     *("read_write", "point_select", "read_only", "write_only", "update_index", "update_non_index"),
     *("insert", "delete", "select_random_points", "select_random_ranges"),
 )
@@ -38,7 +38,7 @@ oltp = Scenario("oltp", recordcount=10_000, tables=table_names)
 oltp.parameter("tables", 1, "The tables, each with recordcount rows.", minimum=1, maximum=MAX_TABLES, subset=True)
 oltp.parameter("point_selects", 10, "The reads of single rows in a transaction.", minimum=0)
 oltp.parameter("range_size", 100, "The rows that a range query reads.", minimum=1, maximum=10**8)
-oltp.parameter("test", "read_write", "The name of sysbench's test, such as read_write.", choices=TESTS)
+oltp.parameter("test", "read_write", "The name of sysbench's test, such as read_write.", choices=SYSBENCH_TESTS)
 oltp.parameter("table_prefix", "", "The name of sysbench's tables without their number; implies prepared_by.")
 oltp.parameter("prepared_by", "ycsbpy", "The tool that has loaded the tables.", choices=("ycsbpy", "sysbench"))
 oltp.derive("is_external", lambda table_prefix, prepared_by: bool(table_prefix) or prepared_by == "sysbench")
@@ -70,39 +70,44 @@ class Keys:
     def __post_init__(self) -> None:
         if not 1 <= self.recordcount <= MAX_ROWS:
             raise UsageError(f"recordcount: must be from 1 to {MAX_ROWS:,}, because the ids have 32 bits")
-        skewed = {"gaussian": self.gaussian, "special": self.special, "pareto": self.pareto, "zipfian": self.zipfian}
+        skewed = {
+            "gaussian": self.sample_gaussian,
+            "special": self.sample_hot_band,
+            "pareto": self.sample_pareto,
+            "zipfian": self.sample_zipfian,
+        }
         self.sample: Callable[[Draw, int], int] = skewed.get(self.rand_type, Draw.uniform)
         """The sampler: returns a random number in ``range(count)``."""
 
     def next_key(self, draw: Draw) -> int:
         return 1 + self.sample(draw, self.recordcount)
 
-    def client_key(self, draw: Draw, client: int, clients: int) -> int:
+    def key_in_client_range(self, draw: Draw, client: int, clients: int) -> int:
         """Return a random key from this client's slice of the table."""
         first, last = self.recordcount * client // clients, self.recordcount * (client + 1) // clients
         return first + self.sample(draw, last - first + 1)
 
-    def gaussian(self, draw: Draw, count: int) -> int:
+    def sample_gaussian(self, draw: Draw, count: int) -> int:
         return int(count * sum(draw.random() for _ in range(self.rand_spec_iter)) / self.rand_spec_iter)
 
-    def special(self, draw: Draw, count: int) -> int:
+    def sample_hot_band(self, draw: Draw, count: int) -> int:
         """Sample sysbench's "special" distribution: most keys fall in the upper part of a narrow central band."""
         position, last = draw.random(), count - 1
         if position < 1 - self.rand_spec_res / 100:
-            return self.gaussian(draw, last)
+            return self.sample_gaussian(draw, last)
         band = last * self.rand_spec_pct / 100
         return int((last - band) / 2 + position * (band + 1))
 
-    def pareto(self, draw: Draw, count: int) -> int:
+    def sample_pareto(self, draw: Draw, count: int) -> int:
         return int(count * draw.random() ** math.log(self.rand_pareto_h, 1 - self.rand_pareto_h))
 
-    def zipfian(self, draw: Draw, count: int) -> int:
+    def sample_zipfian(self, draw: Draw, count: int) -> int:
         return draw.zipfian(count, self.rand_zipfian_exp)
 
 
 oltp.derive("keys", Keys)
 
-TO_DIGITS = (b"0123456789" * 26)[:256]
+BYTE_TO_DIGIT_TABLE = (b"0123456789" * 26)[:256]
 
 
 def shuffled_digits(valueseed: int | None) -> bytes:
@@ -110,15 +115,15 @@ def shuffled_digits(valueseed: int | None) -> bytes:
 
     MySQL skips updates that change nothing, so repeated values would make a run look faster.
     """
-    return TO_DIGITS if valueseed == 0 else bytes(random.Random(valueseed).sample(TO_DIGITS, 256))  # noqa: S311
+    return BYTE_TO_DIGIT_TABLE if valueseed == 0 else bytes(random.Random(valueseed).sample(BYTE_TO_DIGIT_TABLE, 256))  # noqa: S311
 
 
 oltp.derive("to_digits", shuffled_digits)
 
 
-def new_values(draw: Draw, keys: Keys) -> tuple[int, str, str]:
+def random_row_values(draw: Draw, keys: Keys) -> tuple[int, str, str]:
     """Generate the columns k, c and pad of a new row."""
-    k, digits = 1 + keys.sample(draw, keys.recordcount), draw.bytes(179).translate(TO_DIGITS).decode()
+    k, digits = 1 + keys.sample(draw, keys.recordcount), draw.bytes(179).translate(BYTE_TO_DIGIT_TABLE).decode()
     return k, digits[:119], digits[120:]
 
 
@@ -137,16 +142,18 @@ oltp.derive("load_keys", lambda recordcount, load_rand_type: Keys(recordcount, r
 oltp.parameter("rows_in_turn", 10_000, "parallel_tables: the rows that a table gets before the next one.", minimum=1)
 oltp.derive("turn", lambda recordcount, parallel_tables, rows_in_turn: rows_in_turn if parallel_tables else recordcount)
 
-COLUMNS = "k int NOT NULL, c char(120) NOT NULL, pad char(60) NOT NULL"
+NON_KEY_COLUMNS_DDL = "k int NOT NULL, c char(120) NOT NULL, pad char(60) NOT NULL"
 
 
 @oltp.schema
 async def create_tables(db: Db, names: list[str], recordcount: int, *, auto_inc: bool, index_first: bool) -> None:
     """Create the tables. Auto-increment ids start after the loaded rows. Only MySQL and TiDB execute /*! … */."""
     next_id = recordcount + 1
-    definition = f"(id int PRIMARY KEY, {COLUMNS})"
+    definition = f"(id int PRIMARY KEY, {NON_KEY_COLUMNS_DDL})"
     if auto_inc:
-        definition = f"(id int /*! AUTO_INCREMENT */ PRIMARY KEY, {COLUMNS}) /*! AUTO_INCREMENT = {next_id} */"
+        definition = (
+            f"(id int /*! AUTO_INCREMENT */ PRIMARY KEY, {NON_KEY_COLUMNS_DDL}) /*! AUTO_INCREMENT = {next_id} */"
+        )
     for table in names:
         await db.sql(f"CREATE TABLE {table} {definition}")
         if index_first:
@@ -163,7 +170,7 @@ async def add_row(db: Db, draw: Draw, names: list[str], recordcount: int, turn: 
     earlier_rows, index = number // round_size * turn, number % round_size
     if earlier_rows + turn > recordcount:  # the last round is shorter
         turn = recordcount - earlier_rows
-    k, c, pad = new_values(draw, load_keys)
+    k, c, pad = random_row_values(draw, load_keys)
     await db.sql(insert_statement(names[index // turn]), earlier_rows + index % turn + 1, k, c, pad)
 
 
@@ -236,7 +243,7 @@ oltp.parameter("random_points", 10, "select_random_points: the keys of a query."
 oltp.parameter("number_of_ranges", 10, "select_random_ranges: the ranges of a query.", minimum=1, maximum=1000)
 oltp.parameter("delta", 5, "select_random_ranges: the width of a range.", minimum=0, maximum=10**8)
 
-MISSING_ROWS = "missing rows"
+MISSING_ROWS_COUNTER = "missing rows"
 
 
 @dataclass
@@ -269,7 +276,7 @@ class Reads:
         query = draw.choice(self.point_queries)
         for _ in range(self.point_selects):
             if not await db.sql(query, self.keys.next_key(draw)):
-                db.count(MISSING_ROWS)
+                db.count(MISSING_ROWS_COUNTER)
         if self.range_selects:
             for count, queries in self.ranges:
                 starts = [self.keys.next_key(draw) for _ in range(count)]
@@ -298,12 +305,12 @@ class Writes:
             row, statement = self.keys.next_key(draw), insert_statement(table)
             deleted = await db.sql(f"DELETE FROM {table} WHERE id = $1", row)
             if not deleted.changed:
-                db.count(MISSING_ROWS)
+                db.count(MISSING_ROWS_COUNTER)
                 if self.skip_trx:  # another client may be about to insert the row again
                     continue
                 if dialect == "postgres":  # another transaction may have just replaced the row
                     statement += " ON CONFLICT DO NOTHING"
-            await db.sql(statement, row, *new_values(draw, self.keys))
+            await db.sql(statement, row, *random_row_values(draw, self.keys))
 
 
 oltp.derive("reads", Reads)
@@ -323,7 +330,7 @@ async def read_write(db: Db, draw: Draw, reads: Reads, writes: Writes, dialect: 
 @oltp.operation(weight=if_test_is("point_select"))
 async def point_select(db: Db, draw: Draw, names: list[str], keys: Keys) -> None:
     if not await db.sql(f"SELECT c FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw)):
-        db.count(MISSING_ROWS)
+        db.count(MISSING_ROWS_COUNTER)
 
 
 @oltp.operation(weight=if_test_is("read_only"), transaction=lambda skip_trx: not skip_trx)
@@ -342,7 +349,7 @@ async def update_index(db: Db, draw: Draw, names: list[str], keys: Keys, index_u
     for _ in range(index_updates):
         updated = await db.sql(f"UPDATE {table} SET k = k + 1 WHERE id = $1", keys.next_key(draw))
         if not updated.changed:
-            db.count(MISSING_ROWS)
+            db.count(MISSING_ROWS_COUNTER)
 
 
 @oltp.operation(weight=if_test_is("update_non_index"))
@@ -354,12 +361,12 @@ async def update_non_index(
         row, text = keys.next_key(draw), draw.bytes(119).translate(to_digits).decode()
         updated = await db.sql(f"UPDATE {table} SET c = $1 WHERE id = $2", text, row)
         if not updated.changed:
-            db.count(MISSING_ROWS)
+            db.count(MISSING_ROWS_COUNTER)
 
 
 @oltp.operation(weight=if_test_is("insert"), expect=["duplicate_key"])
 async def insert(db: Db, draw: Draw, names: list[str], keys: Keys, dialect: str, *, auto_inc: bool) -> None:
-    table, values = draw.choice(names), new_values(draw, keys)
+    table, values = draw.choice(names), random_row_values(draw, keys)
     if not auto_inc:
         row = random.randrange(-(2**31), 0)  # noqa: S311  not from draw: a second run with the same seed needs new ids
         await db.sql(insert_statement(table), row, *values)
@@ -377,11 +384,11 @@ async def insert(db: Db, draw: Draw, names: list[str], keys: Keys, dialect: str,
 async def delete(db: Db, draw: Draw, names: list[str], keys: Keys) -> None:
     deleted = await db.sql(f"DELETE FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw))
     if not deleted.changed:
-        db.count(MISSING_ROWS)
+        db.count(MISSING_ROWS_COUNTER)
 
 
 @cache
-def points_query(table: str, points: int) -> str:
+def random_points_query(table: str, points: int) -> str:
     placeholders = ", ".join(f"${number}" for number in range(1, points + 1))
     return f"SELECT id, k, c, pad FROM {table} WHERE k IN ({placeholders})"
 
@@ -390,12 +397,12 @@ def points_query(table: str, points: int) -> str:
 async def select_random_points(
     db: Db, draw: Draw, names: list[str], keys: Keys, random_points: int, threadcount: int
 ) -> None:
-    points = [keys.client_key(draw, db.client, threadcount) for _ in range(random_points)]
-    await db.sql(points_query(names[0], random_points), *points)
+    points = [keys.key_in_client_range(draw, db.client, threadcount) for _ in range(random_points)]
+    await db.sql(random_points_query(names[0], random_points), *points)
 
 
 @cache
-def ranges_query(table: str, ranges: int) -> str:
+def random_ranges_query(table: str, ranges: int) -> str:
     conditions = " OR ".join(f"k BETWEEN ${number} AND ${number + 1}" for number in range(1, 2 * ranges, 2))
     return f"SELECT count(k) FROM {table} WHERE {conditions}"
 
@@ -404,9 +411,9 @@ def ranges_query(table: str, ranges: int) -> str:
 async def select_random_ranges(
     db: Db, draw: Draw, names: list[str], keys: Keys, number_of_ranges: int, delta: int, threadcount: int
 ) -> None:
-    starts = [keys.client_key(draw, db.client, threadcount) for _ in range(number_of_ranges)]
+    starts = [keys.key_in_client_range(draw, db.client, threadcount) for _ in range(number_of_ranges)]
     bounds = [bound for start in starts for bound in (start, start + delta)]
-    await db.sql(ranges_query(names[0], number_of_ranges), *bounds)
+    await db.sql(random_ranges_query(names[0], number_of_ranges), *bounds)
 
 
 # ---- the check

@@ -14,12 +14,12 @@ sessions.parameter("size", 250, "Bytes of data in a session.", minimum=0)
 sessions.parameter("skew", 1.2, "The Zipf exponent of the users.", minimum=0)
 
 SESSION_KEY = b"session%010d"
-HEADER = struct.Struct(">QQ")  # the user, and the second at which the session expires
+SESSION_HEADER_STRUCT = struct.Struct(">QQ")  # the user, and the second at which the session expires
 EXPIRY_GRACE_S = 120  # seconds, for slow writes and for clocks that differ
 
 
 def pack_session(user: int, lifetime: int, data: bytes) -> bytes:
-    return HEADER.pack(user, int(time.time()) + lifetime) + data
+    return SESSION_HEADER_STRUCT.pack(user, int(time.time()) + lifetime) + data
 
 
 @sessions.load
@@ -43,7 +43,7 @@ async def renew(db: Db, draw: Draw, recordcount: int, skew: float, lifetime: int
     user = draw.zipfian(recordcount, skew)
     if old := await db.get(SESSION_KEY % user):  # a put could undo a logout that comes in between
         await db.compare_and_swap(
-            SESSION_KEY % user, old, pack_session(user, lifetime, old[HEADER.size :]), ttl=lifetime
+            SESSION_KEY % user, old, pack_session(user, lifetime, old[SESSION_HEADER_STRUCT.size :]), ttl=lifetime
         )
 
 
@@ -56,7 +56,7 @@ async def logout(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
 async def sessions_are_valid(db: Db) -> str:
     count = 0
     async for key, value in db.iterate():
-        user, expires = HEADER.unpack_from(value)
+        user, expires = SESSION_HEADER_STRUCT.unpack_from(value)
         assert key == SESSION_KEY % user, f"{key!r} has the session of user {user}"
         assert time.time() < expires + EXPIRY_GRACE_S, f"{key!r} should have expired"
         count += 1

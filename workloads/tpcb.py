@@ -11,7 +11,7 @@ from ycsbpy import Db, Draw, Scenario
 from ycsbpy.errors import UsageError
 
 TABLES = ["branches", "tellers", "accounts", "history"]
-PREFIXES = {"ycsbpy": "tpcb_", "pgbench": "pgbench_"}
+TABLE_PREFIX_BY_TOOL = {"ycsbpy": "tpcb_", "pgbench": "pgbench_"}
 
 tpcb = Scenario(
     "tpcb",
@@ -20,9 +20,9 @@ tpcb = Scenario(
     properties={"batch.size": 10_000},
 )
 tpcb.parameter("test", "tpcb_like", "The name of pgbench's script.", choices=("tpcb_like", "select_only"))
-tpcb.parameter("prepared_by", "ycsbpy", "The tool that has loaded the tables.", choices=list(PREFIXES))
+tpcb.parameter("prepared_by", "ycsbpy", "The tool that has loaded the tables.", choices=list(TABLE_PREFIX_BY_TOOL))
 tpcb.parameter("index_first", default=False, meaning="PostgreSQL: whether the accounts get their key before the load.")
-tpcb.derive("prefix", lambda prepared_by: PREFIXES[prepared_by])
+tpcb.derive("prefix", lambda prepared_by: TABLE_PREFIX_BY_TOOL[prepared_by])
 
 ACCOUNTS_PER_BRANCH = 100_000
 TELLERS_PER_BRANCH = 10
@@ -40,8 +40,8 @@ async def create_tables(db: Db, prefix: str, *, index_first: bool) -> None:
     """)
 
 
-PREFIX = PREFIXES["ycsbpy"]
-INSERT_ACCOUNT = f"INSERT INTO {PREFIX}accounts (aid, bid, abalance, filler) VALUES ($1, $2, 0, '')"
+TABLE_PREFIX = TABLE_PREFIX_BY_TOOL["ycsbpy"]
+INSERT_ACCOUNT = f"INSERT INTO {TABLE_PREFIX}accounts (aid, bid, abalance, filler) VALUES ($1, $2, 0, '')"
 
 
 @tpcb.load
@@ -50,9 +50,11 @@ async def open_account(db: Db, draw: Draw) -> None:
     number = draw.number
     branch = number // ACCOUNTS_PER_BRANCH + 1
     if number % ACCOUNTS_PER_BRANCH == 0:
-        await db.sql(f"INSERT INTO {PREFIX}branches (bid, bbalance) VALUES ($1, 0)", branch)
+        await db.sql(f"INSERT INTO {TABLE_PREFIX}branches (bid, bbalance) VALUES ($1, 0)", branch)
         for teller in range((branch - 1) * TELLERS_PER_BRANCH, branch * TELLERS_PER_BRANCH):
-            await db.sql(f"INSERT INTO {PREFIX}tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller + 1, branch)
+            await db.sql(
+                f"INSERT INTO {TABLE_PREFIX}tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller + 1, branch
+            )
     await db.sql(INSERT_ACCOUNT, number + 1, branch)
 
 

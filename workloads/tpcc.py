@@ -61,23 +61,28 @@ INDEXES = {
     "orders": {"customer_orders": "o_w_id, o_d_id, o_c_id, o_id"},
     "history": {"history_warehouses": "h_w_id", "history_payers": "h_c_w_id"},
 }
-PREFIXES = {"ycsbpy": "tpcc_", "go-tpc": ""}
+TABLE_PREFIX_BY_TOOL = {"ycsbpy": "tpcc_", "go-tpc": ""}
 
 tpcc = Scenario("tpcc", tables=lambda prefix: [prefix + table for table in TABLES])
 tpcc.parameter("warehouses", 1, "The number of warehouses.", minimum=1, subset=True)
 tpcc.parameter("items", 100_000, "The number of items; fewer are for quick trials.", minimum=1, maximum=100_000)
 tpcc.parameter("customers", 3000, "The customers of a district; fewer are for quick trials.", minimum=1, maximum=3000)
 tpcc.parameter("random_warehouse", False, "Draw a warehouse for each transaction, as go-tpc does.")
-tpcc.parameter("prepared_by", "ycsbpy", "The tool that has loaded the tables.", choices=list(PREFIXES))
-tpcc.derive("prefix", lambda prepared_by: PREFIXES[prepared_by])
+tpcc.parameter("prepared_by", "ycsbpy", "The tool that has loaded the tables.", choices=list(TABLE_PREFIX_BY_TOOL))
+tpcc.derive("prefix", lambda prepared_by: TABLE_PREFIX_BY_TOOL[prepared_by])
 
 
 # ---- values
 
-SYLLABLES = ("BAR", "OUGHT", "ABLE", "PRI", "PRES", "ESE", "ANTI", "CALLY", "ATION", "EING")
-LAST_NAMES = [first + second + third for first in SYLLABLES for second in SYLLABLES for third in SYLLABLES]
+LAST_NAME_SYLLABLES = ("BAR", "OUGHT", "ABLE", "PRI", "PRES", "ESE", "ANTI", "CALLY", "ATION", "EING")
+LAST_NAMES = [
+    first + second + third
+    for first in LAST_NAME_SYLLABLES
+    for second in LAST_NAME_SYLLABLES
+    for third in LAST_NAME_SYLLABLES
+]
 CENT = Decimal("0.01")
-FIRST_PAYMENT = 10
+INITIAL_PAYMENT_AMOUNT = 10
 
 
 def nurand(draw: Draw, mask: int, shift: int, count: int) -> int:
@@ -85,21 +90,27 @@ def nurand(draw: Draw, mask: int, shift: int, count: int) -> int:
     return ((draw.between(0, mask) | draw.uniform(count)) + shift) % count + 1
 
 
-def text(draw: Draw, min_length: int, max_length: int) -> str:
+def random_text(draw: Draw, min_length: int, max_length: int) -> str:
     return draw.text(draw.between(min_length, max_length))
 
 
 def random_item_data(draw: Draw) -> str:
     """Generate i_data or s_data: random text that contains "ORIGINAL" in 10% of the rows."""
-    words = text(draw, 26, 50)
+    words = random_text(draw, 26, 50)
     if draw.chance(0.1):
         offset = draw.between(0, len(words) - 8)
         return words[:offset] + "ORIGINAL" + words[offset + 8 :]
     return words
 
 
-def address(draw: Draw) -> tuple[str, ...]:
-    return text(draw, 10, 20), text(draw, 10, 20), text(draw, 10, 20), draw.text(2), f"{draw.uniform(10_000):04}11111"
+def random_address(draw: Draw) -> tuple[str, ...]:
+    return (
+        random_text(draw, 10, 20),
+        random_text(draw, 10, 20),
+        random_text(draw, 10, 20),
+        draw.text(2),
+        f"{draw.uniform(10_000):04}11111",
+    )
 
 
 def random_rate(draw: Draw, max_percent: int) -> Decimal:
@@ -115,13 +126,13 @@ def insert_statement(prefix: str, table: str, rows: int) -> str:
     return f"INSERT INTO {prefix}{table} ({', '.join(columns)}) VALUES {values}"
 
 
-async def insert(db: Db, prefix: str, table: str, *rows: tuple[object, ...]) -> None:
+async def insert_rows(db: Db, prefix: str, table: str, *rows: tuple[object, ...]) -> None:
     await db.sql(insert_statement(prefix, table, len(rows)), *chain(*rows))
 
 
 # ---- the load
 
-INSERTS = {table: insert_statement(PREFIXES["ycsbpy"], table, rows=1) for table in TABLES}
+INSERT_SQL_BY_TABLE = {table: insert_statement(TABLE_PREFIX_BY_TOOL["ycsbpy"], table, rows=1) for table in TABLES}
 
 
 def district_key(number: int, customers: int) -> tuple[int, int, int]:
@@ -130,7 +141,7 @@ def district_key(number: int, customers: int) -> tuple[int, int, int]:
     return earlier_districts // DISTRICTS + 1, earlier_districts % DISTRICTS + 1, index + 1
 
 
-def delivered_orders(customers: int) -> int:
+def delivered_order_count(customers: int) -> int:
     """Return how many of a district's orders are loaded as delivered. There is one order per customer."""
     return customers * 7 // 10
 
@@ -144,52 +155,79 @@ async def create_tables(db: Db, prefix: str) -> None:
 @tpcc.load(count=lambda items: items)
 async def add_item(db: Db, draw: Draw) -> None:
     image, price = draw.between(1, 10_000), draw.between(100, 10_000) * CENT
-    await db.sql(INSERTS["item"], draw.number + 1, image, text(draw, 14, 24), price, random_item_data(draw))
+    await db.sql(
+        INSERT_SQL_BY_TABLE["item"], draw.number + 1, image, random_text(draw, 14, 24), price, random_item_data(draw)
+    )
 
 
 @tpcc.load(count=lambda warehouses: warehouses)
 async def add_warehouse(db: Db, draw: Draw, customers: int) -> None:
-    warehouse, paid = draw.number + 1, customers * FIRST_PAYMENT
+    warehouse, paid = draw.number + 1, customers * INITIAL_PAYMENT_AMOUNT
     await db.sql(
-        INSERTS["warehouse"], warehouse, text(draw, 6, 10), *address(draw), random_rate(draw, 20), DISTRICTS * paid
+        INSERT_SQL_BY_TABLE["warehouse"],
+        warehouse,
+        random_text(draw, 6, 10),
+        *random_address(draw),
+        random_rate(draw, 20),
+        DISTRICTS * paid,
     )
     for district in range(1, DISTRICTS + 1):
-        row = (warehouse, district, text(draw, 6, 10), *address(draw), random_rate(draw, 20), paid, customers + 1)
-        await db.sql(INSERTS["district"], *row)
+        row = (
+            warehouse,
+            district,
+            random_text(draw, 6, 10),
+            *random_address(draw),
+            random_rate(draw, 20),
+            paid,
+            customers + 1,
+        )
+        await db.sql(INSERT_SQL_BY_TABLE["district"], *row)
 
 
 @tpcc.load(count=lambda warehouses, items: warehouses * items)
 async def add_stock(db: Db, draw: Draw, items: int) -> None:
     warehouse, item = draw.number // items + 1, draw.number % items + 1
     infos = [draw.text(24) for _ in range(DISTRICTS)]
-    await db.sql(INSERTS["stock"], warehouse, item, draw.between(10, 100), *infos, 0, 0, 0, random_item_data(draw))
+    await db.sql(
+        INSERT_SQL_BY_TABLE["stock"], warehouse, item, draw.between(10, 100), *infos, 0, 0, 0, random_item_data(draw)
+    )
 
 
 @tpcc.load(count=lambda warehouses, customers: warehouses * DISTRICTS * customers)
 async def add_customer(db: Db, draw: Draw, customers: int) -> None:
     warehouse, district, customer = key = district_key(draw.number, customers)
     name_number = customer if customer <= len(LAST_NAMES) else nurand(draw, 255, 157, len(LAST_NAMES))
-    name = (text(draw, 8, 16), "OE", LAST_NAMES[name_number - 1])
+    name = (random_text(draw, 8, 16), "OE", LAST_NAMES[name_number - 1])
     phone, now = f"{draw.uniform(10**16):016}", datetime.now()
     credit = ("BC" if draw.chance(0.1) else "GC", 50_000, random_rate(draw, 50))
-    account = (-FIRST_PAYMENT, FIRST_PAYMENT, 1, 0, text(draw, 300, 500))
-    await db.sql(INSERTS["customer"], *key, *name, *address(draw), phone, now, *credit, *account)
-    await db.sql(INSERTS["history"], *key, warehouse, district, now, FIRST_PAYMENT, text(draw, 12, 24))
+    account = (-INITIAL_PAYMENT_AMOUNT, INITIAL_PAYMENT_AMOUNT, 1, 0, random_text(draw, 300, 500))
+    await db.sql(INSERT_SQL_BY_TABLE["customer"], *key, *name, *random_address(draw), phone, now, *credit, *account)
+    await db.sql(
+        INSERT_SQL_BY_TABLE["history"],
+        *key,
+        warehouse,
+        district,
+        now,
+        INITIAL_PAYMENT_AMOUNT,
+        random_text(draw, 12, 24),
+    )
 
 
 @tpcc.load(count=lambda warehouses, customers: warehouses * DISTRICTS * customers)
 async def add_order(db: Db, draw: Draw, items: int, customers: int) -> None:
     warehouse, _, order = key = district_key(draw.number, customers)
     customer = order * 7919 % customers + 1  # a prime above the number of customers, so each has one order
-    is_delivered = order <= delivered_orders(customers)
+    is_delivered = order <= delivered_order_count(customers)
     now, line_count = str(datetime.now()), draw.between(5, 15)
     carrier, delivered_at = (draw.between(1, 10), now) if is_delivered else (None, None)
-    await db.sql(INSERTS["orders"], *key, customer, now, carrier, line_count, 1)
+    await db.sql(INSERT_SQL_BY_TABLE["orders"], *key, customer, now, carrier, line_count, 1)
     if not is_delivered:
-        await db.sql(INSERTS["new_order"], *key)
+        await db.sql(INSERT_SQL_BY_TABLE["new_order"], *key)
     for number in range(1, line_count + 1):
         item, amount = draw.between(1, items), 0 if is_delivered else draw.between(1, 999_999) * CENT
-        await db.sql(INSERTS["order_line"], *key, number, item, warehouse, delivered_at, 5, amount, draw.text(24))
+        await db.sql(
+            INSERT_SQL_BY_TABLE["order_line"], *key, number, item, warehouse, delivered_at, 5, amount, draw.text(24)
+        )
 
 
 @tpcc.after_load(for_each=lambda: INDEXES)
@@ -200,9 +238,9 @@ async def add_indexes(db: Db, table: str, prefix: str) -> None:
 
 # ---- the five transactions
 
-BY_DISTRICT = "d_w_id = $1 AND d_id = $2"
-BY_CUSTOMER = "c_w_id = $1 AND c_d_id = $2 AND c_id = $3"
-BY_ORDERS = "(o_w_id, o_d_id, o_id) IN ($1)"
+DISTRICT_FILTER = "d_w_id = $1 AND d_id = $2"
+CUSTOMER_FILTER = "c_w_id = $1 AND c_d_id = $2 AND c_id = $3"
+ORDERS_FILTER = "(o_w_id, o_d_id, o_id) IN ($1)"
 LINES_OF_ORDERS = "(ol_w_id, ol_d_id, ol_o_id) IN ($1)"
 
 
@@ -221,7 +259,7 @@ def choose_warehouse(db: Db, draw: Draw, warehouses: int, clients: int, random_w
     return draw.choice(range(db.client % warehouses, warehouses, clients)) + 1
 
 
-def home_or_remote(draw: Draw, probability: float, home: int, warehouses: int) -> int:
+def pick_home_or_remote_warehouse(draw: Draw, probability: float, home: int, warehouses: int) -> int:
     if warehouses > 1 and draw.chance(probability):
         return (home + draw.uniform(warehouses - 1)) % warehouses + 1
     return home
@@ -279,7 +317,9 @@ async def new_order(
     customer = nurand(draw, 1023, 259, customers)
     lines = sorted(
         OrderLine(
-            home_or_remote(draw, 0.01, warehouse, warehouses), nurand(draw, 8191, 7911, items), draw.between(1, 10)
+            pick_home_or_remote_warehouse(draw, 0.01, warehouse, warehouses),
+            nurand(draw, 8191, 7911, items),
+            draw.between(1, 10),
         )
         for _ in range(draw.between(5, 15))
     )
@@ -288,17 +328,19 @@ async def new_order(
 
     await db.sql(
         f"""SELECT w_tax, c_discount, c_last, c_credit
-            FROM {prefix}customer JOIN {prefix}warehouse ON w_id = c_w_id WHERE {BY_CUSTOMER}""",
+            FROM {prefix}customer JOIN {prefix}warehouse ON w_id = c_w_id WHERE {CUSTOMER_FILTER}""",
         *(warehouse, district, customer),
     )
     [(order, _tax)] = await db.sql(
-        f"SELECT d_next_o_id, d_tax FROM {prefix}district WHERE {BY_DISTRICT} FOR UPDATE", warehouse, district
+        f"SELECT d_next_o_id, d_tax FROM {prefix}district WHERE {DISTRICT_FILTER} FOR UPDATE", warehouse, district
     )
-    await db.sql(f"UPDATE {prefix}district SET d_next_o_id = $3 WHERE {BY_DISTRICT}", warehouse, district, order + 1)
+    await db.sql(
+        f"UPDATE {prefix}district SET d_next_o_id = $3 WHERE {DISTRICT_FILTER}", warehouse, district, order + 1
+    )
     key = (warehouse, district, order)
     is_local = all(line.supplier == warehouse for line in lines)
-    await insert(db, prefix, "orders", (*key, customer, datetime.now(), None, len(lines), int(is_local)))
-    await insert(db, prefix, "new_order", key)
+    await insert_rows(db, prefix, "orders", (*key, customer, datetime.now(), None, len(lines), int(is_local)))
+    await insert_rows(db, prefix, "new_order", key)
 
     ordered = [line.item for line in lines]
     found = await db.sql(f"SELECT i_id, i_price, i_name, i_data FROM {prefix}item WHERE i_id IN ($1)", ordered)
@@ -310,7 +352,7 @@ async def new_order(
     for number, (supplier, item, quantity) in enumerate(lines, 1):
         amount = float(quantity * prices[item])  # TiDB would need a plan for each pattern of the lengths of decimals
         rows.append((*key, number, item, supplier, None, quantity, amount, infos[number - 1]))
-    await insert(db, prefix, "order_line", *rows)
+    await insert_rows(db, prefix, "order_line", *rows)
 
 
 @tpcc.operation(weight=43, transaction=True)
@@ -320,9 +362,9 @@ async def payment(
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     district = draw.between(1, DISTRICTS)
     amount = draw.between(100, 500_000) * CENT
-    await db.sql(f"UPDATE {prefix}district SET d_ytd = d_ytd + $3 WHERE {BY_DISTRICT}", warehouse, district, amount)
+    await db.sql(f"UPDATE {prefix}district SET d_ytd = d_ytd + $3 WHERE {DISTRICT_FILTER}", warehouse, district, amount)
     [(district_name, *_address)] = await db.sql(
-        f"SELECT d_name, d_street_1, d_street_2, d_city, d_state, d_zip FROM {prefix}district WHERE {BY_DISTRICT}",
+        f"SELECT d_name, d_street_1, d_street_2, d_city, d_state, d_zip FROM {prefix}district WHERE {DISTRICT_FILTER}",
         *(warehouse, district),
     )
     await db.sql(f"UPDATE {prefix}warehouse SET w_ytd = w_ytd + $2 WHERE w_id = $1", warehouse, amount)
@@ -331,7 +373,7 @@ async def payment(
         warehouse,
     )
 
-    payer_warehouse = home_or_remote(draw, 0.15, warehouse, warehouses)
+    payer_warehouse = pick_home_or_remote_warehouse(draw, 0.15, warehouse, warehouses)
     payer_district = district if payer_warehouse == warehouse else draw.between(1, DISTRICTS)
     payer = (
         payer_warehouse,
@@ -340,18 +382,20 @@ async def payment(
     )
     [(credit, *_details)] = await db.sql(
         f"""SELECT c_credit, c_first, c_middle, c_last, c_street_1, c_street_2, c_city, c_state, c_zip, c_phone,
-            c_since, c_credit_lim, c_discount, c_balance FROM {prefix}customer WHERE {BY_CUSTOMER} FOR UPDATE""",
+            c_since, c_credit_lim, c_discount, c_balance FROM {prefix}customer WHERE {CUSTOMER_FILTER} FOR UPDATE""",
         *payer,
     )
     pay = "c_balance = c_balance - $4, c_ytd_payment = c_ytd_payment + $4, c_payment_cnt = c_payment_cnt + 1"
     if credit == "BC":  # bad credit
-        [(notes,)] = await db.sql(f"SELECT c_data FROM {prefix}customer WHERE {BY_CUSTOMER}", *payer)
+        [(notes,)] = await db.sql(f"SELECT c_data FROM {prefix}customer WHERE {CUSTOMER_FILTER}", *payer)
         notes = " ".join(map(str, (*payer, warehouse, district, amount, notes)))
-        await db.sql(f"UPDATE {prefix}customer SET {pay}, c_data = $5 WHERE {BY_CUSTOMER}", *payer, amount, notes[:500])
+        await db.sql(
+            f"UPDATE {prefix}customer SET {pay}, c_data = $5 WHERE {CUSTOMER_FILTER}", *payer, amount, notes[:500]
+        )
     else:
-        await db.sql(f"UPDATE {prefix}customer SET {pay} WHERE {BY_CUSTOMER}", *payer, amount)
+        await db.sql(f"UPDATE {prefix}customer SET {pay} WHERE {CUSTOMER_FILTER}", *payer, amount)
     history_data = f"{warehouse_name}    {district_name}"
-    await insert(db, prefix, "history", (*payer, warehouse, district, datetime.now(), amount, history_data))
+    await insert_rows(db, prefix, "history", (*payer, warehouse, district, datetime.now(), amount, history_data))
 
 
 @tpcc.operation(weight=4, transaction=True)
@@ -361,7 +405,9 @@ async def order_status(
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     district = draw.between(1, DISTRICTS)
     customer = (warehouse, district, await find_customer(db, draw, prefix, warehouse, district, customers))
-    await db.sql(f"SELECT c_balance, c_first, c_middle, c_last FROM {prefix}customer WHERE {BY_CUSTOMER}", *customer)
+    await db.sql(
+        f"SELECT c_balance, c_first, c_middle, c_last FROM {prefix}customer WHERE {CUSTOMER_FILTER}", *customer
+    )
     [(order, _entered_at, _carrier)] = await db.sql(
         f"""SELECT o_id, o_entry_d, o_carrier_id FROM {prefix}orders WHERE o_w_id = $1 AND o_d_id = $2 AND o_c_id = $3
             ORDER BY o_id DESC LIMIT 1""",
@@ -394,8 +440,8 @@ async def delivery(db: Db, draw: Draw, prefix: str, warehouses: int, threadcount
 
     # Each read follows the update of its rows, so it also sees an order that is newer than the transaction's snapshot.
     await db.sql(f"DELETE FROM {prefix}new_order WHERE (no_w_id, no_d_id, no_o_id) IN ($1)", orders)
-    await db.sql(f"UPDATE {prefix}orders SET o_carrier_id = $2 WHERE {BY_ORDERS}", orders, carrier)
-    buyers = await db.sql(f"SELECT o_d_id, o_c_id FROM {prefix}orders WHERE {BY_ORDERS}", orders)
+    await db.sql(f"UPDATE {prefix}orders SET o_carrier_id = $2 WHERE {ORDERS_FILTER}", orders, carrier)
+    buyers = await db.sql(f"SELECT o_d_id, o_c_id FROM {prefix}orders WHERE {ORDERS_FILTER}", orders)
     await db.sql(f"UPDATE {prefix}order_line SET ol_delivery_d = $2 WHERE {LINES_OF_ORDERS}", orders, datetime.now())
     totals = await db.sql(
         f"SELECT ol_d_id, SUM(ol_amount) FROM {prefix}order_line WHERE {LINES_OF_ORDERS} GROUP BY ol_d_id", orders
@@ -403,7 +449,7 @@ async def delivery(db: Db, draw: Draw, prefix: str, warehouses: int, threadcount
     for (district, customer), (_, total) in zip(sorted(buyers), sorted(totals), strict=True):
         await db.sql(
             f"""UPDATE {prefix}customer SET c_balance = c_balance + $4, c_delivery_cnt = c_delivery_cnt + 1
-                WHERE {BY_CUSTOMER}""",
+                WHERE {CUSTOMER_FILTER}""",
             *(warehouse, district, customer, total),
         )
 
@@ -414,7 +460,9 @@ async def stock_level(
 ) -> None:
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     district = draw.between(1, DISTRICTS) if random_warehouse else db.client // warehouses % DISTRICTS + 1
-    [(next_order,)] = await db.sql(f"SELECT d_next_o_id FROM {prefix}district WHERE {BY_DISTRICT}", warehouse, district)
+    [(next_order,)] = await db.sql(
+        f"SELECT d_next_o_id FROM {prefix}district WHERE {DISTRICT_FILTER}", warehouse, district
+    )
     await db.sql(
         f"""SELECT /*+ INL_JOIN({prefix}stock) */ COUNT(DISTINCT s_i_id)
             FROM {prefix}order_line JOIN {prefix}stock ON s_w_id = $1 AND s_i_id = ol_i_id
@@ -467,7 +515,7 @@ CONSISTENCY_CONDITIONS = {  # the rows that each condition is about, and what mu
     ),
     12: ("@customer", f"c_balance + c_ytd_payment = {DELIVERED_TO_CUSTOMER}"),
 }
-WAREHOUSE_COLUMNS = {
+WAREHOUSE_ID_COLUMNS = {
     "@warehouse": "w_id",
     "@stock": "s_w_id",
     "@district": "d_w_id",
@@ -479,7 +527,7 @@ WAREHOUSE_COLUMNS = {
 
 async def count_rows(db: Db, prefix: str, rows: str, condition: str, warehouse: int, *values: int) -> int:
     """Count the matching rows of a table or join in one warehouse, which keeps each statement's cost bounded."""
-    query = f"SELECT COUNT(*) FROM {rows} WHERE {WAREHOUSE_COLUMNS[rows.partition(' ')[0]]} = $1 AND {condition}"
+    query = f"SELECT COUNT(*) FROM {rows} WHERE {WAREHOUSE_ID_COLUMNS[rows.partition(' ')[0]]} = $1 AND {condition}"
     [(count,)] = await db.sql(query.replace("@", prefix), warehouse, *values)
     return int(count)
 
@@ -501,7 +549,7 @@ async def data_are_consistent(db: Db, prefix: str, warehouses: int, customers: i
     wrong = dict.fromkeys(CONSISTENCY_CONDITIONS, 0)
     for warehouse in range(1, warehouses + 1):
         for number, (rows, condition) in CONSISTENCY_CONDITIONS.items():
-            values = [delivered_orders(customers)] if "$2" in condition else []
+            values = [delivered_order_count(customers)] if "$2" in condition else []
             wrong[number] += await count_rows(db, prefix, rows, f"({condition}) IS NOT TRUE", warehouse, *values)
     broken = [f"condition {number} fails for {count:,} rows" for number, count in wrong.items() if count]
     assert not broken, ", ".join(broken)

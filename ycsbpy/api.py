@@ -102,7 +102,7 @@ def load(
     call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     try:
         with call.using_configured_table():
-            return _final_summary(call.run(call.build_resume_job() if resume else call.build_job("load")))
+            return _last_phase_summary(call.run(call.build_resume_job() if resume else call.build_job("load")))
     except LoadAlreadyComplete:
         return _empty_load_summary()
 
@@ -135,7 +135,7 @@ def run(
     call = _ApiCall(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.using_configured_table():
-        return _final_summary(call.run(call.build_job("run"), earlier, junit))
+        return _last_phase_summary(call.run(call.build_job("run"), earlier, junit))
 
 
 async def load_async(
@@ -159,7 +159,7 @@ async def load_async(
     try:
         with call.using_configured_table():
             job = await asyncio.to_thread(call.build_resume_job) if resume else call.build_job("load")
-            return _final_summary(await call.run_async(job, stop))
+            return _last_phase_summary(await call.run_async(job, stop))
     except LoadAlreadyComplete:
         return _empty_load_summary()
 
@@ -186,7 +186,7 @@ async def run_async(
     call = _ApiCall(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.using_configured_table():
-        return _final_summary(
+        return _last_phase_summary(
             await call.run_async(await asyncio.to_thread(call.build_job, "run"), stop, earlier, junit)
         )
 
@@ -217,9 +217,11 @@ def capacity(
     """
     call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    search = capacity_search(minutes, call.executor(), max_rate)
+    search = capacity_search(minutes, call.make_job_executor(), max_rate)
     with call.using_configured_table():
-        job = capacity_job(call.database_name, call.config(), minutes, driver=driver, workload=call.custom_workload)
+        job = capacity_job(
+            call.database_name, call.build_config(), minutes, driver=driver, workload=call.custom_workload
+        )
         return call.run(job, earlier, junit, search)
 
 
@@ -245,12 +247,12 @@ def replay(
 
     The other arguments are those of ``load``.
     """
-    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, save=save)
-    config = call.config()
+    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, report_path=save)
+    config = call.build_config()
     with replay_job(
         trace, call.database_name, config, speed=speed, preload=preload, keep_misses=keep_misses, driver=driver
     ) as job:
-        return _final_summary(call.run(job))
+        return _last_phase_summary(call.run(job))
 
 
 def verify_data(
@@ -277,7 +279,7 @@ def verify_data(
     names = [str(log) for log in ((logs,) if isinstance(logs, str | Path) else logs)]
     result = verified(
         call.database_name,
-        call.config(),
+        call.build_config(),
         call.run,
         logs=names,
         driver=driver,
@@ -307,7 +309,7 @@ def drop(
     call = _ApiCall(files, database, {**(properties or {}), **more}, driver)
     if driver is not None and not driver.needs_tikv:
         _check_driver_loop(driver, "name the database instead")
-    return dropping.drop(call.database_name, call.config(), all_keys=all_keys, driver=driver)
+    return dropping.drop(call.database_name, call.build_config(), all_keys=all_keys, driver=driver)
 
 
 def table(summary: Summary) -> str:
@@ -327,7 +329,7 @@ class _ApiCall:
     driver: Driver | SyncDriver | None = None
     workload: Workload | Scenario | None = None
     workers: str | int | None = None
-    save: str | Path | None = None
+    report_path: str | Path | None = None
 
     def __post_init__(self) -> None:
         driver, workload = self.driver, self.workload
@@ -345,7 +347,7 @@ class _ApiCall:
     def custom_workload(self) -> Workload | None:
         return self.workload if isinstance(self.workload, Workload) else None
 
-    def config(self) -> Config:
+    def build_config(self) -> Config:
         files = [self.files] if isinstance(self.files, str | Path | Scenario) else list(self.files)
         if isinstance(self.workload, Scenario):
             files.append(self.workload)
@@ -368,17 +370,19 @@ class _ApiCall:
 
     def using_configured_table(self) -> AbstractContextManager[None]:
         workload = self.custom_workload
-        return nullcontext() if workload is None else override_table(workload, self.config())
+        return nullcontext() if workload is None else override_table(workload, self.build_config())
 
     def build_job(self, command: Command) -> Job:
-        return build_job(command, self.database_name, self.config(), driver=self.driver, workload=self.custom_workload)
+        return build_job(
+            command, self.database_name, self.build_config(), driver=self.driver, workload=self.custom_workload
+        )
 
     def build_resume_job(self) -> Job:
         if self.custom_workload is not None:
             raise UsageError("resume: the workload is made from the stored properties; name it instead of passing it")
-        return build_resume_job(self.database_name, self.config(), driver=self.driver)
+        return build_resume_job(self.database_name, self.build_config(), driver=self.driver)
 
-    def executor(self) -> JobExecutor:
+    def make_job_executor(self) -> JobExecutor:
         return make_worker_executor(None if self.workers is None else str(self.workers))
 
     def run(
@@ -388,17 +392,17 @@ class _ApiCall:
         junit: str | Path | None = None,
         executor: JobExecutor | None = None,
     ) -> Document:
-        job = self._with_reports(job, baseline, junit)
-        return _finalize_report(job, _run_and_wait(job, executor or self.executor()))
+        job = self._with_report_files(job, baseline, junit)
+        return _finalize_report(job, _run_and_wait(job, executor or self.make_job_executor()))
 
     async def run_async(
         self, job: Job, stop: StopSignal | None, baseline: Baseline | None = None, junit: str | Path | None = None
     ) -> Document:
-        job = self._with_reports(job, baseline, junit)
-        return _finalize_report(job, await self.executor()(job, stop=stop))
+        job = self._with_report_files(job, baseline, junit)
+        return _finalize_report(job, await self.make_job_executor()(job, stop=stop))
 
-    def _with_reports(self, job: Job, baseline: Baseline | None, junit: str | Path | None) -> Job:
-        file = "" if self.save is None else str(self.save)
+    def _with_report_files(self, job: Job, baseline: Baseline | None, junit: str | Path | None) -> Job:
+        file = "" if self.report_path is None else str(self.report_path)
         json_file, html_file = ("", file) if file.endswith(".html") else (file, "")
         return with_report_files(job, json_file, html_file, baseline, str(junit or ""))
 
@@ -435,7 +439,7 @@ def _finalize_report(job: Job, document: Document) -> Document:
     return finalize_report(job, replace(document, environment=own))[0]
 
 
-def _final_summary(document: Document) -> Summary:
+def _last_phase_summary(document: Document) -> Summary:
     """Return the summary of the report's last phase, with all of the report's problems and warnings."""
     if not document.phases:
         raise Interrupted("interrupted before the first operation")

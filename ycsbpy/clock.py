@@ -50,7 +50,7 @@ class SystemClock(Clock):
     """The real clock of the operating system."""
 
     def __init__(self) -> None:
-        self._alarm: _LoopAlarm | None = None
+        self._alarm: _SharedSleepTimer | None = None
 
     now_ns = staticmethod(time.monotonic_ns)  # no wrapper, because it is called several times per operation
 
@@ -62,7 +62,7 @@ class SystemClock(Clock):
             return
         loop = asyncio.get_running_loop()
         if self._alarm is None or self._alarm.loop is not loop:
-            self._alarm = _LoopAlarm(loop)
+            self._alarm = _SharedSleepTimer(loop)
         await self._alarm.wait_until(deadline_ns)
 
     def close(self) -> None:
@@ -72,7 +72,7 @@ class SystemClock(Clock):
             self._alarm = None
 
 
-class _LoopAlarm:
+class _SharedSleepTimer:
     """One timer for all sleeping tasks of an event loop. It is set to the earliest deadline and wakes all tasks that
     are due."""
 
@@ -91,7 +91,7 @@ class _LoopAlarm:
         sleeper: asyncio.Future[None] = self.loop.create_future()
         heapq.heappush(self._sleepers, (deadline_ns, next(self._sequence), sleeper))
         if self._next_wakeup_ns is None or deadline_ns < self._next_wakeup_ns:
-            self._arm()
+            self._schedule_next_wakeup()
         return sleeper
 
     def close(self) -> None:
@@ -104,7 +104,7 @@ class _LoopAlarm:
             self._handle.cancel()
             self._handle = None
 
-    def _arm(self) -> None:
+    def _schedule_next_wakeup(self) -> None:
         while self._sleepers and self._sleepers[0][2].done():  # cancelled while it slept
             heapq.heappop(self._sleepers)
         if not self._sleepers:
@@ -123,14 +123,14 @@ class _LoopAlarm:
 
     def _on_timer(self) -> None:
         if self._timer is not None:
-            self._timer.acknowledge()
+            self._timer.clear_expiration()
         self._next_wakeup_ns = None
         now = self._last_wakeup_ns = time.monotonic_ns()
         while self._sleepers and self._sleepers[0][0] <= now:
             sleeper = heapq.heappop(self._sleepers)[2]
             if not sleeper.done():
                 sleeper.set_result(None)
-        self._arm()
+        self._schedule_next_wakeup()
 
 
 def _new_timer() -> TimerFd | None:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     import click
 
-__all__ = ["OLD_DRIVERS", "MovedModuleFinder", "current_driver_name", "keep_old_flag", "keep_old_names"]
+__all__ = ["RENAMED_DRIVERS", "MovedModuleFinder", "current_driver_name", "hide_flag_if_deprecated", "keep_old_names"]
 
 _OLD_TIKV_PACKAGE = "ycsbpy.drivers.tikv"
 _MOVED_TIKV_MODULES = {
@@ -85,7 +85,7 @@ _DEPRECATED_FLAGS = {
     "data": ("allow_errors", "exporter"),
     "capacity": ("duration",),
 }
-OLD_DRIVERS = {"tikv-python": "python"}
+RENAMED_DRIVERS = {"tikv-python": "python"}
 
 
 class MovedModuleFinder:
@@ -110,18 +110,18 @@ def keep_old_names(path: str) -> None:
     """Install the deprecated aliases of a module's names, class members and keyword arguments."""
     module = sys.modules[path]
     for qualified_name, (old, new) in _RENAMED_KEYWORDS.get(path, {}).items():
-        owner, name = _resolve_owner(module, qualified_name)
+        owner, name = _resolve_member_owner(module, qualified_name)
         there = vars(owner)[name]
         function = _with_keyword_alias(getattr(there, "__func__", there), old, new)
         setattr(owner, name, classmethod(function) if isinstance(there, classmethod) else function)
     for qualified_name, new in _RENAMED_MEMBERS.get(path, {}).items():
-        owner, name = _resolve_owner(module, qualified_name)
+        owner, name = _resolve_member_owner(module, qualified_name)
         setattr(owner, name, _DeprecatedMember(qualified_name, new))
     if path in _DEPRECATED_NAMES:
         _add_deprecated_names(module, _DEPRECATED_NAMES[path])
 
 
-def keep_old_flag(command: click.Command, option: Any) -> bool:
+def hide_flag_if_deprecated(command: click.Command, option: Any) -> bool:
     """Return whether a command-line option is deprecated for ``command``. If so, also hide the option from the help,
     and make its use emit a warning."""
     if option.name not in _DEPRECATED_FLAGS.get(command.name or "", ()):
@@ -139,9 +139,9 @@ def keep_old_flag(command: click.Command, option: Any) -> bool:
 
 def current_driver_name(name: str) -> str:
     """Return the current name of a driver, with a warning if ``name`` is deprecated."""
-    if name in OLD_DRIVERS:
-        _warn_deprecated(f"the driver {name}", OLD_DRIVERS[name])
-    return OLD_DRIVERS.get(name, name)
+    if name in RENAMED_DRIVERS:
+        _warn_deprecated(f"the driver {name}", RENAMED_DRIVERS[name])
+    return RENAMED_DRIVERS.get(name, name)
 
 
 def _warn_deprecated(old: str, new: str) -> None:
@@ -152,7 +152,7 @@ def _warn_deprecated(old: str, new: str) -> None:
     warnings.warn(f"{old} is deprecated; use {new}", DeprecationWarning, stacklevel=level)
 
 
-def _resolve_owner(module: ModuleType, qualified_name: str) -> tuple[Any, str]:
+def _resolve_member_owner(module: ModuleType, qualified_name: str) -> tuple[Any, str]:
     owner, _, name = qualified_name.rpartition(".")
     return getattr(module, owner) if owner else module, name
 

@@ -12,7 +12,7 @@ from typing import Any
 
 __all__ = ["OverridableProperty", "has_attribute_of_type", "overrides_method"]
 
-_ABSENT = object()
+_MISSING_ATTRIBUTE = object()
 
 
 def overrides_method(plugin: object, base: type, name: str) -> bool:
@@ -43,7 +43,7 @@ def overrides_method(plugin: object, base: type, name: str) -> bool:
 def has_attribute_of_type(plugin: object, name: str, kind: Any) -> bool:
     """Return whether a plugin instance or class has an attribute of the given type."""
     try:
-        return isinstance(getattr(plugin, name, _ABSENT), kind)
+        return isinstance(getattr(plugin, name, _MISSING_ATTRIBUTE), kind)
     except Exception:  # noqa: BLE001  the plugin's own property, which was never asked at this time
         return False
 

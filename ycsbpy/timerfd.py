@@ -47,7 +47,7 @@ class TimerFd:
         new = ctypes.byref(_Itimerspec(0, 0, seconds, ns))
         _check_errno(_libc.timerfd_settime(self._fd, TFD_TIMER_ABSTIME, new, None))
 
-    def acknowledge(self) -> None:
+    def clear_expiration(self) -> None:
         """Make the descriptor unreadable until the next deadline."""
         with contextlib.suppress(BlockingIOError):  # the deadline has not passed
             os.read(self._fd, 8)

@@ -16,20 +16,20 @@ if TYPE_CHECKING:
 
 __all__ = ["rejection_reason"]
 
-LOCAL_SUFFIXES = (".localhost", ".internal")
+LOCAL_DOMAIN_SUFFIXES = (".localhost", ".internal")
 """Top-level domains that nobody can register."""
 
 
 def rejection_reason(host: str, origin: str, server_names: Collection[str] = ()) -> str:
     """Return why a request with these ``Host`` and ``Origin`` headers must be rejected, or an empty string."""
-    if host and not _is_local(host, server_names):
+    if host and not _is_local_host(host, server_names):
         return f"Host {host[:80]} is refused: use this machine's IP address or localhost"
     if origin and (not host or origin.partition("://")[2].lower() != host.lower()):
         return f"Origin {origin[:80]} is refused: pages of other sites cannot use this server"
     return ""
 
 
-def _is_local(host: str, server_names: Collection[str]) -> bool:
+def _is_local_host(host: str, server_names: Collection[str]) -> bool:
     """Return whether a ``Host`` header is an IP address, or a name that no public web site can have."""
     try:
         name = urlsplit(f"//{host}").hostname or ""
@@ -38,7 +38,7 @@ def _is_local(host: str, server_names: Collection[str]) -> bool:
     if (
         name in {own_name.lower() for own_name in server_names}
         or "." not in name.rstrip(".")
-        or name.endswith(LOCAL_SUFFIXES)
+        or name.endswith(LOCAL_DOMAIN_SUFFIXES)
     ):
         return bool(name)
     try:

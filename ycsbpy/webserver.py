@@ -36,7 +36,7 @@ __all__ = [
     "listen",
     "make_router",
     "page_router",
-    "serving",
+    "serve_http",
 ]
 
 log = logging.getLogger(__name__)
@@ -121,7 +121,7 @@ def listen(host: str, port: int) -> socket.socket:
 
 
 @asynccontextmanager
-async def serving(listener: socket.socket, handler: Handler, host: str) -> AsyncIterator[None]:
+async def serve_http(listener: socket.socket, handler: Handler, host: str) -> AsyncIterator[None]:
     """Serve HTTP on a listening socket, and close it and all connections on exit. ``host`` is the server's name."""
     names = {host, socket.gethostname()}
 

@@ -128,6 +128,6 @@ def test_a_misspelt_name_is_an_error_for_type_checkers_too() -> None:
 
 def test_the_summary_has_what_the_command_would_say() -> None:
     document = replace(reportkit.document(), warnings=("the table is small",), cluster={"kind": "embedded"})
-    problems = api._final_summary(document).problems
+    problems = api._last_phase_summary(document).problems
     assert [problem.title for problem in problems] == ["Store unreachable", "Not a benchmark", "Warning"]
     assert str(problems[-1]) == "Warning: the table is small"

@@ -45,7 +45,7 @@ def test_the_share_of_draws_in_a_range(properties, first, last, share):
     assert 1 <= min(drawn) <= max(drawn) <= 1000
     assert sum(first <= key <= last for key in drawn) / len(drawn) == pytest.approx(share, abs=0.015)
     assert keys_for(f"{properties} recordcount=1").next_key(draw) == 1
-    assert all(250 <= keys.client_key(draw, 1, 4) <= 500 for _ in range(100))
+    assert all(250 <= keys.key_in_client_range(draw, 1, 4) <= 500 for _ in range(100))
 
 
 @pytest.mark.parametrize(

@@ -81,5 +81,5 @@ async def serve_dashboard(
         raise ClusterError(f"the dashboard cannot listen on {host}:{port}: {error.strerror}") from None
     with dashboard(topology().endpoints, topology().tag, benchmarks) as pages:
         pages["/topology"] = lambda _: webserver.json_response(topology().to_json())
-        async with webserver.serving(listener, webserver.page_router(pages), host):
+        async with webserver.serve_http(listener, webserver.page_router(pages), host):
             yield f"http://{host}:{port}/dashboard"

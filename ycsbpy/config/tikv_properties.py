@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ycsbpy.config.property_class import Property, Refusal, Section, Tool
 from ycsbpy.config.values import Kind
-from ycsbpy.deprecated import OLD_DRIVERS
+from ycsbpy.deprecated import RENAMED_DRIVERS
 
 __all__ = ["TIKV_PROPERTIES"]
 
@@ -34,7 +34,7 @@ TIKV_PROPERTIES = (
         "another installed driver. auto chooses the fastest available one that supports the settings.",
         _TIKV_SECTION,
         choices=("auto", "native", "tikv-client", "python"),
-        aliases=tuple(OLD_DRIVERS.items()),
+        aliases=tuple(RENAMED_DRIVERS.items()),
         extensible=True,
     ),
     Property(

@@ -21,7 +21,7 @@ from ycsbpy.config import PROPERTY_TABLE, TikvSettings
 from ycsbpy.config.go_ycsb import GO_YCSB_ONLY_DATABASES
 from ycsbpy.config.property_hints import UnsupportedDriverProperty
 from ycsbpy.config.values import Kind
-from ycsbpy.deprecated import OLD_DRIVERS, current_driver_name
+from ycsbpy.deprecated import RENAMED_DRIVERS, current_driver_name
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import database_hint
@@ -215,7 +215,7 @@ def _entry_points_in(_folders: object) -> dict[str, list[importlib.metadata.Entr
     folder of packages has changed."""
     entries: dict[str, list[importlib.metadata.EntryPoint]] = {}
     for entry in importlib.metadata.entry_points(group=ENTRY_POINT_GROUP):
-        if entry.name not in (*_BUILT_IN_DRIVERS, *OLD_DRIVERS, DATABASE_TIKV):
+        if entry.name not in (*_BUILT_IN_DRIVERS, *RENAMED_DRIVERS, DATABASE_TIKV):
             entries.setdefault(entry.name, []).append(entry)
     return entries
 

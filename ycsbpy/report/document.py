@@ -50,7 +50,7 @@ __all__ = ["SCHEMA", "Document", "check_writable", "environment", "read_document
 
 SCHEMA = 2
 
-_REPORT_FILE_FORMAT = Format("report", SCHEMA, key="schema")
+_REPORT_FILE_FORMAT = Format("report", SCHEMA, version_key="schema")
 _MAX_REPORT_BYTES = 2048 * MIB
 _MAX_PHASES = 16
 _ENVIRONMENT_FIELD_TYPES = {

@@ -42,7 +42,7 @@ __all__ = [
     "writers_with_heartbeat",
 ]
 
-HEARTBEAT_FORMAT = Format("user of a table", key="format")
+HEARTBEAT_FORMAT = Format("user of a table", version_key="format")
 
 HEARTBEAT_INTERVAL_S = 1.0
 HEARTBEAT_TIMEOUT_S = 3.5

@@ -15,7 +15,7 @@ from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.env_vars import RepeatableOption, SharedOption, with_env_origin
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.user_properties import find_user_properties
-from ycsbpy.deprecated import keep_old_flag
+from ycsbpy.deprecated import hide_flag_if_deprecated
 from ycsbpy.errors import ClusterError, UsageError
 
 if TYPE_CHECKING:
@@ -424,7 +424,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
 
 def remove_options(command: click.Command, *names: str) -> None:
     """Remove the named ``bench_options`` flags from a command to which they do not apply."""
-    command.params = [one for one in command.params if one.name not in names or keep_old_flag(command, one)]
+    command.params = [one for one in command.params if one.name not in names or hide_flag_if_deprecated(command, one)]
 
 
 def override_flag_help(command: click.Command, **texts: str) -> None:

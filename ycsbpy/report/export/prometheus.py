@@ -209,6 +209,6 @@ async def serve_metrics(metrics: PrometheusMetrics, host: str, port: int) -> Asy
         listener = webserver.listen(host, port)
     except OSError as error:
         raise UsageError(f"--metrics-listen {host}:{port}: cannot listen: {error.strerror}") from None
-    async with webserver.serving(listener, shown, host):
+    async with webserver.serve_http(listener, shown, host):
         _, bound_port, *_ = listener.getsockname()
         yield f"http://{host}:{bound_port}/metrics"

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Dropped", "TableDropper"]
 
-DROP_MARKER_FORMAT = Format("note of a drop", key="format")
+DROP_MARKER_FORMAT = Format("note of a drop", version_key="format")
 
 _READ_BATCH_SIZE = 256
 _PROGRESS_INTERVAL_S = 2.0

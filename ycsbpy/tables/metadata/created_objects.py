@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["CreatedObjects", "SchemaCreationState", "parse_database_object"]
 
-CREATED_OBJECTS_FORMAT = Format("note of a scenario's tables", key="format")
+CREATED_OBJECTS_FORMAT = Format("note of a scenario's tables", version_key="format")
 
 
 class SchemaCreationState(Enum):

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = ["KeepOnDropReason", "KeptOnDropRegistry", "ObjectsKeptOnDrop"]
 
-KEPT_OBJECTS_FORMAT = Format("note of kept objects", key="format")
+KEPT_OBJECTS_FORMAT = Format("note of kept objects", version_key="format")
 _METADATA_KEY = "kept"
 
 

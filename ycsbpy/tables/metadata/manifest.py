@@ -51,7 +51,7 @@ INSERTS_METADATA_KEY = "inserts"
 """The key of the metadata entry that lists unacknowledged inserts. Shard 0 uses it as is, shard 1 uses ``inserts-1``,
 and so on."""
 
-MANIFEST_FORMAT = Format("table description", key="format")
+MANIFEST_FORMAT = Format("table description", version_key="format")
 
 _RECORD_PROPERTIES = (
     "profile",

@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Checkpointer", "ranges_to_check_on_resume", "read_checkpoints", "read_possibly_lost_ranges"]
 
-CHECKPOINT_FORMAT = Format("load progress", 2, key="format")
+CHECKPOINT_FORMAT = Format("load progress", 2, version_key="format")
 """The storage format of a load checkpoint. Version 2 is a JSON object. Version 1 was a list of two record numbers,
 ``[first, next]``."""
 

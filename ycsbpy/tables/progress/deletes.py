@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 __all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "track_deletes"]
 
-DELETED_RANGES_FORMAT = Format("note of deletes", key="format")
+DELETED_RANGES_FORMAT = Format("note of deletes", version_key="format")
 
 _MAX_UNRECORDED_DELETE_SECONDS = 10
 """How many seconds' worth of deletes a killed run may have failed to record. If more records are missing, data loss is

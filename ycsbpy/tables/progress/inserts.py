@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 __all__ = ["end_of_inserts", "read_unacknowledged_inserts", "resolve_unacknowledged_inserts", "track_inserts"]
 
-INSERT_STATE_FORMAT = Format("note of inserts", key="format")
+INSERT_STATE_FORMAT = Format("note of inserts", version_key="format")
 
 _METADATA_KEY_PATTERN = re.compile(rf"{INSERTS_METADATA_KEY}(?:-(?P<shard>[0-9]{{1,4}}))?")
 _READ_BATCH_SIZE = 256

@@ -37,7 +37,7 @@ _FORMAT = Format("trace", 2)
 _KIND_BY_NAME = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
 _WRITE_KINDS = frozenset(map(int, (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)))
 _OPERATION_KEYS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
-_KNOWN_KEYS = frozenset((*_OPERATION_KEYS, "number", _FORMAT.key))
+_KNOWN_KEYS = frozenset((*_OPERATION_KEYS, "number", _FORMAT.version_key))
 _DECODER = json.JSONDecoder()
 _VALUES_HINT = 'an object with strings, such as {"field0": "x"}'
 
@@ -84,7 +84,7 @@ class JsonLinesFormat(LineFormat):
         return [self._parse_request(members, line, number)]
 
     def _parse_request(self, members: dict[str, Any], line: str, number: int) -> TraceRequest:
-        version = members.get(_FORMAT.key, 1)
+        version = members.get(_FORMAT.version_key, 1)
         if type(version) is not int or not 1 <= version <= _FORMAT.version:
             version = _FORMAT.check_version(members, f"{self._file}:{number}")
         is_legacy_latin1 = version == 1 and "number" in members and line.isascii()
