@@ -9,7 +9,7 @@ import pytest
 
 from ycsbpy.config import make_config
 from ycsbpy.workload.core import CoreWorkload
-from ycsbpy.workload.region_boundaries import region_boundaries, suggested_regions
+from ycsbpy.workload.region_boundaries import region_boundaries, suggested_region_count
 
 
 def workload(**properties: object) -> CoreWorkload:
@@ -40,5 +40,5 @@ def test_fewer_records_than_regions() -> None:
 
 
 def test_the_number_of_regions_depends_on_the_data_and_the_stores() -> None:
-    assert suggested_regions(workload(recordcount=1000), stores=3) == 12
-    assert 1000 < suggested_regions(workload(recordcount=10**8), stores=3) < 2000
+    assert suggested_region_count(workload(recordcount=1000), stores=3) == 12
+    assert 1000 < suggested_region_count(workload(recordcount=10**8), stores=3) < 2000

@@ -38,9 +38,9 @@ def reads(workload, count):
 def test_gaps_are_sets(numbers, others, records, count):
     gaps = gaps_of(numbers)
     assert gaps | gaps_of(others) == gaps_of(numbers | others)
-    assert gaps.within(records) == gaps_of(numbers & set(records))
-    assert gaps.without(records) == gaps_of(numbers - set(records))
-    assert gaps.count_outside(records) == len(set(records) - numbers)
+    assert gaps.clip_to_range(records) == gaps_of(numbers & set(records))
+    assert gaps.exclude_range(records) == gaps_of(numbers - set(records))
+    assert gaps.count_records_outside_gaps(records) == len(set(records) - numbers)
     assert gaps.advance_skipping_gaps(records.start, count) == sorted(set(range(records.start, 200)) - numbers)[count]
 
 

@@ -44,7 +44,7 @@ def drop(
     if config.text("table").partition(":")[0] == _METADATA_TABLE:
         raise config.error("table", "is reserved for ycsbpy's metadata; drop the tables that it describes")
     if isinstance(config, ConfigWithWorkload):
-        config.check_drop()
+        config.check_drop_allowed()
     run_blocking(_check_can_drop(database, notify))
     if confirm is not None:
         confirm(run_blocking(_confirmation_prompt(database, notify, all_keys=all_keys)))

@@ -93,10 +93,12 @@ def replay_job(
         with closing(TraceReader(files, config.text("table"))) as reader:
             needed = _read_needed_operations(reader, limits, speed_used, notify)
             first = next(needed)
-            is_timed = speed_used and first.at is not None
+            is_timed = speed_used and first.timestamp_s is not None
             are_files = all(str(file) != "-" and Path(file).is_file() for file in files)
             can_stream = is_limited and are_files and not is_timed and not preload
-            store.fill(islice(chain([first], needed), _MAX_OPERATIONS_VALIDATED_AHEAD if can_stream else None))
+            store.append_requests(
+                islice(chain([first], needed), _MAX_OPERATIONS_VALIDATED_AHEAD if can_stream else None)
+            )
             streams = next(needed, None) is not None
         _check_in_flight_values_fit_memory(store, config)
         times = _schedule_from_timestamps(reader, store, speed_used)
@@ -182,15 +184,15 @@ def _read_needed_operations(
         yield request
         if count == 1 and limits is not None:
             limit = _max_operations_needed(limits) + _READ_AHEAD_OPERATIONS
-            if speed and limits.max_seconds and request.at is not None:
-                last_at = request.at + limits.max_seconds * speed
-        if count >= limit and speed and request.at is not None and reader.has_whole_seconds and not is_ending:
+            if speed and limits.max_seconds and request.timestamp_s is not None:
+                last_at = request.timestamp_s + limits.max_seconds * speed
+        if count >= limit and speed and request.timestamp_s is not None and reader.has_whole_seconds and not is_ending:
             limit, last_at, is_ending = (
                 limit + _ASSUMED_MAX_RATE,
-                request.at,
+                request.timestamp_s,
                 True,
             )  # read the whole second, to get its rate
-        beyond = beyond + 1 if request.at is not None and request.at > last_at else 0
+        beyond = beyond + 1 if request.timestamp_s is not None and request.timestamp_s > last_at else 0
         if count >= limit or beyond > _READ_AHEAD_OPERATIONS:
             return
         if not count % 1024 and time.monotonic() - notified_at > _PROGRESS_INTERVAL_S:
@@ -211,12 +213,12 @@ def _schedule_from_timestamps(reader: TraceReader, store: TraceStore, speed: flo
     Return None if ``speed`` is None or the trace has no usable timestamps.
     """
     if reader.first_unordered:
-        store.sort()
-    if speed is None or store.times()[0] is None:
+        store.sort_by_timestamp()
+    if speed is None or store.timestamps()[0] is None:
         return None
     if reader.has_whole_seconds:
         store.spread_within_seconds()
-    recorded = store.times()
+    recorded = store.timestamps()
     if recorded[0] == recorded[store.count - 1]:
         return None
     times = TraceSchedule(recorded, speed)

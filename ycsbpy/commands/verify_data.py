@@ -20,7 +20,7 @@ from ycsbpy.tables.actions.record_range import ExpectedRecords
 from ycsbpy.tables.checks.before_run import check_load_complete
 from ycsbpy.wording import format_count
 from ycsbpy.workload.gaps import RecordGaps
-from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload
+from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_WORKLOAD_NAMES, ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -83,7 +83,7 @@ def verify_data(
     if logs and on_workers:
         raise UsageError("--log: cannot be used with --workers")
     config = fetch_table_config(database, config, driver=driver, on_workers=on_workers)
-    if config.text("workload") not in (*CORE_NAMES, CLOSED_ECONOMY) and not logs:
+    if config.text("workload") not in (*CORE_WORKLOAD_NAMES, CLOSED_ECONOMY) and not logs:
         if make_workload(config, 0).checks_table:
             for warning in config.warnings:
                 notify(f"warning: {warning}")
@@ -141,9 +141,11 @@ def _verify_record_range(
     )
     settings = WorkloadSettings.from_config(config)
     excluded = (
-        RecordGaps() if logs else gaps.within(range(settings.insertstart, settings.insertstart + settings.insertcount))
+        RecordGaps()
+        if logs
+        else gaps.clip_to_range(range(settings.insertstart, settings.insertstart + settings.insertcount))
     )
-    count = settings.insertcount - excluded.size
+    count = settings.insertcount - excluded.record_count
     config = config.with_value("operationcount", str(count), "verify data")
     job = Job.from_config("run", database, config, driver=driver, workload=workload)
     job = replace(

@@ -255,7 +255,7 @@ class Job:
         if self.has_workload_object:  # then the properties do not say what was measured
             context["workload_class"] = type(self.workload).__name__
         if isinstance(self.config, ConfigWithWorkload):
-            context |= self.config.parameter_roles()
+            context |= self.config.parameters_by_usage()
         warnings = tuple(warnings)
         for warning in (*self.warnings, *warnings):
             if isinstance(warning, NoEffectWarning):

@@ -27,7 +27,7 @@ from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import first_unused_record
-from ycsbpy.workload.core import CoreWorkload, initial_records, with_record_range
+from ycsbpy.workload.core import CoreWorkload, initial_record_range, with_record_range
 from ycsbpy.workload.table_override import copy_table_override
 
 if TYPE_CHECKING:
@@ -185,10 +185,12 @@ async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncD
             running.warnings.append(line)
             running.notify(line)
     elif job.skipped_records and isinstance(workload, CoreWorkload):
-        workload = with_record_range(workload, initial_records(workload), job.skipped_records)
+        workload = with_record_range(workload, initial_record_range(workload), job.skipped_records)
     if job.config_describes_records and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
         wanted = ShardLoadRange.from_config(job.config)
-        records = initial_records(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
+        records = (
+            initial_record_range(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
+        )
         await check_expected_records_exist(job, running.report_problem, driver, table, records)
         if table is not None and table.manifest is None:
             running.table_starts_empty = await lacks_all_records(job, driver, records)

@@ -92,7 +92,7 @@ class ScenarioConfig(LoadConfig):
         earlier = dict(identity.legacy_parameter_values)
         return {name: earlier.get(name, self.properties[name].default or "") for name in added}
 
-    def parameter_roles(self) -> Mapping[str, list[str]]:
+    def parameters_by_usage(self) -> Mapping[str, list[str]]:
         scenario = self.scenario
         operations = scenario.operations.values()
         idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
@@ -105,10 +105,10 @@ class ScenarioConfig(LoadConfig):
             "unused_parameters": [name for name in scenario.parameters if name not in used],
         }
 
-    def subset_properties(self) -> Collection[str]:
+    def parameters_a_run_may_lower(self) -> Collection[str]:
         return self.scenario._subset_parameters  # noqa: SLF001  ours
 
-    def check_drop(self) -> None:
+    def check_drop_allowed(self) -> None:
         if name := traits.external_tables_parameter(self.scenario, self):
             raise self.error(name, "ycsbpy never drops tables that another tool has prepared; use that tool's cleanup")
 
@@ -128,7 +128,7 @@ class ScenarioConfig(LoadConfig):
         check_inputs = scenario._argument_names(scenario.checks.values())  # noqa: SLF001  ours
         return [
             f"{name}: has no effect: no operation of this run uses it"
-            for name in self.parameter_roles()["unused_parameters"]
+            for name in self.parameters_by_usage()["unused_parameters"]
             if self.was_set(name) and not self.is_example(name) and name not in check_inputs
         ]
 

@@ -95,7 +95,9 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
         return TableState(LoadStatus.INCOMPLETE, text)
     if records is None:
         records = range(min(part.first for part in parts), max(part.end for part in parts))
-    elif isinstance(config, LoadConfig) and config.subset_properties():  # a subset has records all over the load
+    elif (
+        isinstance(config, LoadConfig) and config.parameters_a_run_may_lower()
+    ):  # a subset has records all over the load
         records = range(max(part.recordcount for part in parts))
     planned = min(records.stop, max(part.recordcount for part in parts))  # runs have inserted the later records
     if rest := range(first_unwritten_record(parts, records.start), planned):

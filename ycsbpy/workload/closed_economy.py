@@ -30,7 +30,7 @@ __all__ = ["INITIAL_BALANCE", "ClosedEconomy", "balance_of"]
 INITIAL_BALANCE = 1000
 """The initial balance of each account."""
 
-_MAX_TRANSFER = 100
+_MAX_TRANSFER_AMOUNT = 100
 """The largest amount of a transfer."""
 
 
@@ -77,7 +77,7 @@ class ClosedEconomy(CoreWorkload):
         """
         rng = random.Random(self.seed + operation.number)  # noqa: S311  not for secrets
         other = rng.randrange(self.settings.recordcount - 1)
-        amount = rng.randint(1, _MAX_TRANSFER)
+        amount = rng.randint(1, _MAX_TRANSFER_AMOUNT)
         field = self.settings.fieldnames[0]
 
         def apply_transfer(rows: Sequence[Row]) -> Sequence[Row]:

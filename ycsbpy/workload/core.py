@@ -74,7 +74,7 @@ class CoreWorkload(Workload):
         self._ycsbpy_value_seed = 0
         self._ycsbpy_skipped_records = RecordGaps()
         """Records within the configured range that a run skips."""
-        self._ycsbpy_numbering = _insert_numbering(settings, seed, 0)
+        self._ycsbpy_numbering = _make_insert_numbering(settings, seed, 0)
         self._use(_source or OperationSource(seed=seed, **settings.source_arguments()))
         self._ycsbpy_results = InsertTracker(self._source, self._ycsbpy_numbering)
 
@@ -83,12 +83,12 @@ class CoreWorkload(Workload):
         ``InsertTracker``."""
         other, skipped = copy(self), self._ycsbpy_skipped_records
         arguments = self.settings.source_arguments()
-        arguments["insertcount"] -= skipped.size
+        arguments["insertcount"] -= skipped.record_count
         source = OperationSource(
             seed=seed, firstinsert=first_insert, gaps=[gap.records for gap in skipped], **arguments
         )
-        other.seed, other._ycsbpy_numbering = seed, _insert_numbering(self.settings, seed, first_insert)  # noqa: SLF001
-        self._ycsbpy_results.switch_source(source, other._ycsbpy_numbering)  # noqa: SLF001
+        other.seed, other._ycsbpy_numbering = seed, _make_insert_numbering(self.settings, seed, first_insert)  # noqa: SLF001
+        self._ycsbpy_results.switch_operation_source(source, other._ycsbpy_numbering)  # noqa: SLF001
         return other._use(source)  # noqa: SLF001  of this class
 
     def _use(self, source: OperationSource) -> Self:
@@ -195,7 +195,7 @@ class CoreWorkload(Workload):
         return type(self)(self.settings, self.seed, _source=self._source.clone())
 
 
-def initial_records(workload: CoreWorkload) -> range:
+def initial_record_range(workload: CoreWorkload) -> range:
     """Return the range of record numbers that a workload starts with."""
     return range(workload.settings.insertstart, workload.settings.insertstart + workload.settings.insertcount)
 
@@ -213,7 +213,7 @@ def insert_tracker(workload: CoreWorkload) -> InsertTracker:
 def possibly_missing_records(workload: Workload) -> RecordGaps:
     """Return the records that may be missing, according to the table's metadata and the workload's unacknowledged
     inserts."""
-    return insert_tracker(workload).all_gaps() if isinstance(workload, CoreWorkload) else RecordGaps()
+    return insert_tracker(workload).possibly_missing_records() if isinstance(workload, CoreWorkload) else RecordGaps()
 
 
 def reset_insert_tracking(workload: CoreWorkload, gaps: RecordGaps, end: int) -> None:
@@ -221,21 +221,21 @@ def reset_insert_tracking(workload: CoreWorkload, gaps: RecordGaps, end: int) ->
 
     ``gaps`` are the records that may be missing, and ``end`` is one past the highest acknowledged record number.
     """
-    insert_tracker(workload).restart(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
+    insert_tracker(workload).reset_for_new_job(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
 
 
 def with_record_range(workload: CoreWorkload, records: range, skipped: RecordGaps) -> CoreWorkload:
     """Return a copy of the workload that accesses only the record numbers in ``records``, except those in ``skipped``.
     New records are inserted after that range."""
     other = copy(workload)
-    other._ycsbpy_skipped_records = skipped.within(records)  # noqa: SLF001
+    other._ycsbpy_skipped_records = skipped.clip_to_range(records)  # noqa: SLF001
     end = max(records.stop, workload.settings.recordcount)
     other.settings = replace(workload.settings, insertstart=records.start, insertcount=len(records), recordcount=end)
     other.appends_from = end if workload.appends_from else 0
     return other.with_seed(other.seed)
 
 
-def _insert_numbering(settings: WorkloadSettings, seed: int, first_insert: int) -> InsertNumbering:
+def _make_insert_numbering(settings: WorkloadSettings, seed: int, first_insert: int) -> InsertNumbering:
     return InsertNumbering(
         firstinsert=max(first_insert, settings.recordcount),
         seed=seed,

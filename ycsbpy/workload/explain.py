@@ -26,7 +26,7 @@ _MAX_SAMPLE_BYTES, _FIELD_OVERHEAD_BYTES = 2048 * MIB, 500
 smaller sample."""
 REGION_MIB = 256
 """TiKV's default ``coprocessor.region-split-size`` since version 8.3, in MiB."""
-OLD_TIKV_REGION_MIB = 96
+OLD_TIKV_REGION_SIZE_MIB = 96
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +61,7 @@ class Explanation:
         return {
             **asdict(self),
             "total_bytes": self.total_bytes,
-            "regions": {str(size): self.regions(size) for size in (OLD_TIKV_REGION_MIB, REGION_MIB)},
+            "regions": {str(size): self.regions(size) for size in (OLD_TIKV_REGION_SIZE_MIB, REGION_MIB)},
         }
 
 

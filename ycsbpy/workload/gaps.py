@@ -35,7 +35,7 @@ class RecordGap(NamedTuple):
     def records(self) -> range:
         return range(self.start, self.stop)
 
-    def join(self, later: RecordGap) -> RecordGap:
+    def merge_with(self, later: RecordGap) -> RecordGap:
         """Merge this gap with a later one, including the records between them."""
         stop = max(self.stop, later.stop)
         max_missing = min(self.max_missing + later.max_missing, stop - self.start)
@@ -53,7 +53,7 @@ class RecordGaps:
         joined: list[RecordGap] = []
         for gap in sorted(gap for gap in gaps if gap.records):
             if joined and _should_merge(joined[-1], gap):
-                joined[-1] = joined[-1].join(gap)
+                joined[-1] = joined[-1].merge_with(gap)
             else:
                 joined.append(gap)
         return cls(tuple(joined))
@@ -68,14 +68,14 @@ class RecordGaps:
         return RecordGaps.coalesce((*self, *other))
 
     @property
-    def size(self) -> int:
+    def record_count(self) -> int:
         """How many record numbers the gaps cover."""
         return sum(len(gap.records) for gap in self)
 
-    def only_exact(self) -> RecordGaps:
+    def fully_unacknowledged(self) -> RecordGaps:
         return RecordGaps(tuple(gap for gap in self if gap.is_exact))
 
-    def within(self, records: range) -> RecordGaps:
+    def clip_to_range(self, records: range) -> RecordGaps:
         """Return the gaps clipped to a range of records."""
         parts = []
         for gap in self:
@@ -84,14 +84,14 @@ class RecordGaps:
                 parts.append(RecordGap(start, stop, min(gap.max_missing, stop - start), gap.is_exact))
         return RecordGaps(tuple(parts))
 
-    def without(self, records: range) -> RecordGaps:
+    def exclude_range(self, records: range) -> RecordGaps:
         if not records:
             return self
-        return self.within(range(records.start)) | self.within(range(records.stop, MAX_COUNT))
+        return self.clip_to_range(range(records.start)) | self.clip_to_range(range(records.stop, MAX_COUNT))
 
-    def count_outside(self, records: range) -> int:
+    def count_records_outside_gaps(self, records: range) -> int:
         """Count the records of a range that are outside all gaps."""
-        return len(records) - self.within(records).size
+        return len(records) - self.clip_to_range(records).record_count
 
     def advance_skipping_gaps(self, start: int, count: int) -> int:
         """Return the record number that lies ``count`` records after ``start``, not counting records inside the
@@ -114,7 +114,7 @@ class RecordGaps:
         joined: list[RecordGap] = []
         for index, gap in enumerate(gaps):
             if index in to_join:
-                joined[-1] = joined[-1].join(gap)
+                joined[-1] = joined[-1].merge_with(gap)
             else:
                 joined.append(gap)
         return RecordGaps(tuple(joined))

@@ -11,9 +11,9 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.workload import OperationSource
 
-__all__ = ["MAX_GAPS", "InsertNumbering", "InsertTracker"]
+__all__ = ["MAX_MISSING_RECORD_RANGES", "InsertNumbering", "InsertTracker"]
 
-MAX_GAPS = 300
+MAX_MISSING_RECORD_RANGES = 300
 """The maximum number of ranges of possibly missing records in a table's metadata. Beyond it, the closest ranges are
 merged."""
 
@@ -43,9 +43,9 @@ class InsertTracker:
         self.end = 0
         """One past the highest record number that is known to be acknowledged."""
         self._previous_source_gaps = RecordGaps()
-        self._track_source(source, numbering)
+        self._track_operation_source(source, numbering)
 
-    def _track_source(self, source: OperationSource, numbering: InsertNumbering) -> None:
+    def _track_operation_source(self, source: OperationSource, numbering: InsertNumbering) -> None:
         self.source, self.numbering = source, numbering
         self.finished_inserts = 0
         """The number of inserts from ``source`` that have finished, counted up to the first one still in flight."""
@@ -53,18 +53,22 @@ class InsertTracker:
         """The range of record numbers spanned by the inserts whose results are known."""
         self._failed = RecordGaps()
 
-    def switch_source(self, source: OperationSource, numbering: InsertNumbering) -> None:
+    def switch_operation_source(self, source: OperationSource, numbering: InsertNumbering) -> None:
         """Start tracking the inserts of a new operation generator, such as a reseeded copy. The previous generator's
         unacknowledged inserts are remembered."""
         self.fetch_insert_results()
-        self._previous_source_gaps = (self.current_job_gaps() | self._in_flight_gaps()).merge_down_to(MAX_GAPS)
+        self._previous_source_gaps = (self.current_job_gaps() | self._in_flight_gaps()).merge_down_to(
+            MAX_MISSING_RECORD_RANGES
+        )
         self.earlier_gaps = self.exclude_reinserted(self.earlier_gaps)
-        self._track_source(source, numbering)
+        self._track_operation_source(source, numbering)
 
-    def restart(self, source: OperationSource, numbering: InsertNumbering, earlier_gaps: RecordGaps, end: int) -> None:
+    def reset_for_new_job(
+        self, source: OperationSource, numbering: InsertNumbering, earlier_gaps: RecordGaps, end: int
+    ) -> None:
         """Discard the insert results of any previous job, and start from the state in the table's metadata."""
         self.earlier_gaps, self.end, self._previous_source_gaps = earlier_gaps, end, RecordGaps()
-        self._track_source(source, numbering)
+        self._track_operation_source(source, numbering)
 
     def fetch_insert_results(self) -> None:
         """Fetch the results of the inserts that have ended since the last call."""
@@ -73,13 +77,15 @@ class InsertTracker:
             return
         failed = source.failed_inserts(self.finished_inserts, settled)
         records = (part for inserts in failed for part in source.records_of_inserts(inserts.start, inserts.stop))
-        self._failed = RecordGaps.coalesce((*self._failed, *map(RecordGap.from_range, records))).merge_down_to(MAX_GAPS)
+        self._failed = RecordGaps.coalesce((*self._failed, *map(RecordGap.from_range, records))).merge_down_to(
+            MAX_MISSING_RECORD_RANGES
+        )
         after_last_success = failed[-1].start if failed and failed[-1].stop == settled else settled
         if after_last_success > self.finished_inserts:
-            self.end = max(self.end, self.record_number(after_last_success - 1) + 1)
+            self.end = max(self.end, self.record_number_of_insert(after_last_success - 1) + 1)
         self.finished_inserts, self._finished_records = (
             settled,
-            range(self.numbering.firstinsert, self.record_number(settled - 1) + 1),
+            range(self.numbering.firstinsert, self.record_number_of_insert(settled - 1) + 1),
         )
 
     def mark_unsent_before(self, end: int) -> None:
@@ -89,26 +95,26 @@ class InsertTracker:
         """
         self.fetch_insert_results()
         first = self.source.issued_insert_count
-        unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_number(first)))
+        unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_number_of_insert(first)))
         self._failed = (
-            self._failed | RecordGaps.coalesce(map(RecordGap.from_range, unsent)).within(range(end))
-        ).merge_down_to(MAX_GAPS)
+            self._failed | RecordGaps.coalesce(map(RecordGap.from_range, unsent)).clip_to_range(range(end))
+        ).merge_down_to(MAX_MISSING_RECORD_RANGES)
 
-    def record_number(self, insert: int) -> int:
+    def record_number_of_insert(self, insert: int) -> int:
         """Return the record number of the current source's n-th insert."""
         return self.source.records_of_inserts(insert, insert + 1)[0].start
 
     def exclude_reinserted(self, gaps: RecordGaps) -> RecordGaps:
         """Remove from ``gaps``, older ranges of possibly missing records, the records whose inserts were attempted
         again. The new attempts' failures are tracked separately."""
-        return gaps.without(self._finished_records)
+        return gaps.exclude_range(self._finished_records)
 
     def current_job_gaps(self) -> RecordGaps:
         """Return the ranges of records whose inserts failed or had an unknown outcome in this job, as of the last
         ``fetch_insert_results``."""
         return self.exclude_reinserted(self._previous_source_gaps) | self._failed
 
-    def all_gaps(self) -> RecordGaps:
+    def possibly_missing_records(self) -> RecordGaps:
         """Return all records that may be missing: from earlier runs, failed inserts and inserts in flight."""
         self.fetch_insert_results()
         return self.exclude_reinserted(self.earlier_gaps) | self.current_job_gaps() | self._in_flight_gaps()

@@ -55,7 +55,7 @@ _METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
 A plugin's method of that name is called with the test arguments. If it returns another type, it shares the name by
 accident and is ignored.
 """
-_COPY_METHODS = ("for_thread", "with_seed", "with_inserts_from")
+_METHODS_RETURNING_COPIES = ("for_thread", "with_seed", "with_inserts_from")
 _WORKLOAD_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}
 
 
@@ -102,4 +102,4 @@ def _forwarding_property(workload: Workload, name: str) -> property:
         method: Callable[..., Workload] = getattr(workload, name)
         return hide_name_collisions(copy_table_override(workload, method(*arguments)))
 
-    return property(lambda _: copying if name in _COPY_METHODS else getattr(workload, name))
+    return property(lambda _: copying if name in _METHODS_RETURNING_COPIES else getattr(workload, name))

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import MAX_PRE_SPLIT_REGIONS
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.workload.explain import OLD_TIKV_REGION_MIB
+from ycsbpy.workload.explain import OLD_TIKV_REGION_SIZE_MIB
 
 if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
@@ -17,7 +17,7 @@ __all__ = [
     "check_supports_presplit",
     "region_boundaries",
     "regions_for_size",
-    "suggested_regions",
+    "suggested_region_count",
 ]
 
 SCATTER_TIMEOUT_S = 60.0
@@ -35,7 +35,7 @@ def check_supports_presplit(workload: Workload) -> None:
         raise NotSupportedError(f"presplit: {type(workload).__name__} does not say which keys it loads (load_keys)")
 
 
-def suggested_regions(workload: Workload, stores: int) -> int:
+def suggested_region_count(workload: Workload, stores: int) -> int:
     """Return how many Regions to pre-split a table into: as many as its data would fill, but at least a few per
     store."""
     return regions_for_size(workload.load_bytes(), stores)
@@ -43,7 +43,7 @@ def suggested_regions(workload: Workload, stores: int) -> int:
 
 def regions_for_size(table_bytes: int, stores: int) -> int:
     """Return how many Regions a table of this size would fill, but at least a few for each store."""
-    size = -(-table_bytes // (OLD_TIKV_REGION_MIB << 20))
+    size = -(-table_bytes // (OLD_TIKV_REGION_SIZE_MIB << 20))
     return min(MAX_PRE_SPLIT_REGIONS, max(size, _MIN_REGIONS_PER_STORE * stores))
 
 

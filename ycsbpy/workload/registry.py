@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Command
 
-__all__ = ["CLOSED_ECONOMY", "CORE_NAMES", "ConfigWithWorkload", "make_workload", "workload_names"]
+__all__ = ["CLOSED_ECONOMY", "CORE_WORKLOAD_NAMES", "ConfigWithWorkload", "make_workload", "workload_names"]
 
-CORE_NAMES = ("core", "site.ycsb.workloads.CoreWorkload", "com.yahoo.ycsb.workloads.CoreWorkload")
+CORE_WORKLOAD_NAMES = ("core", "site.ycsb.workloads.CoreWorkload", "com.yahoo.ycsb.workloads.CoreWorkload")
 CLOSED_ECONOMY = "closedeconomy"
 ENTRY_POINT_GROUP = "ycsbpy.workloads"
 
@@ -51,16 +51,16 @@ class ConfigWithWorkload(Config, ABC):
         data."""
 
     @abstractmethod
-    def subset_properties(self) -> Collection[str]:
+    def parameters_a_run_may_lower(self) -> Collection[str]:
         """Return the workload's parameters that may be lower in a run than in the load, such as a number of
         warehouses."""
 
     @abstractmethod
-    def check_drop(self) -> None:
+    def check_drop_allowed(self) -> None:
         """Raise ``UsageError`` if the properties name data that must not be dropped."""
 
     @abstractmethod
-    def parameter_roles(self) -> Mapping[str, list[str]]:
+    def parameters_by_usage(self) -> Mapping[str, list[str]]:
         """Classify the workload's parameters, so that reports can show which runs are comparable.
 
         The key ``load_parameters`` lists those that determine the loaded records, and ``unused_parameters`` those that
@@ -83,7 +83,7 @@ def make_workload(config: Config, seed: int) -> Workload:
     if isinstance(config, ConfigWithWorkload):
         return config.make_workload(seed)
     name = config.text("workload")
-    if name in CORE_NAMES:
+    if name in CORE_WORKLOAD_NAMES:
         from ycsbpy.workload.core import CoreWorkload
 
         return CoreWorkload.from_config(config, seed)

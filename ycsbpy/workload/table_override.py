@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 __all__ = ["copy_table_override", "instantiate_workload", "override_table", "table_warnings", "with_default_table"]
 
-_OVERRIDE_ATTRIBUTE = "_ycsbpy_given_table"
+_TABLE_OVERRIDE_ATTRIBUTE = "_ycsbpy_given_table"
 """The name of the attribute that stores the table override on a workload."""
 
 
@@ -72,13 +72,13 @@ def override_table(workload: Workload, config: Config) -> Iterator[None]:
         usage.active_calls -= 1
         if not usage.active_calls:
             del _workloads_in_use[id(workload)]
-            if vars(workload).pop(_OVERRIDE_ATTRIBUTE, None) is not None:
+            if vars(workload).pop(_TABLE_OVERRIDE_ATTRIBUTE, None) is not None:
                 object.__setattr__(workload, "table", usage.original_table)
 
 
 def copy_table_override(original: Workload, copy: Workload) -> Workload:
     """Apply a workload's table override to its copy, and return the copy."""
-    if (table := getattr(original, _OVERRIDE_ATTRIBUTE, None)) is not None:
+    if (table := getattr(original, _TABLE_OVERRIDE_ATTRIBUTE, None)) is not None:
         _change_table(copy, table)
     return copy
 
@@ -136,4 +136,4 @@ def _change_table(workload: Workload, table: str) -> None:
     """Override a workload's table. A read-only attribute stays unchanged, which ``table_warnings`` reports."""
     with suppress(AttributeError):
         object.__setattr__(workload, "table", table)  # works on frozen dataclasses too
-        vars(workload)[_OVERRIDE_ATTRIBUTE] = table
+        vars(workload)[_TABLE_OVERRIDE_ATTRIBUTE] = table

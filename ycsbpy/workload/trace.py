@@ -16,7 +16,7 @@ from ycsbpy.workload.base import Workload
 from ycsbpy.workload.key_order import KeyOrder
 from ycsbpy.workload.trace_formats.json_lines import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader
-from ycsbpy.workload.trace_formats.request import unpack_details
+from ycsbpy.workload.trace_formats.request import unpack_request_arguments
 from ycsbpy.workload.trace_store import TraceStore
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ _MAX_SKIPPED_OPERATIONS = 100_000_000
 _MAX_SKIPPED_BYTES = 10**12
 _MAX_PROGRESS_MESSAGES = 20
 _WRITE_KINDS = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
-_LOAD = Phase.LOAD  # enum lookups are slow in Python 3.11
+_LOAD_PHASE = Phase.LOAD  # enum lookups are slow in Python 3.11
 _RANDOM_POOL_BYTES = 2**22
 _TO_PRINTABLE_TABLE = bytes(0x20 + byte % 64 for byte in range(256))
 _RANDOM_POOL_STRIDE = 2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
@@ -125,14 +125,14 @@ class ReplayWorkload(Workload):
         return self.kind_names if self._stream else [OpKind(kind).name for kind in sorted(self._store.kinds)]
 
     def draw(self, phase: Phase, number: int) -> Operation:
-        if phase is _LOAD:
+        if phase is _LOAD_PHASE:
             key, size = self._preload_keys[number]
-            return Operation(number, OpKind.INSERT, key, values=self._values(number, size))
-        row = self._stream.request(number)[1:] if self._stream else self._operations[number % self._count]
+            return Operation(number, OpKind.INSERT, key, values=self._generate_field_values(number, size))
+        row = self._stream.request_at_index(number)[1:] if self._stream else self._operations[number % self._count]
         kind, key, size, ttl, details = row
-        fields, values, length = (None, None, 1) if details is None else unpack_details(details)
+        fields, values, length = (None, None, 1) if details is None else unpack_request_arguments(details)
         if values is None and kind in _WRITE_KINDS:
-            values = self._values(number, size)
+            values = self._generate_field_values(number, size)
         # The records of a trace have no numbers, so that member carries the TTL to ``own_calls``.
         return Operation(number, kind, key, key_number=ttl, fields=fields, values=values, scan_length=length)
 
@@ -152,13 +152,13 @@ class ReplayWorkload(Workload):
     def _ycsbpy_seed_values(self, seed: int) -> None:
         self._ycsbpy_value_seed = seed % _RANDOM_POOL_BYTES
 
-    def _values(self, number: int, size: int | None) -> dict[str, bytes]:
+    def _generate_field_values(self, number: int, size: int | None) -> dict[str, bytes]:
         if size is not None:
-            return {self._fields[0]: self._value(number, size)}
+            return {self._fields[0]: self._generate_value(number, size)}
         first = number * len(self._fields)
-        return {name: self._value(index, self._field_length) for index, name in enumerate(self._fields, first)}
+        return {name: self._generate_value(index, self._field_length) for index, name in enumerate(self._fields, first)}
 
-    def _value(self, number: int, size: int) -> bytes:
+    def _generate_value(self, number: int, size: int) -> bytes:
         start = (number + self._ycsbpy_value_seed) * _RANDOM_POOL_STRIDE % _RANDOM_POOL_BYTES
         while start + size > len(self._random_pool):  # a stream can have larger values than its beginning
             self._random_pool += self._random_pool[:_RANDOM_POOL_BYTES]
@@ -174,7 +174,7 @@ class TraceWorkload(ReplayWorkload):
         store = TraceStore()
         weakref.finalize(self, store.close)
         with closing(TraceReader(path, table)) as reader:
-            store.fill(reader)
+            store.append_requests(reader)
         super().__init__(store, make_config({"table": table}))
 
     def __len__(self) -> int:
@@ -186,5 +186,5 @@ class TraceWorkload(ReplayWorkload):
     @property
     def times(self) -> list[float]:
         """The recorded time of each operation in seconds; empty if the trace has no timestamps."""
-        times = self._store.times()
+        times = self._store.timestamps()
         return [] if times[0] is None else [times[index] for index in range(self._count)]

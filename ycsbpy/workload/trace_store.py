@@ -48,7 +48,7 @@ class TraceStore:
         """The number of operations."""
         return len(self._operations)
 
-    def fill(self, requests: Iterable[TraceRequest]) -> None:
+    def append_requests(self, requests: Iterable[TraceRequest]) -> None:
         """Append operations."""
         for block in _split_into_blocks(requests):
             times, kinds, keys, sizes, ttls, details = zip(*block, strict=True)
@@ -67,17 +67,17 @@ class TraceStore:
         """Return the maximum key length and the maximum recorded value ``size``, in bytes."""
         return self._max_key_bytes, self._max_recorded_size
 
-    def sort(self) -> None:
+    def sort_by_timestamp(self) -> None:
         """Sort the operations by time, but keep the file order of operations on the same key."""
         with self._table_of_operations():
             self._times.clear()
             self._operations.clear()
             self.size = self.misses = 0  # they are counted again
-            in_order = self._file.rows(
+            in_order = self._file.stream_query(
                 "SELECT max(at) OVER (PARTITION BY key ORDER BY rowid), kind, key, size, ttl, details "
                 "FROM trace ORDER BY 1, rowid"
             )
-            self.fill(map(TraceRequest._make, in_order))
+            self.append_requests(map(TraceRequest._make, in_order))
 
     def spread_within_seconds(self) -> None:
         """Spread operations with whole-second timestamps evenly within their second. The trace must be sorted."""
@@ -90,7 +90,7 @@ class TraceStore:
         """Return the operations as ``(kind, key, size, ttl, details)`` rows."""
         return self._operations
 
-    def times(self) -> DiskList:
+    def timestamps(self) -> DiskList:
         """Return the timestamp of each operation."""
         return self._times
 
@@ -112,7 +112,7 @@ class TraceStore:
             )
         [(size, sized)] = self._file.query("SELECT total(size) + total(length(key)), count(size) FROM needed")
         needed = DiskList(self._file)
-        needed.extend(self._file.rows("SELECT key, size FROM needed ORDER BY rowid"))
+        needed.extend(self._file.stream_query("SELECT key, size FROM needed ORDER BY rowid"))
         self._file.query("DROP TABLE needed")
         return needed, int(size), len(needed) - sized
 
@@ -139,8 +139,8 @@ def _split_into_blocks(requests: Iterable[TraceRequest]) -> Iterator[list[TraceR
     size = 0
     for request in requests:
         block.append(request)
-        if request.details is not None:
-            size += len(request.details)
+        if request.packed_arguments is not None:
+            size += len(request.packed_arguments)
         if len(block) == _MAX_BLOCK_ROWS or size > _MAX_BLOCK_BYTES:
             yield block
             block, size = [], 0
@@ -218,7 +218,7 @@ class _TemporaryDatabase:
         with self._lock_and_translate_errors():
             return self._database.execute(statement, values).fetchall()
 
-    def rows(self, selection: str) -> Iterator[Any]:
+    def stream_query(self, selection: str) -> Iterator[Any]:
         """Run a query and yield its rows one at a time."""
         with self._lock_and_translate_errors():
             yield from self._database.execute(selection)

@@ -32,8 +32,8 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.files import write_whole
 from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, check_outputs_safe_to_write, report_files
 from ycsbpy.wording import format_count, format_rate, format_seconds
-from ycsbpy.workload.explain import HOT_KEY_COUNT, OLD_TIKV_REGION_MIB, REGION_MIB, Explanation
-from ycsbpy.workload.region_boundaries import DEFAULT_STORE_COUNT, region_boundaries, suggested_regions
+from ycsbpy.workload.explain import HOT_KEY_COUNT, OLD_TIKV_REGION_SIZE_MIB, REGION_MIB, Explanation
+from ycsbpy.workload.region_boundaries import DEFAULT_STORE_COUNT, region_boundaries, suggested_region_count
 
 if TYPE_CHECKING:
     from ycsbpy.config import Command
@@ -154,7 +154,7 @@ def _format_record_sizes(plan: Explanation, *, has_regions: bool) -> list[str]:
         record_bytes = plan.key_bytes + plan.row_bytes
         regions = (
             f"at least {plan.regions():,} of {REGION_MIB} MiB (TiKV 8.3 and later), "
-            f"{plan.regions(OLD_TIKV_REGION_MIB):,} of {OLD_TIKV_REGION_MIB} MiB (earlier versions)"
+            f"{plan.regions(OLD_TIKV_REGION_SIZE_MIB):,} of {OLD_TIKV_REGION_SIZE_MIB} MiB (earlier versions)"
         )
         lines += [
             f"row      {plan.row_bytes:,.0f} bytes, key {plan.key_bytes:,.0f} bytes, together {record_bytes:,.0f}",
@@ -174,7 +174,7 @@ def _pre_split_keys(jobs: dict[Command, Job | UsageError], workload: Workload) -
     if not isinstance(load, Job) or not load.requests_pre_split or not (_targets_tikv(load) or _may_be_tidb(load)):
         return []
     return region_boundaries(
-        workload, load.settings.pre_split or suggested_regions(workload, stores=DEFAULT_STORE_COUNT)
+        workload, load.settings.pre_split or suggested_region_count(workload, stores=DEFAULT_STORE_COUNT)
     )
 
 

@@ -22,7 +22,7 @@ from ycsbpy.workload.region_boundaries import (
     check_supports_presplit,
     region_boundaries,
     regions_for_size,
-    suggested_regions,
+    suggested_region_count,
 )
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ async def pre_split(job: Job, driver: MysqlDriver, warn: Notify) -> str:
     layout = await driver.catalog().refresh_layout(job.workload.table)
     if not layout.key_index.is_primary:
         return "the table is not split, because its primary key does not begin with YCSB_KEY"
-    wanted = job.settings.pre_split or suggested_regions(job.workload, await _count_stores(driver))
+    wanted = job.settings.pre_split or suggested_region_count(job.workload, await _count_stores(driver))
     keys = region_boundaries(job.workload, wanted)
     table, splits = (
         driver.dialect.qualified_name(layout.name),

@@ -22,7 +22,7 @@ from ycsbpy.workload.region_boundaries import (
     SCATTER_TIMEOUT_S,
     check_supports_presplit,
     region_boundaries,
-    suggested_regions,
+    suggested_region_count,
 )
 
 if TYPE_CHECKING:
@@ -57,7 +57,7 @@ async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) 
 
     def split() -> str:
         stores = len(directory.stores())
-        keys = region_boundaries(workload, regions or suggested_regions(workload, stores))
+        keys = region_boundaries(workload, regions or suggested_region_count(workload, stores))
         first, *boundaries = (driver.codec.add_prefix(record_key(workload.table, key)) for key in (b"", *keys))
         if stores < (replicas := answer_or(lambda: wanted_voters(pd), 0)):
             made = format_count(_split_by_operators(directory, pd, driver.codec, boundaries) + 1, "Region")

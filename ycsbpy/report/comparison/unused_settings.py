@@ -6,7 +6,7 @@ from fnmatch import filter as matching
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.legacy import legacy_unused_settings
-from ycsbpy.workload.registry import CORE_NAMES
+from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -38,7 +38,7 @@ def _inapplicable_properties(document: Document) -> Iterator[tuple[str, str]]:
         yield "tikv.async_commit tikv.one_pc tikv.pessimistic txn.*", "it needs tikv.type=txn"
     if any(phase.engine == "python" for phase in document.phases[-1:]):
         yield "native.threads", "the clients ran in Python"
-    if value("workload") in CORE_NAMES and "workload_class" not in document.environment:
+    if value("workload") in CORE_WORKLOAD_NAMES and "workload_class" not in document.environment:
         yield from _inapplicable_core_properties(document)
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.wording import format_count
-from ycsbpy.workload.registry import CORE_NAMES
+from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -76,13 +76,13 @@ def join_names(names: Iterable[str], noun: str) -> str:
 
 def _describe_workload(document: Document) -> str:
     properties = document.everything
-    workload = str(document.environment.get("workload_class") or properties.get("workload", CORE_NAMES[0]))
+    workload = str(document.environment.get("workload_class") or properties.get("workload", CORE_WORKLOAD_NAMES[0]))
     command = document.environment.get("arguments", ())[:1]  # only this shows a replay in an older report
     if workload == "ReplayWorkload" or "replay" in command:
         return "a trace"
     if document.command == "load":
-        return "a load" if workload in CORE_NAMES else f"the load of {workload}"
-    if workload not in CORE_NAMES:
+        return "a load" if workload in CORE_WORKLOAD_NAMES else f"the load of {workload}"
+    if workload not in CORE_WORKLOAD_NAMES:
         return workload if workload.startswith("scenario ") else f"workload {workload}"
     shares = {kind: share for kind in _OPERATION_KINDS if (share := properties.get(f"{kind}proportion", "0")) != "0"}
     for letter, definition in _YCSB_WORKLOADS.items():

@@ -18,7 +18,7 @@ from ycsbpy.tables.progress.deletes import DeletedRanges, has_deletes, read_dele
 from ycsbpy.tables.progress.inserts import read_unacknowledged_inserts, resolve_unacknowledged_inserts
 from ycsbpy.tables.records.lookup import first_existing_record, first_unused_record, records_exist
 from ycsbpy.wording import format_count
-from ycsbpy.workload.core import CoreWorkload, initial_records, possibly_missing_records, with_record_range
+from ycsbpy.workload.core import CoreWorkload, initial_record_range, possibly_missing_records, with_record_range
 from ycsbpy.workload.gaps import RecordGaps
 from ycsbpy.workload.registry import make_workload
 
@@ -76,9 +76,9 @@ def _format_unacknowledged_inserts(gaps: RecordGaps) -> str:
     if not gaps:
         return ""
     if all(gap.is_exact for gap in gaps):
-        subject = f"{format_count(gaps.size, 'record')} {'is' if gaps.size == 1 else 'are'}"
+        subject = f"{format_count(gaps.record_count, 'record')} {'is' if gaps.record_count == 1 else 'are'}"
         return f"{subject} in doubt and left out: no insert was acknowledged"
-    return f"{gaps.size:,} records are left out: inserts among them were not acknowledged"
+    return f"{gaps.record_count:,} records are left out: inserts among them were not acknowledged"
 
 
 async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges) -> range:
@@ -87,9 +87,9 @@ async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWork
     The range starts at the first record that is not recorded as deleted. If that record is missing anyway, it stays in
     the range, so that the loss is noticed.
     """
-    wanted = initial_records(workload)
+    wanted = initial_record_range(workload)
     start = deleted.first_undeleted_record(wanted.start)
-    last = possibly_missing_records(workload).only_exact().advance_skipping_gaps(start, len(wanted) - 1)
+    last = possibly_missing_records(workload).fully_unacknowledged().advance_skipping_gaps(start, len(wanted) - 1)
     return range(start, min(last + 1, await first_unused_record(driver, workload, max(start, wanted.stop))))
 
 
@@ -101,14 +101,14 @@ async def _records_to_delete(
     The range starts earlier if the preceding records are missing only because their inserts were not acknowledged. The
     run then records them as deleted too.
     """
-    wanted, has_range = initial_records(workload), _has_explicit_range(config)
+    wanted, has_range = initial_record_range(workload), _has_explicit_range(config)
     start = deleted.first_undeleted_record(wanted.start)
     oldest = await first_existing_record(driver, workload, start, len(wanted), search_beyond=not has_range)
     if oldest is None:
         return range(0)
     end = wanted.stop if has_range else await first_unused_record(driver, workload, max(oldest, wanted.stop))
     if (
-        sum(gap.max_missing for gap in possibly_missing_records(workload).within(range(start, oldest)))
+        sum(gap.max_missing for gap in possibly_missing_records(workload).clip_to_range(range(start, oldest)))
         >= oldest - start
     ):
         return range(start, end)
@@ -126,7 +126,7 @@ async def adapt_to_remaining_records(
     if not isinstance(workload, CoreWorkload):
         return workload, ""
     await read_unacknowledged_inserts(driver, table, workload)
-    records = wanted = initial_records(workload)
+    records = wanted = initial_record_range(workload)
     deleted = DeletedRanges()
     if wanted and workload.native_source is not None:
         recorded = await read_deleted_ranges(driver, table, workload)
@@ -135,13 +135,13 @@ async def adapt_to_remaining_records(
         elif recorded and not _has_explicit_range(job.config):
             records, deleted = await _records_after_deletes(driver, workload, recorded), recorded
     gaps = await resolve_unacknowledged_inserts(driver, workload, records, _MAX_INSERT_GAP_READS)
-    if wanted and not gaps.count_outside(records):
+    if wanted and not gaps.count_records_outside_gaps(records):
         raise _no_records_error(table, deleted, wanted, gaps)
     if doubt := "; ".join(filter(None, (deleted.in_doubt_message(), _format_unacknowledged_inserts(gaps)))):
         report(make_problem(ProblemKind.RECORDS_IN_DOUBT, doubt))
     lost = sum(
         map(
-            possibly_missing_records(workload).count_outside,
+            possibly_missing_records(workload).count_records_outside_gaps,
             deleted.undeleted_subranges(range(wanted.start, records.start)),
         )
     )
@@ -186,11 +186,11 @@ async def find_expected_records(
     if (
         DROP_IN_PROGRESS_KEY in table.metadata
         or not isinstance(workload, CoreWorkload)
-        or not initial_records(workload)
+        or not initial_record_range(workload)
     ):
         return ExpectedRecords([config])
     await read_unacknowledged_inserts(driver, table, workload)
-    wanted, deleted = initial_records(workload), await read_deleted_ranges(driver, table, workload)
+    wanted, deleted = initial_record_range(workload), await read_deleted_ranges(driver, table, workload)
     if _has_explicit_range(config) or not deleted:
         parts, doubt = deleted.undeleted_subranges(wanted), deleted.in_doubt_message(wanted)
     else:
@@ -201,7 +201,7 @@ async def find_expected_records(
     gaps = RecordGaps()
     for part in parts:
         gaps |= await resolve_unacknowledged_inserts(driver, workload, part, notify=notify)
-    if not (parts := [part for part in parts if gaps.count_outside(part)]):
+    if not (parts := [part for part in parts if gaps.count_records_outside_gaps(part)]):
         raise _no_records_error(table, deleted, wanted, gaps)
     if not deleted:
         return ExpectedRecords([config], _format_unacknowledged_inserts(gaps), unacknowledged_inserts=gaps)
@@ -229,8 +229,10 @@ async def workload_after_deletes(driver: Driver | SyncDriver, workload: Workload
     if not (isinstance(workload, CoreWorkload) and isinstance(previous, CoreWorkload) and has_deletes(workload)):
         return workload
     oldest = previous.source.oldest_live_record
-    records = range(oldest, await first_unused_record(driver, workload, max(oldest, initial_records(previous).stop)))
+    records = range(
+        oldest, await first_unused_record(driver, workload, max(oldest, initial_record_range(previous).stop))
+    )
     gaps = await resolve_unacknowledged_inserts(driver, workload, records, _MAX_INSERT_GAP_READS)
-    if gaps.count_outside(records):
+    if gaps.count_records_outside_gaps(records):
         return with_record_range(workload, records, gaps)
     raise RunError("the deletes have emptied the table; load more records, or insert as many as are deleted")

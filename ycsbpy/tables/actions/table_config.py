@@ -20,7 +20,7 @@ from ycsbpy.tables.metadata.manifest import (
 )
 from ycsbpy.tables.progress.inserts import end_of_inserts
 from ycsbpy.tables.records.lookup import records_exist
-from ycsbpy.workload.registry import CORE_NAMES, ConfigWithWorkload, make_workload
+from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES, ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -71,7 +71,7 @@ async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, confi
     """Fill in the configuration from the table's manifest. The user may set a ``recordcount`` above the manifest's, if
     runs have since inserted enough records."""
     text, manifest = table.metadata.get(MANIFEST_METADATA_KEY, ""), table.manifest
-    if manifest is None or not manifest.matches_workload(config) or config.text("workload") not in CORE_NAMES:
+    if manifest is None or not manifest.matches_workload(config) or config.text("workload") not in CORE_WORKLOAD_NAMES:
         return apply_manifest(config, text)
     has_count = is_set_by_user(config, "recordcount")
     if has_count and config.integer("recordcount") <= manifest.total_records:

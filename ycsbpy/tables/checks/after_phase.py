@@ -13,7 +13,7 @@ from ycsbpy.runner.run_problems import non_insert_counts
 from ycsbpy.tables.checks.before_run import are_misses_allowed
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import first_unused_record, sample_missing_fraction
-from ycsbpy.workload.core import CoreWorkload, initial_records, insert_tracker, next_record_to_delete
+from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_tracker, next_record_to_delete
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
@@ -69,7 +69,7 @@ def _excess_deletes_problem(workload: CoreWorkload, summary: Summary) -> Problem
     excess = (
         _count_affected_records(summary, OpKind.DELETE)
         - summary.short_batch
-        - len(initial_records(workload))
+        - len(initial_record_range(workload))
         - inserted
     )
     if excess <= 0:
@@ -91,7 +91,7 @@ def _misses_from_failed_inserts(workload: CoreWorkload) -> int:
     """
     results = insert_tracker(workload)
     results.fetch_insert_results()
-    passed_gaps = results.current_job_gaps().within(range(next_record_to_delete(workload)))
+    passed_gaps = results.current_job_gaps().clip_to_range(range(next_record_to_delete(workload)))
     return workload.source.failed_insert_hits + sum(gap.max_missing for gap in passed_gaps)
 
 
@@ -109,7 +109,7 @@ async def _unexplained_not_found_problem(
         return None
     overtaken = _count_affected_records(summary, OpKind.DELETE) * (summary.clients - 1)
     if are_misses_allowed(job, misses - overtaken, ended.done):
-        oldest, end = next_record_to_delete(workload), initial_records(workload).stop
+        oldest, end = next_record_to_delete(workload), initial_record_range(workload).stop
         may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards
         if oldest >= end and not may_have_unknown_gaps:
             end = await first_unused_record(driver, workload, oldest)

@@ -17,7 +17,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import PropertyError
 from ycsbpy.formats import Format
 from ycsbpy.version import __version__
-from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload
+from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_WORKLOAD_NAMES, ConfigWithWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -161,7 +161,7 @@ class Manifest:
         """Build the manifest for a load with this configuration."""
         everything, workload = config.everything(), config.text("workload")
         load_properties = {name: everything[name] for name in _LOAD_ONLY_PROPERTIES}
-        workload = "core" if workload in CORE_NAMES else workload
+        workload = "core" if workload in CORE_WORKLOAD_NAMES else workload
         properties = manifest_properties(config)
         secrets = _secret_fingerprints(config)
         given = tuple(name for name in properties | secrets if is_set_by_user(config, name))
@@ -285,7 +285,7 @@ class Manifest:
     def lowered_size_parameters(self, config: Config) -> dict[str, str]:
         """Return the size parameters that the user has set below their loaded values, such as ``warehouses=2`` after a
         load of 10. The run then uses only part of the data."""
-        names = config.subset_properties() if isinstance(config, ConfigWithWorkload) else ()
+        names = config.parameters_a_run_may_lower() if isinstance(config, ConfigWithWorkload) else ()
         loaded = {name: int(text) for name, text in self.properties.items() if name in names and text.isdecimal()}
         lower = (name for name in loaded if is_set_by_user(config, name) and config.integer(name) < loaded[name])
         return {name: str(config.integer(name)) for name in lower}

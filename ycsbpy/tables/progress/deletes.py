@@ -27,7 +27,7 @@ from ycsbpy.tables.records.lookup import (
     sample_missing_fraction,
 )
 from ycsbpy.wording import format_count
-from ycsbpy.workload.core import CoreWorkload, initial_records, next_record_to_delete, possibly_missing_records
+from ycsbpy.workload.core import CoreWorkload, initial_record_range, next_record_to_delete, possibly_missing_records
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable
@@ -135,7 +135,8 @@ async def read_deleted_ranges(
     if unfinished is not None:
         more = range(unfinished.next_record_to_delete, await _find_end_of_deletes(driver, workload, unfinished))
         is_unlikely = (
-            possibly_missing_records(workload).only_exact().count_outside(more) > unfinished.max_likely_deletes
+            possibly_missing_records(workload).fully_unacknowledged().count_records_outside_gaps(more)
+            > unfinished.max_likely_deletes
         )
         doubtful, is_suspect = _join_ranges((*doubtful, more)), is_suspect or is_unlikely
     return DeletedRanges(done, doubtful, is_suspect)
@@ -172,7 +173,7 @@ def _parse_record_number(value: object) -> int:
 async def _find_end_of_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedDeletes) -> int:
     """Find out how far a killed or still running run got with its deletes, by reading records. Return the last deleted
     record number plus one."""
-    records = initial_records(workload)
+    records = initial_record_range(workload)
     first = await first_existing_record(
         driver, workload, run.next_record_to_delete, max(1, len(records)), search_beyond=True
     )
@@ -194,14 +195,14 @@ class _DeleteTracker:
 
     def __init__(self, table: Table, workload: CoreWorkload, before: DeletedRanges, in_flight: int) -> None:
         self._table, self._workload, self._earlier_deletes, self._in_flight = table, workload, before, in_flight
-        self._next_to_delete = initial_records(workload).start
+        self._next_to_delete = initial_record_range(workload).start
         self._max_deletes_per_interval = 0
         """The maximum number of records that the run has deleted between two metadata updates."""
 
     def _update_next_to_delete(self) -> None:
         position = max(self._next_to_delete, next_record_to_delete(self._workload))
         if position == self._workload.settings.recordcount:  # without inserts, the records end here at the latest
-            position = max(self._next_to_delete, initial_records(self._workload).stop)
+            position = max(self._next_to_delete, initial_record_range(self._workload).stop)
         self._next_to_delete, self._max_deletes_per_interval = (
             position,
             max(self._max_deletes_per_interval, position - self._next_to_delete),
@@ -209,7 +210,7 @@ class _DeleteTracker:
 
     async def save_progress(self) -> None:
         self._update_next_to_delete()
-        done = max(initial_records(self._workload).start, self._next_to_delete - self._in_flight)
+        done = max(initial_record_range(self._workload).start, self._next_to_delete - self._in_flight)
         likely = min(MAX_COUNT, 2 * self._in_flight + _MAX_UNRECORDED_DELETE_SECONDS * self._max_deletes_per_interval)
         await self._write_deleted_ranges(done, _UnfinishedDeletes(done, self._in_flight, likely))
 
@@ -217,7 +218,7 @@ class _DeleteTracker:
         """Store the range of deleted records when the run ends. The run's last deletes may have failed or never been
         sent, so reads first confirm where the range ends."""
         self._update_next_to_delete()
-        first, done = initial_records(self._workload).start, self._next_to_delete
+        first, done = initial_record_range(self._workload).start, self._next_to_delete
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_FINAL_READ_TIMEOUT_S):
                 while last := range(done - 1, max(first, done - END_OF_TABLE_GAP_RECORDS) - 1, -1):
@@ -229,7 +230,7 @@ class _DeleteTracker:
         await self._write_deleted_ranges(done, None)
 
     async def _write_deleted_ranges(self, end: int, unfinished: _UnfinishedDeletes | None) -> None:
-        records = initial_records(self._workload)
+        records = initial_record_range(self._workload)
         loaded, inserted = range(records.start, min(end, records.stop)), range(self._workload.settings.recordcount, end)
         now = replace(
             self._earlier_deletes,

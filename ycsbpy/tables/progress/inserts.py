@@ -24,9 +24,9 @@ from ycsbpy.ops import OpKind
 from ycsbpy.tables.heartbeat import call_every_second
 from ycsbpy.tables.metadata.manifest import INSERTS_METADATA_KEY
 from ycsbpy.tables.records.lookup import first_unused_record, records_exist, sample_missing_fraction
-from ycsbpy.workload.core import CoreWorkload, initial_records, insert_tracker, reset_insert_tracking
+from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_tracker, reset_insert_tracking
 from ycsbpy.workload.gaps import RecordGap, RecordGaps
-from ycsbpy.workload.insert_tracker import MAX_GAPS, InsertNumbering
+from ycsbpy.workload.insert_tracker import MAX_MISSING_RECORD_RANGES, InsertNumbering
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable
@@ -79,7 +79,7 @@ def _serialize_shard_state(entry: _ShardInsertState) -> str:
     records gets a third element: the maximum number of missing records.
     """
     gaps, previous_stop = [], 0
-    for gap in entry.unacknowledged_ranges.merge_down_to(MAX_GAPS):
+    for gap in entry.unacknowledged_ranges.merge_down_to(MAX_MISSING_RECORD_RANGES):
         numbers = [gap.start - previous_stop, len(gap.records)]
         gaps.append(numbers if gap.is_exact else [*numbers, gap.max_missing])
         previous_stop = gap.stop
@@ -146,7 +146,7 @@ def _collect_unacknowledged_ranges(
                 RecordGap.from_range(records, is_exact=is_exact)
                 for records in _pending_insert_ranges(entry.pending, workload, end)
             )
-    return RecordGaps.coalesce(gaps).within(range(end))
+    return RecordGaps.coalesce(gaps).clip_to_range(range(end))
 
 
 def _pending_insert_ranges(pending: _PendingInserts, workload: CoreWorkload, end: int) -> list[range]:
@@ -179,14 +179,14 @@ async def read_unacknowledged_inserts(driver: Driver | SyncDriver, table: Table 
     if table is None or not (entries := _read_shard_states(table)):
         return
     loaded = 0 if table.manifest is None else table.manifest.total_records  # a load has filled the gaps below
-    acknowledged_end = await end_of_inserts(driver, table, workload, loaded or initial_records(workload).stop)
+    acknowledged_end = await end_of_inserts(driver, table, workload, loaded or initial_record_range(workload).stop)
     end = MAX_COUNT
     if rests := [
         entry.pending.record for entry in entries if entry.pending is not None and entry.pending.numbering.shards > 1
     ]:
         end = await first_unused_record(driver, workload, max(acknowledged_end, min(rests)))
     reset_insert_tracking(
-        workload, _collect_unacknowledged_ranges(entries, workload, end).without(range(loaded)), acknowledged_end
+        workload, _collect_unacknowledged_ranges(entries, workload, end).exclude_range(range(loaded)), acknowledged_end
     )
 
 
@@ -203,8 +203,8 @@ async def resolve_unacknowledged_inserts(
     missing ones are skipped. No more records are skipped than a range has unacknowledged inserts, so that real data
     loss is still reported.
     """
-    known = insert_tracker(workload).all_gaps().within(records)
-    all_reads = min(max_reads, known.size - known.only_exact().size)
+    known = insert_tracker(workload).possibly_missing_records().clip_to_range(records)
+    all_reads = min(max_reads, known.record_count - known.fully_unacknowledged().record_count)
     gaps: list[RecordGap] = []
     reads, last_progress_s = 0, time.monotonic()
     for gap in known:
@@ -229,7 +229,7 @@ async def resolve_unacknowledged_inserts(
 def _add_record_to_gaps(gaps: list[RecordGap], number: int) -> None:
     gap = RecordGap.from_range(range(number, number + 1))
     if gaps and gaps[-1].is_exact and gaps[-1].stop == number:
-        gap = gaps.pop().join(gap)
+        gap = gaps.pop().merge_with(gap)
     gaps.append(gap)
 
 
@@ -250,7 +250,7 @@ class _InsertTracker:
         if may_be_sent or results.numbering.shards > 1:
             pending = _PendingInserts(
                 results.finished_inserts,
-                results.record_number(results.finished_inserts),
+                results.record_number_of_insert(results.finished_inserts),
                 may_be_sent,
                 results.numbering,
             )

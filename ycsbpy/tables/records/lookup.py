@@ -99,7 +99,7 @@ async def first_existing_record(
     The search covers ``size`` record numbers. With ``search_beyond``, it continues past them in larger steps, because a
     killed run may have deleted more records than it recorded.
     """
-    gaps = possibly_missing_records(workload).only_exact()
+    gaps = possibly_missing_records(workload).fully_unacknowledged()
 
     async def exist_at(offsets: Iterable[int]) -> list[bool]:
         return await records_exist(driver, workload, [gaps.advance_skipping_gaps(start, offset) for offset in offsets])
@@ -145,8 +145,10 @@ async def sample_missing_fraction(
     Return ``None`` if the workload has no numbered records. Unacknowledged inserts are skipped unless ``include_gaps``
     is set. Raises ``ClusterError`` if a read fails.
     """
-    gaps = RecordGaps() if include_gaps or numbers.step != 1 else possibly_missing_records(workload).within(numbers)
-    count = gaps.count_outside(numbers)
+    gaps = (
+        RecordGaps() if include_gaps or numbers.step != 1 else possibly_missing_records(workload).clip_to_range(numbers)
+    )
+    count = gaps.count_records_outside_gaps(numbers)
     offsets = {(count - 1) * step // (size - 1) for step in range(size) if count}
     sample = [gaps.advance_skipping_gaps(numbers.start, offset * numbers.step) for offset in offsets]
     try:

@@ -14,7 +14,7 @@ from ycsbpy.workload.trace_formats.request import (
     LineFormat,
     TraceRequest,
     format_name_list,
-    pack_details,
+    pack_request_arguments,
     validate_key,
 )
 
@@ -71,7 +71,7 @@ class BasicDbFormat(LineFormat):
             values = _parse_values(kind, inside.removesuffix(" "))
         elif inside.strip().lower() != "<all fields>":
             fields = inside.split() or None
-        details = pack_details((fields, values, scan_length)) if fields or values or count else None
+        details = pack_request_arguments((fields, values, scan_length)) if fields or values or count else None
         return [
             TraceRequest(
                 None, _KIND_BY_NAME[kind], validate_key(key.encode("utf-8", "surrogateescape")), None, 0, details

@@ -24,7 +24,7 @@ from ycsbpy.workload.trace_formats.request import (
     LineFormat,
     TraceRequest,
     format_name_list,
-    pack_details,
+    pack_request_arguments,
     validate_key,
 )
 
@@ -33,13 +33,13 @@ if TYPE_CHECKING:
 
 __all__ = ["JsonLinesFormat", "format_trace_line"]
 
-_FORMAT = Format("trace", 2)
+_TRACE_FILE_FORMAT = Format("trace", 2)
 _KIND_BY_NAME = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
 _WRITE_KINDS = frozenset(map(int, (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)))
-_OPERATION_KEYS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
-_KNOWN_KEYS = frozenset((*_OPERATION_KEYS, "number", _FORMAT.version_key))
+_OPERATION_JSON_KEYS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
+_KNOWN_JSON_KEYS = frozenset((*_OPERATION_JSON_KEYS, "number", _TRACE_FILE_FORMAT.version_key))
 _DECODER = json.JSONDecoder()
-_VALUES_HINT = 'an object with strings, such as {"field0": "x"}'
+_VALUES_SYNTAX_HINT = 'an object with strings, such as {"field0": "x"}'
 
 
 def format_trace_line(operation: Operation, due_ns: int | None) -> str:
@@ -54,7 +54,7 @@ def format_trace_line(operation: Operation, due_ns: int | None) -> str:
         line["scan_length"] = operation.scan_length
     if operation.values is not None:
         line["values"] = {name: value.decode(errors="surrogateescape") for name, value in operation.values.items()}
-    return json.dumps(line | _FORMAT.version_field)
+    return json.dumps(line | _TRACE_FILE_FORMAT.version_field)
 
 
 class JsonLinesFormat(LineFormat):
@@ -71,7 +71,7 @@ class JsonLinesFormat(LineFormat):
         # stricter limits of its own. A wrong line is parsed again, for the message.
         try:
             members, end = _DECODER.raw_decode(line)
-            is_usual = line[end:] in ("\n", "") and type(members) is dict and _KNOWN_KEYS.issuperset(members)
+            is_usual = line[end:] in ("\n", "") and type(members) is dict and _KNOWN_JSON_KEYS.issuperset(members)
             if is_usual and type(members.get("number", 0)) is int:
                 return [self._parse_request(members, line, number)]
         except (ValueError, OverflowError, RecursionError):
@@ -79,14 +79,14 @@ class JsonLinesFormat(LineFormat):
         members = parse_json_object(line)
         if len(self._unknown_keys) <= MAX_LISTED_NAMES:
             self._unknown_keys |= {
-                name: self._unknown_keys.get(name, number) for name in members if name not in _KNOWN_KEYS
+                name: self._unknown_keys.get(name, number) for name in members if name not in _KNOWN_JSON_KEYS
             }
         return [self._parse_request(members, line, number)]
 
     def _parse_request(self, members: dict[str, Any], line: str, number: int) -> TraceRequest:
-        version = members.get(_FORMAT.version_key, 1)
-        if type(version) is not int or not 1 <= version <= _FORMAT.version:
-            version = _FORMAT.check_version(members, f"{self._file}:{number}")
+        version = members.get(_TRACE_FILE_FORMAT.version_key, 1)
+        if type(version) is not int or not 1 <= version <= _TRACE_FILE_FORMAT.version:
+            version = _TRACE_FILE_FORMAT.check_version(members, f"{self._file}:{number}")
         is_legacy_latin1 = version == 1 and "number" in members and line.isascii()
         kind = get_field_from_choices(members, "kind", _KIND_BY_NAME)
         key = validate_key(_encode_text(get_field_of_type(members, "key", (str,), "a string"), is_legacy_latin1))
@@ -95,12 +95,12 @@ class JsonLinesFormat(LineFormat):
         fields = _parse_fields(members) if "fields" in members else None
         values = _parse_values(members, is_legacy_latin1) if "values" in members else None
         if kind in _WRITE_KINDS and values is None and size is None:
-            raise ValueError(f'{_kind_with_article(kind)} needs "values", {_VALUES_HINT}, or a "size" in bytes')
+            raise ValueError(f'{_kind_with_article(kind)} needs "values", {_VALUES_SYNTAX_HINT}, or a "size" in bytes')
         if kind not in _WRITE_KINDS and values is not None:
             raise ValueError(f'{_kind_with_article(kind)} has no "values"; they are only for writes')
         length = _parse_int(members, "scan_length", MAX_SCAN_LENGTH) if "scan_length" in members else None
         is_plain = fields is None and values is None and length is None
-        details = None if is_plain else pack_details((fields, values, 1 if length is None else length))
+        details = None if is_plain else pack_request_arguments((fields, values, 1 if length is None else length))
         at = members.get("at")
         if at is not None and not (type(at) is float and -MAX_TIMESTAMP <= at <= MAX_TIMESTAMP):
             at = _parse_number(members, "at", -MAX_TIMESTAMP, MAX_TIMESTAMP, "a number of seconds")
@@ -110,7 +110,7 @@ class JsonLinesFormat(LineFormat):
         if not self._unknown_keys:
             return []
         unknown = f"{format_name_list(self._unknown_keys)} (from line {min(self._unknown_keys.values())})"
-        return [f"unknown members are ignored: {unknown}; known are {', '.join(_OPERATION_KEYS)}"]
+        return [f"unknown members are ignored: {unknown}; known are {', '.join(_OPERATION_JSON_KEYS)}"]
 
 
 def _kind_with_article(kind: int) -> str:
@@ -161,9 +161,9 @@ def _parse_values(members: dict[str, Any], is_legacy_latin1: bool) -> dict[str, 
     try:
         names, texts = "".join(values), "".join(values.values())
     except (TypeError, AttributeError):  # no object, or something in it is no text
-        raise field_error(members, "values", _VALUES_HINT) from None
+        raise field_error(members, "values", _VALUES_SYNTAX_HINT) from None
     if not names.isprintable():
-        raise field_error(members, "values", _VALUES_HINT)
+        raise field_error(members, "values", _VALUES_SYNTAX_HINT)
     if texts.isascii():
         return {name: text.encode() for name, text in values.items()}
     return {name: _encode_text(text, is_legacy_latin1) for name, text in values.items()}

@@ -65,7 +65,7 @@ class TraceReader:
         for path in self._paths:
             self._files.append(file := _TraceFile(path, self._table))
             for number, requests in file:
-                at = requests[0].at
+                at = requests[0].timestamp_s
                 if at != last_at and not is_first:
                     if at is None or last_at is None:
                         raise UsageError(f'{file.name}:{number}: expected a time ("at") on all lines or on none')
@@ -173,16 +173,16 @@ class TraceStream:
 
     def __init__(self, paths: Sequence[FilePath], table: str) -> None:
         self._paths, self._table = paths, table
-        self._requests, self._next = self._cycle_requests(), 0
+        self._requests, self._next = self._repeat_trace_forever(), 0
         self.error = ""
         self.operations_before_error = 0
         """The number of operations before the invalid line."""
 
-    def request(self, number: int) -> TraceRequest:
+    def request_at_index(self, number: int) -> TraceRequest:
         """Return the operation at an index. Access is fast as long as the indexes increase."""
         if number < self._next:
             self.close()
-            self._requests, self._next = self._cycle_requests(), 0
+            self._requests, self._next = self._repeat_trace_forever(), 0
         skipped, self._next = number - self._next, number + 1
         return next(islice(self._requests, skipped, None))
 
@@ -190,7 +190,7 @@ class TraceStream:
         """Close the file."""
         self._requests.close()
 
-    def _cycle_requests(self) -> Generator[TraceRequest, None, None]:
+    def _repeat_trace_forever(self) -> Generator[TraceRequest, None, None]:
         while True:
             with closing(TraceReader(self._paths, self._table)) as reader:
                 requests = iter(reader)

@@ -20,8 +20,8 @@ __all__ = [
     "LineFormat",
     "TraceRequest",
     "format_name_list",
-    "pack_details",
-    "unpack_details",
+    "pack_request_arguments",
+    "unpack_request_arguments",
     "validate_key",
 ]
 
@@ -30,21 +30,21 @@ MAX_TTL = 2**32 - 1
 MAX_SCAN_LENGTH = 2**31 - 1
 MAX_LISTED_NAMES = 8
 
-RequestDetails = tuple[list[str] | None, dict[str, bytes] | None, int]
+RequestArguments = tuple[list[str] | None, dict[str, bytes] | None, int]
 """The fields to read, the values to write, and the length of a scan."""
 
 
 class TraceRequest(NamedTuple):
     """One operation parsed from a trace."""
 
-    at: float | None
+    timestamp_s: float | None
     kind: int
     key: bytes
-    size: int | None = None
+    value_size: int | None = None
     """The value's size in bytes, if the trace has no contents. For a read, 0 means a miss."""
     ttl: int = 0
-    details: bytes | None = None
-    """The fields, values and scan length, serialized by ``pack_details``."""
+    packed_arguments: bytes | None = None
+    """The fields, values and scan length, serialized by ``pack_request_arguments``."""
 
 
 class LineFormat(ABC):
@@ -63,14 +63,14 @@ class LineFormat(ABC):
         return []
 
 
-def pack_details(details: RequestDetails) -> bytes:
+def pack_request_arguments(details: RequestArguments) -> bytes:
     """Serialize an operation's fields, values and scan length for the trace store."""
     return marshal.dumps(details, 2)  # later versions look for objects that occur twice, which takes time
 
 
-def unpack_details(data: bytes) -> RequestDetails:
+def unpack_request_arguments(data: bytes) -> RequestArguments:
     """Deserialize an operation's fields, values and scan length."""
-    details: RequestDetails = marshal.loads(data)  # noqa: S302  this process has packed them
+    details: RequestArguments = marshal.loads(data)  # noqa: S302  this process has packed them
     return details
 
 

@@ -14,7 +14,7 @@ import ycsbpy
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.registry import driver_class
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.workload.insert_tracker import MAX_GAPS
+from ycsbpy.workload.insert_tracker import MAX_MISSING_RECORD_RANGES
 
 INSERTS = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1}
 MIX = {"readproportion": 0.5, "updateproportion": 0, "insertproportion": 0.25, "deleteproportion": 0.25}
@@ -92,8 +92,8 @@ def test_a_later_run_inserts_the_last_failed_records_again(server, table):
 
 @on(Redis)
 def test_more_gaps_than_a_note_holds_hide_no_loss(server, table):
-    failed = range(100, 100 + 4 * MAX_GAPS, 2)
-    run_with_failures(server, table, failed, operationcount=4 * MAX_GAPS)
+    failed = range(100, 100 + 4 * MAX_MISSING_RECORD_RANGES, 2)
+    run_with_failures(server, table, failed, operationcount=4 * MAX_MISSING_RECORD_RANGES)
     assert len(notes(server, table)["inserts"]) < 4000
     everything = {"table": table, "recordcount": failed.stop}
     assert f"{len(failed)} records are in doubt" in said(server, "verify data", **everything)
