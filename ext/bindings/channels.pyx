@@ -164,7 +164,9 @@ cdef class Channel:
         else:
             self.partial_message.append(arrived.data(), arrived.size())
             self.partial_message.erase(
-                0, <size_t> self.parse_received_bytes(string_view(self.partial_message.data(), self.partial_message.size()))
+                0, <size_t> self.parse_received_bytes(
+                    string_view(self.partial_message.data(), self.partial_message.size())
+                )
             )
         if self.partial_message.size() > self.max_message_bytes:
             raise OverflowError

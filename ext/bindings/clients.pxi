@@ -42,7 +42,10 @@ cdef class OperationDispenserBase:
         return self._first + (self.operations_taken - 1) * self._step
 
     cpdef allowed_start_ns(self, number, due_ns, now_ns):
-        if self._catch_up == "burst" or now_ns - due_ns <= kLateThresholdNs or self.stopped_by or self.is_past_deadline(now_ns):
+        if (
+            self._catch_up == "burst" or now_ns - due_ns <= kLateThresholdNs or self.stopped_by
+            or self.is_past_deadline(now_ns)
+        ):
             return due_ns
         if self._catch_up == "none":
             self.dropped += 1

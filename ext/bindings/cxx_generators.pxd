@@ -70,8 +70,12 @@ cdef extern from "common/generators/workload_spec.hpp" namespace "ycsbpy" nogil:
         pass
 
     RequestDistribution parse_request_distribution "ycsbpy::names::parse_request_distribution"(string_view) except +
-    LengthDistribution parse_scan_length_distribution "ycsbpy::names::parse_scan_length_distribution"(string_view) except +
-    LengthDistribution parse_field_length_distribution "ycsbpy::names::parse_field_length_distribution"(string_view) except +
+    LengthDistribution parse_scan_length_distribution "ycsbpy::names::parse_scan_length_distribution"(
+        string_view
+    ) except +
+    LengthDistribution parse_field_length_distribution "ycsbpy::names::parse_field_length_distribution"(
+        string_view
+    ) except +
     KeyOrder key_order "ycsbpy::names::key_order"(string_view) except +
 
     ctypedef struct NumericProperties:

@@ -143,7 +143,10 @@ cdef class OperationQueue:
             return "has a key that is no text"
         self._block.add_row(kind, as_string_view(<bytes> key), scan_length, ttl)
         if kind == OpKind.read or kind == OpKind.scan or kind == OpKind.read_modify_write:
-            if (fields := op.fields) is not None and (unsupported_reason := self.add_fields_to_read(fields)) is not None:
+            if (
+                (fields := op.fields) is not None
+                and (unsupported_reason := self.add_fields_to_read(fields)) is not None
+            ):
                 return unsupported_reason
         if kind == OpKind.insert or kind == OpKind.update or kind == OpKind.read_modify_write:
             return self.add_values_to_write(op.values)

@@ -199,7 +199,10 @@ cdef class LatencyCounts:
         cdef const uint64_t* counts = histogram.counts()
         cdef vector[uint64_t] used
         cdef size_t index
-        for index in range(bucket_index_of(min(histogram.min(), kMaxTrackableNs)), bucket_index_of(min(histogram.max(), kMaxTrackableNs)) + 1):
+        for index in range(
+            bucket_index_of(min(histogram.min(), kMaxTrackableNs)),
+            bucket_index_of(min(histogram.max(), kMaxTrackableNs)) + 1
+        ):
             if counts[index]:
                 used.push_back(counts[index] << INDEX_BITS | index)
         return (<const char*> used.data())[:used.size() * sizeof(uint64_t)] if used.size() else b""

@@ -231,7 +231,8 @@ cdef class SqlChannel(Channel):
             self.end_type_lookup()
             self.current.assign_parameter_types()
             return self.send_current_statement()
-        if self.lookup is not None and self.current.assign_parameter_types():  # only the release of its savepoint is left
+        # only the release of its savepoint is left
+        if self.lookup is not None and self.current.assign_parameter_types():
             self.end_type_lookup()
         if types is None:
             codec.send(0, as_string_view(text))

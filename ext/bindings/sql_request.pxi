@@ -98,7 +98,10 @@ cdef class SqlStatement:
                 "write $1, $2 and so on, not ? or %s, and pass each value as an argument of its own"
             )
         cdef SqlRequest request
-        if self.rewriter is not None and has_uncommon_value(values) and (shaped := self.rewriter.fit(values)) is not None:
+        if (
+            self.rewriter is not None and has_uncommon_value(values)
+            and (shaped := self.rewriter.fit(values)) is not None
+        ):
             request = (<SqlStatement?> shaped[0]).request(shaped[1], timeout_ns, guard)
             request.origin = self
             if self.rewriter.needs_column_types:

@@ -158,7 +158,9 @@ def build_multirow_insert(
     text.bytes(as_string_view(head))
     while row < batch.rows:
         request = single.request(tuple(batch.values[row * placeholder_count : (row + 1) * placeholder_count]), 0, None)
-        has_literals = write_with_literals(text, as_string_view(request.statement.text).substr(len(head)), request.parameters)
+        has_literals = write_with_literals(
+            text, as_string_view(request.statement.text).substr(len(head)), request.parameters
+        )
         if not has_literals or request.deferred_values is not None or text.size() > max_bytes:
             break
         end = text.size()

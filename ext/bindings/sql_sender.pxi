@@ -154,4 +154,5 @@ cdef class TransactionSender(SqlSender):
         if self._outer_session._channel is not None and self._outer_session._channel.is_reusable():
             self._channel = self._outer_session.detach_channel()
         for text in texts:
-            self.send(self.get_parsed_statement(text), ())  # nobody waits for it; if it fails, so do the statements after it
+            # nobody waits for it; if it fails, so do the statements after it
+            self.send(self.get_parsed_statement(text), ())

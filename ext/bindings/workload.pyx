@@ -344,7 +344,9 @@ cdef class OperationSource:
         buffer_space.resize(self.require_native().spec().fieldlength)
         cdef cbool as_go_ycsb = self.require_native().spec().go_ycsb_values
         cdef bytes name = field.encode()
-        return matches_deterministic_value(as_string_view(value), as_string_view(key), as_string_view(name), buffer_space, as_go_ycsb)
+        return matches_deterministic_value(
+            as_string_view(value), as_string_view(key), as_string_view(name), buffer_space, as_go_ycsb
+        )
 
     def digest(self, int domain, uint64_t first, uint64_t count, cbool row=False):
         cdef Domain which = to_phase_enum(domain)
@@ -373,7 +375,9 @@ def fnv64(uint64_t number):
 
 def key_name(uint64_t number, *, str prefix not None, uint64_t zeropadding, str order not None):
     cdef KeyOrder names_order = key_order(as_string_view(order.encode()))
-    cdef unique_ptr[KeyFormatter] names = make_unique[KeyFormatter](<string> prefix.encode(), <size_t> zeropadding, names_order)
+    cdef unique_ptr[KeyFormatter] names = (
+        make_unique[KeyFormatter](<string> prefix.encode(), <size_t> zeropadding, names_order)
+    )
     cdef vector[char] buffer_space
     buffer_space.resize(dereference(names).buffer_space())
     return PyBytes_FromStringAndSize(buffer_space.data(), dereference(names).write(number, buffer_space.data()))

@@ -43,7 +43,7 @@ def test_hdrhistogram(name, monkeypatch):
 def test_dask(caplog):
     worker = Mock()
     asyncio.run(dask_workers._stop_when_orphaned(worker, object(), "key"))
-    worker.abandon.assert_not_called()
+    worker.stop_orphaned_job.assert_not_called()
     assert "goes on if its command is killed" in caplog.text
 
 

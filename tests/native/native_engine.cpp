@@ -88,7 +88,7 @@ Outcomes run(const TikvPhasePlan& plan, const std::string& address, Disturb&& di
             if (!engine.pd_queries(10'000'000).empty()) {
                 tell(engine.regions(), address);
                 engine.set_pd_leader(address, 1);
-                engine.on_response("");
+                engine.complete_pd_queries("");
             }
         }
     });

@@ -25,20 +25,20 @@ class AllBut(MemoryDriver):
 
     def __init__(self, missing, failures=0):
         super().__init__(MemoryTables())
-        self.missing_count, self.failures, self.asked = missing, failures, []
+        self.missing, self.failures, self.asked = missing, failures, []
 
     async def read(self, _table, key, _fields):
         self.asked.append(int(key.removeprefix(b"user")))
         if len(self.asked) <= self.failures:
             return Result(Outcome.FAILED, error="connection_lost")
-        return Result(Outcome.NOT_FOUND if self.asked[-1] in self.missing_count else Outcome.OK)
+        return Result(Outcome.NOT_FOUND if self.asked[-1] in self.missing else Outcome.OK)
 
 
 def search(driver, suspects, *runs, shard=0, shards=1, batch=1):
     records = AcknowledgedRecords(ShardLoadRange(0, 0, runs[-1].stop, shard, shards, batch, runs[-1].stop), runs)
     found = asyncio.run(LostRecordSearch(driver, WORKLOAD, records, STRETCH).find_all(suspects))
     assert asyncio.run(
-        LostRecordSearch(AllBut(driver.missing_count), WORKLOAD, records, STRETCH).is_any_lost(suspects)
+        LostRecordSearch(AllBut(driver.missing), WORKLOAD, records, STRETCH).is_any_lost(suspects)
     ) == bool(found)
     return found
 

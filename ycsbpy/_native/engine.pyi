@@ -96,8 +96,8 @@ class PhaseEngine:
     - ``count``: number of operations; ``None``: unlimited.
     - ``shard``: (index, count) if several engines share the phase. The other arguments describe the whole phase.
     - ``schedule``: when operations are due; ``None``: as fast as possible.
-    - ``catch_up``: what happens to operations that are more than ``LATE_THRESHOLD_NS`` late: one of the ``CATCH_UP_...``
-      constants of ``ycsbpy._native.workload``.
+    - ``catch_up``: what happens to operations that are more than ``LATE_THRESHOLD_NS`` late: one of the
+      ``CATCH_UP_...`` constants of ``ycsbpy._native.workload``.
     - ``timeout_ns``: timeout of an operation.
     - ``samples``: receives a sample of each operation. Threads wait while it is full. With ``samples_inner``, it also
       receives the reads and updates inside read-modify-writes.
@@ -164,8 +164,8 @@ class PhaseEngine:
 class Engine(PhaseEngine):
     """Runs one phase on TiKV with operations from ``source``.
 
-    If ``source`` is a ``EngineCallSender``, the clients run in Python and one thread serves their calls until ``stop``. The
-    engine must then have no key range.
+    If ``source`` is a ``EngineCallSender``, the clients run in Python and one thread serves their calls until ``stop``.
+    The engine must then have no key range.
 
     - ``threads``: maximum number of threads. There are fewer if a thread would have less than ``clients_per_store``
       clients for each store.
@@ -233,8 +233,8 @@ class Engine(PhaseEngine):
     def complete_pd_queries(self, problem: str = "") -> None:
         """Notify the engine that its last PD queries are complete.
 
-        Pass the results to ``Engine.update_regions``, ``set_store_address`` and ``set_pd_leader`` first. ``problem`` is the
-        error message if PD did not respond.
+        Pass the results to ``Engine.update_regions``, ``set_store_address`` and ``set_pd_leader`` first. ``problem`` is
+        the error message if PD did not respond.
         """
 
     def set_pd_leader(self, address: str, cluster_id: int) -> None:

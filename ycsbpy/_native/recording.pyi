@@ -64,7 +64,8 @@ class LatencyCounts:
     def out_of_range_count(self) -> int: ...
 
 def add_sparse_histogram(counters: Buffer, sparse_bytes: bytes) -> None:
-    """Add a histogram serialised by ``LatencyCounts.sparse_bytes`` to an array of ``BUCKET_COUNT`` unsigned 64-bit counters.
+    """Add a histogram serialised by ``LatencyCounts.sparse_bytes`` to an array of ``BUCKET_COUNT`` unsigned 64-bit
+    counters.
 
     The cost depends only on the number of non-empty buckets.
     """

@@ -117,7 +117,10 @@ def _merge_results(results: Sequence[Verification], expected_records: ExpectedRe
         starts = (part.integer("insertstart") for part in expected_records.record_range_configs)
         texts = [f"from record {start:,} on, {text}" for start, text in zip(starts, texts, strict=False) if text]
     if error is None and expected_records.suggests_data_loss:
-        advice = f"-p insertstart={expected_records.record_range_configs[-1].integer('insertstart')} verifies only the later ones"
+        advice = (
+            f"-p insertstart={expected_records.record_range_configs[-1].integer('insertstart')} "
+            "verifies only the later ones"
+        )
         error = RunError(
             f"{expected_records.in_doubt_message}; that is more than the table's metadata explains, "
             f"so they may be lost ({advice})"

@@ -370,7 +370,8 @@ class _TutorialRunner:
     def _workload_command(self, report: Path) -> list[str]:
         """Build the command line of the background workload, which runs until it is stopped."""
         values = {
-            **self._common_job_properties(), "recordcount": self.plan.all_records, "operationcount": 0, "status.interval": 1,
+            **self._common_job_properties(),
+            "recordcount": self.plan.all_records, "operationcount": 0, "status.interval": 1,
             "maxexecutiontime": int(self.plan.timeout_s) + 600,
         }  # fmt: skip
         given = [word for name, value in values.items() for word in ("-p", f"{name}={value}")]

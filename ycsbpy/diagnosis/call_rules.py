@@ -113,7 +113,10 @@ def detect_large_results(
             continue
         amount = f"{size / call.operation_count / 1e6:,.2f} MB"
         if has_many_rows:
-            amount = f"{rows / call.operation_count:,.0f} {'keys' if call.statement.startswith('db.') else 'rows'} ({amount})"
+            amount = (
+                f"{rows / call.operation_count:,.0f} "
+                f"{'keys' if call.statement.startswith('db.') else 'rows'} ({amount})"
+            )
         title, evidence = "Large results", f"each {call.operation} receives {amount}"
         advice = "Ask for less: fewer rows or fields, or let the server add them up"
         if counts is record_counts:

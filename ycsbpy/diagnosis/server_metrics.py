@@ -85,7 +85,8 @@ class ServerMetrics:
         return min(1.0, self.phase.operation_count / requests) if requests else 0.0
 
     def count_from_other_clients(self, counter: str) -> float:
-        """Return a lower bound for the server's ``requests`` or ``write_operation_count`` that came from other clients."""
+        """Return a lower bound for the server's ``requests`` or ``write_operation_count`` that came from other
+        clients."""
         summary, counters = self.phase.summary, self.counters
         factors = counters.requests_per_record
         ours = 0.0

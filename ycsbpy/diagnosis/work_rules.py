@@ -385,7 +385,10 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottle
     if server.redis_command_stats or not is_slow_statement(server, call, ns):
         return None
     each = format_latency(ns / call.counts.count)
-    evidence = f"the server works on {call.name} for {each}{_describe_temp_file_spills(server, call)}{_describe_triggers(server, call)}"
+    evidence = (
+        f"the server works on {call.name} for "
+        f"{each}{_describe_temp_file_spills(server, call)}{_describe_triggers(server, call)}"
+    )
     causes, test = ["a costly function or expression", "a large sort or join"], _advice_to_run_explain(call)
     if call.is_commit:
         causes, test = (

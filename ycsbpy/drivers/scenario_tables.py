@@ -230,8 +230,8 @@ class ScenarioTableManager(ABC):
     def stable_identity(self, identity: str) -> str:
         """Return the part of a table's identity that survives ``ALTER`` and ``TRUNCATE``.
 
-        The identity is a string that distinguishes the table from others that had the same name. ``tables_with_same_identity``
-        accepts the returned part in its place.
+        The identity is a string that distinguishes the table from others that had the same name.
+        ``tables_with_same_identity`` accepts the returned part in its place.
         """
         return identity
 
@@ -240,8 +240,8 @@ class ScenarioTableManager(ABC):
         return set()
 
     def table_id_of(self, identity: str) -> str:
-        """Extract the server's internal table id from a string returned by ``fetch_table_identities``; empty if unknown. The id
-        survives a rename, and differs in a copy of the table."""
+        """Extract the server's internal table id from a string returned by ``fetch_table_identities``; empty if
+        unknown. The id survives a rename, and differs in a copy of the table."""
         return ""
 
     async def database_name(self) -> str:

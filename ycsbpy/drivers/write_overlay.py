@@ -109,8 +109,8 @@ class WriteOverlay:
         reverse: bool,
         keys_only: bool,
     ) -> Pairs:
-        """Scan the snapshot with the function ``scan_snapshot``, and merge in the transaction's writes. The other arguments
-        are those of ``KeyValueCalls.scan``."""
+        """Scan the snapshot with the function ``scan_snapshot``, and merge in the transaction's writes. The other
+        arguments are those of ``KeyValueCalls.scan``."""
         if not self.values:
             return await scan_snapshot(start, end, count, reverse=reverse, keys_only=keys_only)
         present, deleted = self._present_and_deleted_keys()

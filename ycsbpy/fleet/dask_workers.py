@@ -1,6 +1,7 @@
 """Runs a job's shards on a Dask cluster, with one ``Worker`` task on each Dask worker.
 
-Messages to a task go through ``_deliver_message_to_task``, which Dask runs in the same process. Messages from a task are Dask events.
+Messages to a task go through ``_deliver_message_to_task``, which Dask runs in the same process. Messages from a task
+are Dask events.
 """
 
 from __future__ import annotations

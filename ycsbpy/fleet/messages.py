@@ -4,7 +4,7 @@
     AssignShard ------------------------------>  builds and validates its shard of the job
                                      <---------  AtBarrier
     Proceed (after dropdata) ----------------->  opens its driver, and prepares the table
-    RunStep (only in a search) --------------->
+    RunSearchStep (only in a search) --------------->
                                      <---------  AtBarrier
     Proceed (when all wait) ------------------>  connects its clients
                                      <---------  Ready
@@ -13,8 +13,8 @@
     Stop (Ctrl-C) ---------------------------->  ends its operations in flight
                                      <---------  WorkerResult, or Failed
 
-Each phase repeats this from the second ``AtBarrier`` on. A capacity search sends a ``RunSearchStep`` for each step, and then
-``FinishSearch``.
+Each phase repeats this from the second ``AtBarrier`` on. A capacity search sends a ``RunSearchStep`` for each step, and
+then ``FinishSearch``.
 """
 
 from __future__ import annotations
@@ -88,8 +88,8 @@ class AssignShard:
 class ReleaseBarrier:
     """Lets a worker continue once all workers have reached a barrier.
 
-    ``values_by_worker`` has the value that each worker sent in its ``AtBarrier`` message, or ``None`` for a worker that has
-    ended.
+    ``values_by_worker`` has the value that each worker sent in its ``AtBarrier`` message, or ``None`` for a worker that
+    has ended.
     """
 
     values_by_worker: tuple[object, ...]
@@ -148,8 +148,8 @@ class ProblemDetected:
 
 @dataclass(frozen=True, slots=True)
 class AtBarrier:
-    """Signals that a worker is waiting at a barrier for the other workers. The parent passes ``value_to_share`` on to all
-    workers when it releases them."""
+    """Signals that a worker is waiting at a barrier for the other workers. The parent passes ``value_to_share`` on to
+    all workers when it releases them."""
 
     value_to_share: object
 

@@ -63,8 +63,8 @@ def build_run_job(make_job: Callable[[Config], Job], database: str, config: Conf
 def build_resume_job(database: str, config: Config, *, driver: DriverBase | None = None) -> Job:
     """Build the job that resumes the table's interrupted load.
 
-    Building or running the job raises ``LoadAlreadyComplete`` if nothing is left to load, and ``UsageError`` if there is no
-    checkpoint or the configuration contradicts the original load.
+    Building or running the job raises ``LoadAlreadyComplete`` if nothing is left to load, and ``UsageError`` if there
+    is no checkpoint or the configuration contradicts the original load.
     """
     if not uses_table_metadata(database, config, driver):
         if isinstance(config, ConfigWithWorkload):

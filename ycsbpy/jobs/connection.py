@@ -33,8 +33,8 @@ async def connect_driver(
     """Yield an open driver for individual requests, on the cluster that a job would use.
 
     On exit, close the driver, and stop the cluster if it was started here. ``existing_driver`` is an open driver to
-    reuse, or to copy the connection settings from. ``on_open`` receives the database; call its ``check_writes_are_safe`` before
-    any write.
+    reuse, or to copy the connection settings from. ``on_open`` receives the database; call its
+    ``check_writes_are_safe`` before any write.
 
     Raises ``YcsbpyError`` if the driver or the cluster is unavailable, and ``NoClusterError`` if there is no cluster
     and ``may_start`` is false.

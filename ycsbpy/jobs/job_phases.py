@@ -200,7 +200,8 @@ async def _rewrite_lost_records(
     if repair is None:
         return
     running.warn(
-        f"--resume: {repair.lost_records}; the load writes {'it' if repair.lost_records.missing_count == 1 else 'them'} again first"
+        f"--resume: {repair.lost_records}; "
+        f"the load writes {'it' if repair.lost_records.missing_count == 1 else 'them'} again first"
     )
     for config in repair.reload_configs:
         if not running.stop.reason:

@@ -38,7 +38,8 @@ def file_write_problem(reason: str) -> Problem:
 class RunningJob:
     """The mutable state that the steps of a job share.
 
-    ``synchronized_start`` synchronises the start with other load generators. ``cluster_info`` and ``driver_info`` hold details for the report.
+    ``synchronized_start`` synchronises the start with other load generators. ``cluster_info`` and ``driver_info`` hold
+    details for the report.
     """
 
     job: Job

@@ -88,8 +88,8 @@ class ErrorLog:
 class Collector:
     """Drains latency recorders into time windows and phase totals.
 
-    Window times are relative to ``origin_ns``, the start of the phase. ``series_inside_read_modify_writes`` records the reads and updates inside
-    read-modify-writes, which are kept separately.
+    Window times are relative to ``origin_ns``, the start of the phase. ``series_inside_read_modify_writes`` records the
+    reads and updates inside read-modify-writes, which are kept separately.
     """
 
     def __init__(

@@ -39,8 +39,8 @@ class ChartLine:
 
     ``colour`` is a number, or the name of a CSS class. Use the same colour for the same subject in every chart.
     ``legend_value`` is the summary value that the legend shows until the reader points at a position; for a stepped
-    line, it defaults to the last value. ``error_bars`` has each point's lower and upper bound. ``is_point_hollow`` selects the
-    points that are drawn as circles instead of dots.
+    line, it defaults to the last value. ``error_bars`` has each point's lower and upper bound. ``is_point_hollow``
+    selects the points that are drawn as circles instead of dots.
     """
 
     name: str

@@ -34,9 +34,9 @@ class OperationDispenser(OperationDispenserBase):
     If several load generators share the phase, only the numbers of one ``shard`` are handed out. ``schedule`` covers
     the whole phase, but all counts are per shard.
 
-    A client calls ``take`` for a number, waits until its ``allowed_start_ns``, and calls ``try_begin_operation``, which fails if the phase
-    has ended. ``catch_up`` is the policy for operations that are more than ``LATE_THRESHOLD_NS`` late: ``burst``, ``paced`` or
-    ``none``.
+    A client calls ``take`` for a number, waits until its ``allowed_start_ns``, and calls ``try_begin_operation``, which
+    fails if the phase has ended. ``catch_up`` is the policy for operations that are more than ``LATE_THRESHOLD_NS``
+    late: ``burst``, ``paced`` or ``none``.
     """
 
     __slots__ = ()

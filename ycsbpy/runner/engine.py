@@ -119,7 +119,8 @@ class EngineCounts(NamedTuple):
 class EngineResult(NamedTuple):
     """The result of a phase in the engine.
 
-    ``dropped_operations`` counts operations that were too late to start. ``stop_reason`` is empty if the phase was not stopped.
+    ``dropped_operations`` counts operations that were too late to start. ``stop_reason`` is empty if the phase was not
+    stopped.
     """
 
     clients: ClientsResult
@@ -163,7 +164,8 @@ class EngineCountsReader:
 
 
 class ConnectedEngine(EngineCountsReader):
-    """A native engine that is connected to the database and ready to run a phase. Created by ``connect_native_engine``."""
+    """A native engine that is connected to the database and ready to run a phase. Created by
+    ``connect_native_engine``."""
 
     def __init__(self, native: NativeEngine, stop: StopSignal) -> None:
         super().__init__(native.engine)

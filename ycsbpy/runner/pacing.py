@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 __all__ = ["CATCH_UP_POLICIES", "LATE_THRESHOLD_NS", "Schedule", "make_relative_schedule"]
 
 CATCH_UP_POLICIES = {"burst": native.CATCH_UP_BURST, "paced": native.CATCH_UP_PACED, "none": native.CATCH_UP_NONE}
-"""Maps each catch-up policy to its native constant. Operations more than ``LATE_THRESHOLD_NS`` behind schedule are sent at once
-(``burst``), sent at twice the target rate (``paced``), or dropped (``none``)."""
+"""Maps each catch-up policy to its native constant. Operations more than ``LATE_THRESHOLD_NS`` behind schedule are sent
+at once (``burst``), sent at twice the target rate (``paced``), or dropped (``none``)."""
 
 _MAX_BACKLOG_BUCKETS = 1000
 _INT64_LIMIT = 2**63

@@ -1,6 +1,7 @@
 """The interface for running a phase, either in this process (``run_in_process``) or on workers (``fleet``).
 
-Monitoring is added by wrapping one ``PhaseRunner`` in another. A ``CapacitySearchRunner`` calls a ``PhaseRunner`` once per step.
+Monitoring is added by wrapping one ``PhaseRunner`` in another. A ``CapacitySearchRunner`` calls a ``PhaseRunner`` once
+per step.
 """
 
 from __future__ import annotations

@@ -29,8 +29,8 @@ class InsertRetryPolicy:
     max_retries: int = 0
     retry_interval_s: float = 3.0
     backoff: tuple[float, ...] = ()
-    """The pauses in seconds before a load's retries of transient errors; the last pause repeats. Used only if ``max_retries``
-    is 0."""
+    """The pauses in seconds before a load's retries of transient errors; the last pause repeats. Used only if
+    ``max_retries`` is 0."""
 
 
 @dataclass(frozen=True, slots=True)

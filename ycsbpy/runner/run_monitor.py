@@ -88,8 +88,8 @@ class PhaseMonitor:
     ) -> None:
         """Check the phase's counters, report new problems, and stop the phase if necessary.
 
-        ``by_kind`` counts finished operations and ``started_operations`` started ones. ``lost`` lists the stores that the native
-        engine cannot reach.
+        ``by_kind`` counts finished operations and ``started_operations`` started ones. ``lost`` lists the stores that
+        the native engine cannot reach.
         """
         ended = sum(by_kind.values(), Accounting())
         use_low_rate_limits = now_ns - self._began_ns >= LOW_RATE_AFTER_NS

@@ -38,8 +38,8 @@ class BuiltinIdentity(NamedTuple):
     manifest_parameters: tuple[str, ...] = ()
     """The load parameters that every release has stored in this scenario's table manifests.
 
-    Do not add new parameters here. If a manifest lacks a newer parameter, its value in ``legacy_parameter_values`` or its default
-    is assumed.
+    Do not add new parameters here. If a manifest lacks a newer parameter, its value in ``legacy_parameter_values`` or
+    its default is assumed.
     """
     legacy_checksum_0_4: str = ""
     """The scenario's checksum in version 0.4.0, if its source file differed but generated the same requests."""

@@ -67,8 +67,9 @@ def dry_run_lines(
         yield f"data     in memory, with {len(in_memory):,} of {format_count(planned, 'record')}"
     if "run" in commands:
         shown += [
-            (dry_run.simulate_hook(step), "once before the run") for step in scenario._before_run_hooks_that_write
-        ]  # noqa: SLF001
+            (dry_run.simulate_hook(step), "once before the run")
+            for step in scenario._before_run_hooks_that_write  # noqa: SLF001
+        ]
         for number, name in _example_operations(workload):
             share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
             shown += [(one, share) for one in dry_run.simulate(scenario.operations[name], Phase.RUN, [number])]

@@ -132,8 +132,8 @@ class CapacityEstimator:
     def _log_likelihood(self, steps: Sequence[_RateObservation], log_capacity: float, slope: float) -> float:
         """Return how well a candidate capacity explains the measured SLO misses, as a log-likelihood.
 
-        ``log_capacity`` is the logarithm of the capacity, and ``slope`` is how steeply the misses grow with the rate. The
-        model is Poisson, with three adjustments:
+        ``log_capacity`` is the logarithm of the capacity, and ``slope`` is how steeply the misses grow with the rate.
+        The model is Poisson, with three adjustments:
 
         - The variance is larger, because misses come in bursts.
         - Rates far from the capacity get less weight, because the model is only approximate there.

@@ -86,9 +86,9 @@ class SearchResult:
     """The highest ``rate`` that meets the SLOs, with its 95 % interval from ``low`` to ``high``.
 
     ``rate`` is 0 if no rate met the SLOs, and ``high`` is infinite if no rate missed them. If the search was stopped
-    early, ``low`` can be the highest rate that met the SLOs, and ``high`` the lowest that missed them. ``limiting_slo_index`` is
-    the index of the limiting SLO. If rare stalls decided the result, ``stalled_seconds`` is the number of seconds that had them,
-    and the interval is unreliable.
+    early, ``low`` can be the highest rate that met the SLOs, and ``high`` the lowest that missed them.
+    ``limiting_slo_index`` is the index of the limiting SLO. If rare stalls decided the result, ``stalled_seconds`` is
+    the number of seconds that had them, and the interval is unreliable.
     """
 
     rate: float

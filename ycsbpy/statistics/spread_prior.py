@@ -4,9 +4,9 @@ Three runs per server reveal little about a test's run-to-run standard deviation
 if they are similarly noisy, as a moderated t-test assumes. This hierarchical prior also allows for outliers. A noisy
 test therefore keeps a wide confidence interval, without widening the intervals of the steady tests.
 
-A test's spread is its expected spread times one of the ``STDDEV_MULTIPLIERS``. A *hypothesis* is a distribution of these
-factors over the tests: a typical factor with one of the ``_DISTRIBUTION_SHAPES``. The constants were chosen with the
-simulations in ``test_error_rates.py``.
+A test's spread is its expected spread times one of the ``STDDEV_MULTIPLIERS``. A *hypothesis* is a distribution of
+these factors over the tests: a typical factor with one of the ``_DISTRIBUTION_SHAPES``. The constants were chosen with
+the simulations in ``test_error_rates.py``.
 """
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ __all__ = ["STDDEV_MULTIPLIERS", "SpreadPrior", "normalize_log_weights"]
 class _NoiseDistributionShape(NamedTuple):
     """One assumption about how much the run-to-run noise differs between the tests of a sweep.
 
-    ``probability`` is the prior probability of the assumption. ``log_noise_stddev`` is the standard deviation of log(noise)
-    among ordinary tests. ``outlier_fraction`` is the fraction of tests that can be far noisier.
+    ``probability`` is the prior probability of the assumption. ``log_noise_stddev`` is the standard deviation of
+    log(noise) among ordinary tests. ``outlier_fraction`` is the fraction of tests that can be far noisier.
     """
 
     probability: float

@@ -10,7 +10,8 @@ __all__ = ["critical_value"]
 
 @cache
 def critical_value(level: float, degrees_of_freedom: int) -> float:
-    """Return the two-sided critical value of Student's t for a significance ``level`` and degrees of ``degrees_of_freedom``."""
+    """Return the two-sided critical value of Student's t for a significance ``level`` and degrees of
+    ``degrees_of_freedom``."""
     low, high = 0.0, math.pi / 2
     for _ in range(60):
         angle = (low + high) / 2

@@ -30,8 +30,8 @@ class Table:
     """A handle for a benchmark table, mainly for reading and writing its metadata: manifest, checkpoints and
     heartbeats.
 
-    ``metadata`` caches the entries from the last ``refresh_metadata``. With ``--ignore-manifest``, no metadata is read or
-    written.
+    ``metadata`` caches the entries from the last ``refresh_metadata``. With ``--ignore-manifest``, no metadata is read
+    or written.
     """
 
     def __init__(

@@ -123,7 +123,7 @@ class RequestQueue {
         client.wait = Wait::response;
         ++client.turn;
         auto& connection = self()._connections.at(client.connection);
-        http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::reserve_cas_request
+        http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::swap
                                       ? connection.reserve_cas_request(index, client.slot)
                                       : connection.reserve_command(index, client.slot, self()._plan.batch_limit);
         self()._connections.mark_dirty(client.connection);

@@ -17,7 +17,8 @@ def read(script, syntax, unusual_quotes=""):
 def actions(script, syntax):
     """Those of the last statement, each as a text such as ``drops table a.b``."""
     return {
-        f"{each.action_kind.value} {each.object_family} {'.'.join(filter(None, (each.schema, each.table, each.name)))}".strip()
+        f"{each.action_kind.value} {each.object_family} "
+        f"{'.'.join(filter(None, (each.schema, each.table, each.name)))}".strip()
         for each in read(script, syntax)[-1].actions
     }
 

@@ -88,8 +88,8 @@ _DEFAULT_REQUESTS_PER_RECORD = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, 
 class CounterSample(NamedTuple):
     """One server's counter values at one moment.
 
-    ``server_identity`` distinguishes servers behind the same address. ``background_pids`` is used to detect a PostgreSQL
-    crash: recovery replaces the background processes, but does not reset the uptime.
+    ``server_identity`` distinguishes servers behind the same address. ``background_pids`` is used to detect a
+    PostgreSQL crash: recovery replaces the background processes, but does not reset the uptime.
     """
 
     counters: Mapping[str, float]
@@ -104,7 +104,8 @@ class StatsCollector(Protocol):
     async def before_phase(self) -> None: ...
 
     async def after_phase(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
-        """Return ``counters`` extended by the statistics since ``before_phase``, and the reason for any missing data."""
+        """Return ``counters`` extended by the statistics since ``before_phase``, and the reason for any missing
+        data."""
 
 
 @dataclass(frozen=True, slots=True)

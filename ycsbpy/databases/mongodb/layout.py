@@ -35,8 +35,8 @@ example, ``validationLevel`` refines ``validator``."""
 class CollectionLayout:
     """A collection's options, indexes and sharding. Shown in reports, and in the warning about what a drop loses.
 
-    ``indexes`` names all indexes except the one on ``_id``. ``sharding_description`` describes the sharding, and is empty unless
-    the server is a router (mongos).
+    ``indexes`` names all indexes except the one on ``_id``. ``sharding_description`` describes the sharding, and is
+    empty unless the server is a router (mongos).
     """
 
     options: Document = field(default_factory=dict)

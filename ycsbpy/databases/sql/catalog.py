@@ -61,7 +61,8 @@ class SqlCatalog(Catalog):
         self._value_length = length
         self._names: dict[str, TableName] = {}
         self._recreate_reasons: dict[str, str] = {}
-        """The reason why ``decide_whether_to_truncate`` decided to recreate each table; empty if the table is only truncated."""
+        """The reason why ``decide_whether_to_truncate`` decided to recreate each table; empty if the table is only
+        truncated."""
         self.optional_queries = OptionalQueries(dialect, calls, admin_pool)
 
     async def notes(self, table: str) -> dict[str, str]:
@@ -84,7 +85,10 @@ class SqlCatalog(Catalog):
             return connection.execute_write(sql, [about, name, text])
 
         if isinstance(await self.run_admin_call(write, NO_TABLE_ERROR), Result):
-            columns = f"about {dialect.key_column_type(64)}, name {dialect.key_column_type(32)}, note {dialect.metadata_column_type}"
+            columns = (
+                f"about {dialect.key_column_type(64)}, name {dialect.key_column_type(32)}, "
+                f"note {dialect.metadata_column_type}"
+            )
             await self.create_table_if_missing(f"{metadata_table} ({columns}, PRIMARY KEY (about, name))")
             await self.run_admin_call(write)
 
@@ -262,7 +266,10 @@ class SqlCatalog(Catalog):
                 and column.max_length is not None
                 and column.max_length < self._value_length
             ):
-                return f"holds {column.max_length:,} bytes in {printable(name)}, but values have up to {self._value_length:,}"
+                return (
+                    f"holds {column.max_length:,} bytes in {printable(name)}, "
+                    f"but values have up to {self._value_length:,}"
+                )
         return ""
 
     async def _resolve_name_cached(self, table: str) -> TableName:

@@ -70,8 +70,8 @@ class NotCommittedError(Exception):
 class SqlConnection(ABC):
     """A connection through a Python client library.
 
-    Statements autocommit, except between ``begin`` and ``end_transaction``. ``fetch_rows`` and ``execute_write`` verify this with
-    ``check_committed``.
+    Statements autocommit, except between ``begin`` and ``end_transaction``. ``fetch_rows`` and ``execute_write`` verify
+    this with ``check_committed``.
     """
 
     server_label: str

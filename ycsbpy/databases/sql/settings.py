@@ -47,7 +47,8 @@ _TLS_FILE_OPTION_HELP = {
 
 
 def login_properties(prefix: str, port: int, *, go_ycsb_has_tls: bool, host_help: str) -> tuple[Property, ...]:
-    """Define the address, login and TLS properties under ``prefix``. ``host_help`` is the help text of the host property."""
+    """Define the address, login and TLS properties under ``prefix``. ``host_help`` is the help text of the host
+    property."""
     go, section = (Tool.GO,), Section.DRIVER
     return (
         Property(f"{prefix}.host", Kind.TEXT, "127.0.0.1", host_help, section, go, minimum=1),

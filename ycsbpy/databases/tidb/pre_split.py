@@ -86,7 +86,8 @@ async def pre_split(job: Job, driver: MysqlDriver, warn: Notify) -> str:
     )
     if len(splits) > 1 and not _has_sharded_row_ids(layout):
         warn(
-            f"with {NONCLUSTERED_KEY_LABEL} and without SHARD_ROW_ID_BITS, a load still writes its rows to one Region at a time"
+            f"with {NONCLUSTERED_KEY_LABEL} and without SHARD_ROW_ID_BITS, "
+            "a load still writes its rows to one Region at a time"
         )
     return await _run_split_statements(driver, {table: splits}, planned_regions=len(splits) * len(keys) + 1)
 

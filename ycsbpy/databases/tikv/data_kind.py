@@ -44,7 +44,10 @@ async def check_raw_or_txn_matches(client: RawKvClient, table: str, deadline: fl
 def raw_txn_mismatch_error(table: str, stored_mode: str) -> PropertyError:
     """Build the error for a table whose data mode, ``raw`` or ``txn``, differs from ``tikv.type``."""
     how = "with" if stored_mode == "txn" else "without"
-    reason = f"the table {printable(table)} was written {how} transactions; write tikv.type={stored_mode} or use another table"
+    reason = (
+        f"the table {printable(table)} was written {how} transactions; "
+        f"write tikv.type={stored_mode} or use another table"
+    )
     if stored_mode == "raw":
         reason += " (--table) if the workload needs transactions"
     return PropertyError("tikv.type", reason)

@@ -119,7 +119,10 @@ class ClusterSafetyChecker:
             else:
                 self.reject_unless_forced(danger, "write -p tikv.type=txn, or use a cluster with API V2")
         elif signs.inconclusive_reason and not may_mix:
-            danger = f"cannot tell whether this cluster has transactional data, which raw calls harm: {signs.inconclusive_reason}"
+            danger = (
+                "cannot tell whether this cluster has transactional data, "
+                f"which raw calls harm: {signs.inconclusive_reason}"
+            )
             self.reject_unless_forced(danger, "try again when it is healthy", ClusterError)
 
     async def check_ttl_supported(self, table: str, *, by_workload: bool) -> None:

@@ -56,7 +56,8 @@ RegionBounds = tuple[bytes, bytes]
 class TxnDataEvidence(NamedTuple):
     """The result of a search for transactional data.
 
-    ``description`` describes the first evidence. ``inconclusive_reason`` is the reason why a candidate Region could not be checked.
+    ``description`` describes the first evidence. ``inconclusive_reason`` is the reason why a candidate Region could not
+    be checked.
     """
 
     description: str = ""

@@ -106,7 +106,7 @@ class RocksEngine(KvEngine):
         table.set_bloom_filter(10, False)
         table.set_block_size(16 << 10)
         options = rocksdict.Options(raw_mode=True)
-        options.create_table_if_missing(True)
+        options.create_if_missing(True)
         options.create_missing_column_families(True)
         options.set_block_based_table_factory(table)
         options.set_write_buffer_size(self.WRITE_BUFFER)

@@ -49,7 +49,8 @@ def format_go_ycsb_percentiles(counts: LatencyCounts) -> str:
     """Return the percentile distribution in go-ycsb's format, in microseconds."""
     lines = [" Value\tPercentile\tTotalCount\t1/(1-Percentile)", ""]
     lines += [
-        f"{step.value_ns / _NS_PER_US:12.3f} {step.cumulative_fraction:12.6f} {step.cumulative_count:12d} {step.inverse_tail_fraction:12.2f}"
+        f"{step.value_ns / _NS_PER_US:12.3f} {step.cumulative_fraction:12.6f} "
+        f"{step.cumulative_count:12d} {step.inverse_tail_fraction:12.2f}"
         for step in _percentile_rows(counts, 1)
     ]
     return "\n".join([*lines, *_footer_lines(counts, _NS_PER_US)]) + "\n"

@@ -109,7 +109,8 @@ def _draw_latency_curve(capacity: Capacity) -> list[str]:
         missed = "" if point.met else "  missed"
         bar = scale.draw_bar(point.percentiles_ns[percentile])
         lines.append(
-            f"{format_rounded_rate(point.rate):>11}  {p50}  {high}  {_format_percent(point.late):>6}  {bar}{missed}".rstrip()
+            f"{format_rounded_rate(point.rate):>11}  {p50}  {high}  "
+            f"{_format_percent(point.late):>6}  {bar}{missed}".rstrip()
         )
         if point.reason:
             lines.append(f"{'':15}{point.reason}")

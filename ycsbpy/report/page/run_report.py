@@ -272,10 +272,8 @@ def _render_errors_section(summary: Summary) -> str:
         [escape(error.kind), escape(error.error), error.outcome.lower(), escape(error.example), f"{error.count:,}"]
         for error in summary.errors
     ]
-    return (
-        "<h2>Errors</h2>\n"
-        f"{render_table(['', 'Error', 'Outcome', 'First message', 'Count'], rows, text_columns=4, optional_columns=(3,))}"
-    )
+    header = ["", "Error", "Outcome", "First message", "Count"]
+    return f"<h2>Errors</h2>\n{render_table(header, rows, text_columns=4, optional_columns=(3,))}"
 
 
 def _render_cluster_events(summary: Summary, events: Sequence[ClusterEvent]) -> str:

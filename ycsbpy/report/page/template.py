@@ -38,7 +38,10 @@ def render_standalone_page(title: str, body: str) -> str:
     Its content security policy forbids network requests and other scripts, in case a name from the cluster contains
     markup.
     """
-    policy = f"default-src 'none'; style-src {_csp_hash(read_page_css())}; script-src {_csp_hash(read_page_javascript())}; img-src data:"
+    policy = (
+        f"default-src 'none'; style-src {_csp_hash(read_page_css())}; "
+        f"script-src {_csp_hash(read_page_javascript())}; img-src data:"
+    )
     head = f'<meta http-equiv="Content-Security-Policy" content="{policy}">\n<style>{read_page_css()}</style>'
     return page(title, f"{body}\n<script>{read_page_javascript()}</script>", head=head)
 

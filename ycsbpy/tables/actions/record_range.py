@@ -163,9 +163,9 @@ async def adapt_to_remaining_records(
 class ExpectedRecords:
     """The records that a verification must find.
 
-    ``record_range_configs`` has one configuration for each record range, and ``unacknowledged_inserts`` are the unacknowledged inserts to skip.
-    ``in_doubt_message`` reports the skipped records to the user. ``suggests_data_loss`` means that more records are
-    missing than a killed run is likely to have deleted.
+    ``record_range_configs`` has one configuration for each record range, and ``unacknowledged_inserts`` are the
+    unacknowledged inserts to skip. ``in_doubt_message`` reports the skipped records to the user. ``suggests_data_loss``
+    means that more records are missing than a killed run is likely to have deleted.
     """
 
     record_range_configs: Sequence[Config]

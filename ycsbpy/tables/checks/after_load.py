@@ -50,8 +50,8 @@ proxy may send reads to a lagging replica."""
 class PostLoadCheck:
     """Checks after a load that the database still has the records that it acknowledged.
 
-    Call ``run``, and then ``data_loss_problem`` for the result. If ``run`` was cancelled, the result covers the losses found so
-    far.
+    Call ``run``, and then ``data_loss_problem`` for the result. If ``run`` was cancelled, the result covers the losses
+    found so far.
     """
 
     def __init__(

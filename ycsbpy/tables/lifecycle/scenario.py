@@ -262,8 +262,8 @@ class ScenarioLifecycle(DataLifecycle):
         shard, catalog, resets = (
             job.settings.shard,
             _scenario_catalog(table),
-            self._scenario._before_run_hooks_that_write,
-        )  # noqa: SLF001
+            self._scenario._before_run_hooks_that_write,  # noqa: SLF001
+        )
         if catalog is not None and shard.index == 0 and not self._workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await catalog.inventory.remember_absent_tables()
@@ -295,8 +295,8 @@ class ScenarioLifecycle(DataLifecycle):
         shard, catalog, resets = (
             job.settings.shard,
             _scenario_catalog(table),
-            self._scenario._before_run_hooks_that_write,
-        )  # noqa: SLF001
+            self._scenario._before_run_hooks_that_write,  # noqa: SLF001
+        )
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
         results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
         assert results is not None

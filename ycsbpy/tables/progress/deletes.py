@@ -91,8 +91,8 @@ class DeletedRanges:
 class _UnfinishedDeletes(NamedTuple):
     """The last recorded delete progress of a run that was killed or is still running.
 
-    All records below ``next_record_to_delete`` are deleted. ``max_likely_deletes`` estimates how many more the run can have deleted
-    since. Up to ``max_in_flight`` deletes ran concurrently, and may have completed in any order.
+    All records below ``next_record_to_delete`` are deleted. ``max_likely_deletes`` estimates how many more the run can
+    have deleted since. Up to ``max_in_flight`` deletes ran concurrently, and may have completed in any order.
     """
 
     next_record_to_delete: int

@@ -60,7 +60,8 @@ class _PendingInserts(NamedTuple):
 
 
 class _ShardInsertState(NamedTuple):
-    """One shard's metadata entry about unacknowledged inserts. ``end_of_acknowledged_records`` is one past the last acknowledged record."""
+    """One shard's metadata entry about unacknowledged inserts. ``end_of_acknowledged_records`` is one past the last
+    acknowledged record."""
 
     shard: int
     unacknowledged_ranges: RecordGaps

@@ -44,8 +44,8 @@ _PROBES_BEFORE_FAILURE, _PROBES_PER_STALL, _MAX_PROBED_GAPS = 64, 192, 64
 - the number of ranges of failed inserts to check.
 """
 _SPOT_CHECK_LOOKBACK_FACTORS = [round(2 ** (step / 4)) for step in range(4, 64)]
-"""How far before a suspected failover to spot-check for lost records. Each factor is multiplied by ``loss_search_margin`` to
-give a distance in records."""
+"""How far before a suspected failover to spot-check for lost records. Each factor is multiplied by
+``loss_search_margin`` to give a distance in records."""
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 

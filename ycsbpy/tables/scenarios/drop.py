@@ -1,7 +1,8 @@
 """Drops what a scenario owns, and lists what is deleted and what stays.
 
 A table that has rows is deleted only on request: by ``drop``, by ``dropdata=true``, or by the sweep that loaded it.
-``ScenarioDropper._delete_owned_objects`` enforces that rule, and every deletion of ``tables=`` and other objects goes through it.
+``ScenarioDropper._delete_owned_objects`` enforces that rule, and every deletion of ``tables=`` and other objects goes
+through it.
 """
 
 from __future__ import annotations

@@ -138,7 +138,7 @@ def test_only_placeholders_are_replaced(server):
 def test_what_has_no_certain_literal_is_refused(server):
     for call in [("SELECT $1", float("inf")), ("SELECT $1", Decimal("NaN")), ("SELECT 'a\\'', $1", "b")]:
         summary, _ = perform(server, lambda db, call=call: db.sql(*call), **NEVER)
-        assert [error.is_script_error for error in summary.errors] == [True]
+        assert [error.is_mistake for error in summary.errors] == [True]
 
 
 def test_a_batch_is_split_at_max_allowed_packet(server, table):

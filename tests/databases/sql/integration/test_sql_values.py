@@ -158,7 +158,7 @@ def test_a_tuple_around_the_values_is_an_error_that_says_what_to_write(server, i
     for condition, *values in [("id = $1", (7,)), ("name = $1", ["n7"]), ("id > $1 AND name = $2", 0, ("n7",))]:
         call = (f"SELECT * FROM {items} WHERE {condition}", *values)
         [error] = perform(server, lambda db, call=call: db.sql(*call))[0].errors
-        assert error.is_script_error
+        assert error.is_mistake
         assert "without a tuple" in error.example
     assert answers(server, (f"UPDATE {items} SET name = $1 WHERE id = $2", [1], 1))[0].changed == 1
 

@@ -33,7 +33,8 @@ class Owner(IntEnum):
 
     USER = auto()
     USER_REPLACEABLE = auto()
-    """The object is the user's, but the scenario's statements may replace it (``HookPermissions.replaceable_objects``)."""
+    """The object is the user's, but the scenario's statements may replace it
+    (``HookPermissions.replaceable_objects``)."""
     CURRENT_HOOK = auto()
     """The running hook has created the object."""
     SCENARIO = auto()

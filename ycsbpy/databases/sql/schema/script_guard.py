@@ -340,7 +340,10 @@ class ScriptGuard(SchemaGuard):
                     and not is_trusted
                     and action.action_kind in _WIPING_ACTIONS
                 ):
-                    return f"{action.action_kind.value} the {action.object_family} {action.name}, whose origin ycsbpy cannot tell"
+                    return (
+                        f"{action.action_kind.value} the {action.object_family} {action.name}, "
+                        "whose origin ycsbpy cannot tell"
+                    )
                 continue
             for target in self._ownership_tracker.matching_objects(
                 ObjectReference(action, statement.search_path), found

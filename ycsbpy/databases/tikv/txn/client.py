@@ -146,8 +146,8 @@ class Transaction:
         self._write_buffer.update(values)
 
     async def commit(self) -> None:
-        """Commit all writes atomically, or raise ``CallFailed``. If one of its failures has ``ApplyGuarantee.MAYBE_APPLIED``,
-        the transaction may still have been committed."""
+        """Commit all writes atomically, or raise ``CallFailed``. If one of its failures has
+        ``ApplyGuarantee.MAYBE_APPLIED``, the transaction may still have been committed."""
         held = self._pessimistic_locks
         if not self._writes and not (held and held.keys):
             return
