@@ -84,7 +84,7 @@ def _public_module(module: str) -> str | None:
 
 
 def _unselected_names(module: str) -> set[str]:
-    """Return the public names of a module that no page selects explicitly."""
+    """Return the public names of a module, except those that ``api_pages.py`` assigns to a page by name."""
     sources = [source.partition(":") for page in (*TASK_PAGES, COMPATIBILITY_PAGE) for source in page.sources]
     selected = {name for path, _, names in sources if path == module for name in names.split(",")}
     return set(getattr(import_module(module), "__all__", ())) - selected

@@ -4,7 +4,7 @@
     AssignShard ------------------------------>  builds and validates its shard of the job
                                      <---------  AtBarrier
     Proceed (after dropdata) ----------------->  opens its driver, and prepares the table
-    RunSearchStep (only in a search) --------------->
+    RunSearchStep (only in a search) --------->
                                      <---------  AtBarrier
     Proceed (when all wait) ------------------>  connects its clients
                                      <---------  Ready

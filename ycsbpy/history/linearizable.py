@@ -5,9 +5,9 @@ Wing, 1990), each record is checked alone. All written values are different, so 
 Then a check in O(n log n) is possible (Gibbons and Korach, "Testing Shared Memories", 1997):
 
 A write and the reads that have seen it form a *group*. Let ``earliest_end_ns`` be the earliest end and
-``latest_begin_ns`` the latest beginning of its calls. If ``first_end < last_begin``, the record must have had this
-value during all of that time. Otherwise one moment between ``latest_begin_ns`` and ``earliest_end_ns`` is sufficient.
-An order exists if and only if
+``latest_begin_ns`` the latest beginning of its calls. If ``earliest_end_ns < latest_begin_ns``, the record must have
+had this value during all of that time. Otherwise one moment between ``latest_begin_ns`` and ``earliest_end_ns`` is
+sufficient. An order exists if and only if
 
 1. no read ends before the write that it has seen begins;
 2. no two values are required at the same time;
