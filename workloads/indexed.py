@@ -67,7 +67,10 @@ async def select_by_k(db: Db, draw: Draw, recordcount: int) -> None:
 
 @indexed.operation(weight=20, transaction="pessimistic")
 async def update(db: Db, draw: Draw, recordcount: int, skew: float, alphabet: bytes | None) -> None:
-    """Increment one row's k, update another's text, and replace a third. The random lock order can deadlock."""
+    """Run three writes in one transaction: change an indexed column, change a text column, and replace a row.
+
+    The three rows are locked in random order, so transactions can deadlock.
+    """
     first, second, third = (ROW_KEY % draw.zipfian(recordcount, skew) for _ in range(3))
     row = await read_for_update(db, first)
     await write_row_and_index(

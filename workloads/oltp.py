@@ -147,7 +147,10 @@ NON_KEY_COLUMNS_DDL = "k int NOT NULL, c char(120) NOT NULL, pad char(60) NOT NU
 
 @oltp.schema
 async def create_tables(db: Db, names: list[str], recordcount: int, *, auto_inc: bool, index_first: bool) -> None:
-    """Create the tables. Auto-increment ids start after the loaded rows. Only MySQL and TiDB execute /*! … */."""
+    """Create the sysbench tables, with auto-increment ids that start after the loaded rows.
+
+    SQL inside /*! … */ runs only on MySQL and TiDB. PostgreSQL treats it as a comment.
+    """
     next_id = recordcount + 1
     definition = f"(id int PRIMARY KEY, {NON_KEY_COLUMNS_DDL})"
     if auto_inc:
@@ -287,7 +290,10 @@ class Reads:
 
 @dataclass
 class Writes:
-    """The writes of a transaction."""
+    """The UPDATE, DELETE and INSERT statements of a sysbench transaction.
+
+    ``to_digits`` is a ``bytes.translate`` table that turns random bytes into digits.
+    """
 
     names: list[str]
     keys: Keys
@@ -425,7 +431,10 @@ oltp.parameter("check_row_count", default=True, meaning="Whether the check expec
 async def rows_and_index_are_whole(
     db: Db, names: list[str], recordcount: int, test: str, *, is_external: bool, check_row_count: bool
 ) -> str:
-    """Check the row counts and the index on k. sysbench may skip ids, so its rows beyond recordcount count too."""
+    """Check that each table has all its rows, and that the index on column k finds every row.
+
+    If sysbench loaded the tables, rows with ids above recordcount are counted too, because sysbench may skip ids.
+    """
     found, expects_all = 0, check_row_count and test != "delete"
     for table in names:
         [(by_key, by_index)] = await db.sql(

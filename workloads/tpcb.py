@@ -30,7 +30,11 @@ TELLERS_PER_BRANCH = 10
 
 @tpcb.schema
 async def create_tables(db: Db, prefix: str, *, index_first: bool) -> None:
-    """Create the tables. MySQL and TiDB cluster rows by primary key, so /*! … */ gives them the key from the start."""
+    """Create the four pgbench tables.
+
+    MySQL and TiDB store rows in primary key order, so the accounts table needs its key before the load. Only these
+    databases execute the SQL inside /*! … */.
+    """
     key = "PRIMARY KEY" if index_first else "NOT NULL /*! PRIMARY KEY */"
     await db.sql(f"""
         CREATE TABLE {prefix}branches (bid int PRIMARY KEY, bbalance int, filler char(88));
@@ -46,7 +50,10 @@ INSERT_ACCOUNT = f"INSERT INTO {TABLE_PREFIX}accounts (aid, bid, abalance, fille
 
 @tpcb.load
 async def open_account(db: Db, draw: Draw) -> None:
-    """Insert an account and, every 100,000 accounts, a branch and its tellers. --shard needs a single load step."""
+    """Insert an account and, every 100,000 accounts, a branch and its tellers.
+
+    One function fills all three tables, because --shard supports only scenarios with a single load function.
+    """
     number = draw.number
     branch = number // ACCOUNTS_PER_BRANCH + 1
     if number % ACCOUNTS_PER_BRANCH == 0:

@@ -253,7 +253,10 @@ class OrderLine(NamedTuple):
 
 
 def choose_warehouse(db: Db, draw: Draw, warehouses: int, clients: int, random_warehouse: bool) -> int:
-    """Choose a transaction's warehouse. A client has one home warehouse, or several if there are few clients."""
+    """Choose a transaction's warehouse among those assigned to this client, or among all with random_warehouse.
+
+    Warehouses are assigned round-robin, so a client gets several if they outnumber the clients.
+    """
     if random_warehouse:
         return draw.between(1, warehouses)
     return draw.choice(range(db.client % warehouses, warehouses, clients)) + 1

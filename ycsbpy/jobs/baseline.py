@@ -88,8 +88,10 @@ class Baseline:
         return replace(document, problems=(*document.problems, kept)), beside
 
     def _without_more_clients_advice(self, document: Document, comparison: Comparison) -> Document:
-        """Remove the "use more clients" advice from a report if the baseline disproves it, by having been faster
-        without more clients."""
+        """Remove the advice "use more clients" from a run's report if the baseline contradicts it.
+
+        That is the case if the baseline was faster with the same number of clients or fewer.
+        """
         is_slower = comparison.behind or any(row.change.speed is Speed.SLOWER for row in comparison.rows)
         if not is_slower or any(each.measured_phase.clients > document.phases[-1].clients for each in self.runs):
             return document

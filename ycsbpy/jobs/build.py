@@ -1,7 +1,8 @@
-"""Builds jobs. A run or a resumed load takes its missing properties from the table's manifest.
+"""Builds load and run jobs from the user's configuration.
 
-Such a job is first built without the manifest, so that it can be validated offline. Once connected, it reads the
-manifest through its own driver, and is rebuilt with those properties.
+A run or a resumed load takes unset properties from the table's manifest: the record count and format that the original
+load stored in the database. The job is first built without the manifest, so that it can be validated offline, and is
+rebuilt after connecting.
 """
 
 from __future__ import annotations
@@ -31,7 +32,8 @@ __all__ = ["LoadAlreadyComplete", "build_job", "build_resume_job", "build_run_jo
 
 _RUN_PLACEHOLDER_PROPERTIES = {"recordcount": "1000"}
 _LOAD_PLACEHOLDER_PROPERTIES = {**_RUN_PLACEHOLDER_PROPERTIES, "seed": "0"}
-"""Placeholder values for required properties, used until the manifest has been read."""
+"""Dummy values for required properties, so that a resumed load can be validated before it has read the real values from
+the database."""
 
 
 class LoadAlreadyComplete(Exception):  # noqa: N818  no error
@@ -52,7 +54,8 @@ def build_job(
 
 
 def build_run_job(make_job: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None) -> Job:
-    """Build a run job with ``make_job``. Properties that the user did not set are read from the table's manifest."""
+    """Build a run job with ``make_job``. Unset properties, such as ``recordcount``, default to the values that the load
+    stored in the database."""
     if not reads_table_properties(database, config, driver):
         return make_job(config)
     return _build_provisional_job(

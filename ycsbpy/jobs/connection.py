@@ -30,14 +30,15 @@ async def connect_driver(
     existing_driver: DriverBase | None = None,
     on_open: Callable[[Database], None] = lambda _: None,
 ) -> AsyncIterator[Driver | SyncDriver]:
-    """Yield an open driver for individual requests, on the cluster that a job would use.
+    """Yield an open driver for a command that sends individual requests instead of running a benchmark.
 
-    On exit, close the driver, and stop the cluster if it was started here. ``existing_driver`` is an open driver to
-    reuse, or to copy the connection settings from. ``on_open`` receives the database; call its
-    ``check_writes_are_safe`` before any write.
+    On exit, close the driver, and stop the cluster if this function started it.
 
-    Raises ``YcsbpyError`` if the driver or the cluster is unavailable, and ``NoClusterError`` if there is no cluster
-    and ``may_start`` is false.
+    - ``may_start``: start a local cluster if none is found. If false, raise ``NoClusterError`` instead.
+    - ``existing_driver``: an open driver to reuse, or to copy the connection settings from.
+    - ``on_open``: a callback that receives the database. Call its ``check_writes_are_safe`` before any write.
+
+    Raises ``YcsbpyError`` if the driver or the cluster is unavailable.
     """
     database = make_database(name, config, existing_driver).for_other_event_loop()
     database.driver_for_validation()

@@ -71,7 +71,7 @@ class Database:
     # -- without a server
 
     def driver(self) -> Driver | SyncDriver:
-        """Return the user's driver, or create one and cache it until ``reconfigure`` discards it.
+        """Return the database's driver. Unless the user supplied one, it is created on first use and cached.
 
         Raises ``UsageError`` if the driver does not support the properties.
         """
@@ -171,7 +171,8 @@ class Database:
 
     @asynccontextmanager
     async def open_for_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
-        """Yield an open driver that can drop the table, and the configuration that identifies the table's keys."""
+        """Open a driver for dropping the table. Yield the driver, and the configuration that determines which keys
+        belong to the table."""
         async with open_driver(self.driver(), notify) if self.user_driver is None else nullcontext():
             yield self.driver(), self.config
 

@@ -44,7 +44,10 @@ async def open_driver(driver: Driver | SyncDriver, notify: Notify, warn: Notify 
 
 
 async def wait_for_cancellations(driver: Driver | SyncDriver, report: Callable[[Problem], object]) -> None:
-    """Wait until the server has cancelled abandoned requests. If some may still run, pass a warning to ``report``."""
+    """Wait until the server has cancelled the requests that clients gave up on, for example after a timeout.
+
+    If some requests may still be running, pass a warning to ``report``.
+    """
     inner = unwrapped(driver)
     finish = capabilities_of(inner).wait_for_cancellations
     if finish is not None and (problem := await finish(inner)) is not None:

@@ -74,8 +74,9 @@ async def run_job_async(
 ) -> Document:
     """Run a job on the current event loop and return its report.
 
-    Signals are not handled: use ``stop`` or cancel the task. A parent process passes ``workers``, which may then run
-    the phases. A worker passes ``start`` to run its shard in step with the others.
+    - ``stop``: ends the job early, as does cancelling the task. This function installs no signal handlers.
+    - ``workers``: given in a parent process, to launch the worker processes that run the job.
+    - ``start``: given in a worker process, to synchronise its start with the other workers.
     """
     observers = ObserverGroup(observer or NullObserver(), job.recovery_journal)
     running = RunningJob(

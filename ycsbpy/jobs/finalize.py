@@ -85,8 +85,10 @@ def finalize_report(
 ) -> tuple[Document, list[str]]:
     """Compare a job's report with the baseline, and save the report.
 
-    Return the report with any new problems, and the comparison as text. If ``is_printed_later`` is set and the job has
-    no report file, the caller must delete the crash recovery journal after printing.
+    Return the report with any new problems, and the comparison as text.
+
+    ``is_printed_later`` means that the caller will print the report. If no report file was written, the crash recovery
+    journal is then kept as a backup, and the caller must delete it after printing.
     """
     document = with_conflicts_allowed(job, with_resume_advice(job, with_hint_for_checks(job, document)))
     comparison: list[str] = []

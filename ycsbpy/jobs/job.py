@@ -56,10 +56,11 @@ _SEED_BITS = 53
 
 @dataclass(frozen=True, slots=True)
 class DeferredConfig:
-    """The deferred step that fills in a job's properties from the table's manifest after connecting.
+    """A job's incomplete configuration, with the callbacks that complete it once the database is connected.
 
-    ``read_config`` merges the table's metadata into the user's ``config``, and ``build_job`` builds the final job from
-    the result.
+    - ``config``: the properties that the user has set.
+    - ``read_config``: adds the properties that the load stored in the database, such as ``recordcount``.
+    - ``build_job``: builds the final job from the completed configuration.
     """
 
     config: Config
@@ -76,10 +77,11 @@ class DeferredConfig:
 class Job:
     """The immutable specification of one load or run.
 
-    ``driver`` is an open driver passed by a library user; otherwise the configuration selects one. ``warnings``
-    describe settings that are valid but probably unintended. With ``needs_existing_data``, the job starts no cluster
-    and loads nothing, and raises ``ClusterError`` if there are no data. At the end, ``finalize_report`` compares the
-    result with ``baseline``, and writes ``json_file`` and ``html_file``.
+    - ``driver``: an open driver passed by a library user. If ``None``, the configuration selects the driver.
+    - ``warnings``: messages about settings that are valid but probably unintended.
+    - ``needs_existing_data``: if there are no data, raise ``ClusterError`` instead of starting and loading a cluster.
+    - ``baseline``: the earlier reports to compare the result with.
+    - ``json_file``, ``html_file``, ``junit_file``: where to save the report.
     """
 
     command: Command
@@ -96,7 +98,7 @@ class Job:
     phase_runner: PhaseRunner = run_in_process
     """The function that runs each measured phase, in this process or on workers."""
     capacity_search: CapacitySearchRunner | None = None
-    """A capacity search, which runs several phases instead of the single measured phase."""
+    """A search for the highest throughput that meets the SLOs. If set, its trials replace the single measured phase."""
     json_file: str = ""
     html_file: str = ""
     junit_file: str = ""
@@ -105,8 +107,10 @@ class Job:
     has_workload_object: bool = False
     """Whether the user passed a ready-made ``Workload`` object. Its settings may then differ from ``config``."""
     preload_record_count: int | None = None
-    """The number of records to load, unmeasured, before a run. With ``None``, a newly started database gets all
-    records, and an existing database gets no load."""
+    """The number of records to insert before a run is measured.
+
+    ``None`` selects the default: load all records if the database was started for this job, and none otherwise.
+    """
     extra_input_files: tuple[FileWithRole, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
     deferred_config: DeferredConfig | None = None
@@ -174,7 +178,10 @@ class Job:
         return await self.capacity_search(self.phase_runner, request)
 
     def with_resolved_config(self, config: Config) -> Job:
-        """Rebuild the job with ``config``, which now includes the manifest's properties. Raises ``UsageError``."""
+        """Rebuild the job with a ``config`` that has been completed from the table's stored metadata.
+
+        Raises ``UsageError`` if the completed settings are invalid.
+        """
         deferred, job = self.deferred_config, replace(self, deferred_config=None)
         assert deferred is not None
         if config != deferred.config or deferred.missing_properties_error is not None:
@@ -216,8 +223,11 @@ class Job:
 
     @property
     def config_describes_records(self) -> bool:
-        """Whether ``config`` matches the records that the workload writes. Only then can a load store ``config`` as the
-        table's manifest. A ``Workload`` object passed by the user may have different settings."""
+        """Whether ``config`` gives the true table name, count and format of the records that the workload writes.
+
+        This can be false for a custom ``Workload`` with its own settings. A load saves ``config`` in the database for
+        later commands only if it is true.
+        """
         if self.has_workload_object and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
             return self.workload.describes_table and _get_record_layout(own) == _get_record_layout(named)

@@ -117,7 +117,10 @@ async def run_phases(
 
 
 async def _store_final_checkpoint(running: RunningJob, summary: Summary, idempotency_guard: IdempotencyGuard) -> None:
-    """Store the load's final checkpoint. Without checkpoints, warn if broken connections may have lost records."""
+    """Save in the database how far a load got, so that ``--resume`` can continue it.
+
+    A load that keeps no checkpoints saves nothing. It only warns of possibly lost records if connections broke.
+    """
     if (checkpointer := running.checkpointer) is not None:
         await checkpointer.store_final_checkpoint(summary)
         idempotency_guard.raise_if_violated(summary)
@@ -168,9 +171,10 @@ async def _run_unmeasured_phase(
 
 
 async def _start_checkpointing(running: RunningJob, workload: Workload, table: Table | None) -> Checkpointer | None:
-    """Store the table's manifest and first load checkpoint, and return the object that stores the later checkpoints.
+    """Start saving a load's progress in the database, so that ``--resume`` can continue it after an interruption.
 
-    Return ``None`` unless the job loads a table that outlives the job.
+    Store the load's settings and first checkpoint, and return the object that stores the later checkpoints. Return
+    ``None`` unless the job loads a persistent table.
     """
     job = running.job
     if job.command != "load" or not job.config_describes_records or table is None:

@@ -42,10 +42,10 @@ _LATE_OPERATION_GRACE_NS = 50_000_000
 
 
 class RecoveryJournal(NullObserver):
-    """Periodically saves the partial results of the measured phase, for recovery after a crash.
+    """Periodically saves a running benchmark's partial results to disk, for recovery after a crash.
 
-    A background thread writes, so that a slow disk delays no operation. ``report`` is the path of the job's final
-    report, or empty if there is none. ``None`` disables the journal.
+    A background thread does the writing, so that a slow disk delays no operation. The argument ``report`` is the path
+    of the job's final report. Pass an empty string if there is no report file, or ``None`` to disable the journal.
     """
 
     def __init__(self, report: str | None = None) -> None:

@@ -125,9 +125,9 @@ def _check_dropdata_option(job: Job, warn: Notify) -> None:
 
 
 def _check_shard_inserts(job: Job) -> None:
-    """Raise ``UsageError`` if a sharded run inserts records without ``--start-at``.
+    """Require a common start time (``--start-at``) if several load generators (shards) insert records in one run.
 
-    Each shard must find the first unused record number before any other shard starts to insert.
+    Each shard must find the first unused record number before any other shard starts to insert. Raises ``UsageError``.
     """
     settings, workload = job.settings, job.workload
     if job.command == "load" or settings.shard.is_unsharded or not settings.insert_from_found:
@@ -143,7 +143,7 @@ def _check_shard_inserts(job: Job) -> None:
 def _check_data_limits(job: Job, limits: DataLimits) -> None:
     """Raise ``NotSupportedError`` if the database cannot handle the workload's scans, key length or record size.
 
-    A custom workload may not declare its needs. Its unsupported operations then fail during the run instead.
+    If a custom workload does not declare these, the check passes, and unsupported operations fail during the run.
     """
     workload, database = job.workload, job.database
     names = workload.operation_names(Phase.RUN)

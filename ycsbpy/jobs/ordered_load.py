@@ -1,4 +1,8 @@
-"""Runs the steps of a scenario's load in order across all workers, followed by ``after_load``."""
+"""Keeps the steps of a scenario's load in order across all worker processes.
+
+A step is one load function, such as "insert the customers". The ``after_load`` hooks, which build indexes for example,
+run last.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +39,11 @@ _CONNECTION_LOSS_MESSAGE = "connections broke at the end of the load"
 
 @asynccontextmanager
 async def enforce_load_step_order(running: RunningJob, workload: Workload) -> AsyncIterator[None]:
-    """Within the context, start each load step only after all workers have completed the previous step."""
+    """Within the context, make a scenario's load functions (steps) run one after another, such as customers before
+    orders.
+
+    A step starts only after all worker processes have completed the previous step.
+    """
     load = lifecycle_for(workload).multi_step_load
     if load is None or load.order is None:
         yield
@@ -70,7 +78,10 @@ async def _start_load_steps_in_order(running: RunningJob, load: ScenarioLoad, or
 
 
 async def finish_load(running: RunningJob, driver: DriverBase, table: Table | None, summary: Summary) -> None:
-    """Call ``after_load`` on the first worker once all records are written, and then mark the load complete."""
+    """Finish a scenario's load: run its ``after_load`` hooks, such as index builds, and record the load as complete.
+
+    Only the first worker runs the hooks, and only after all workers have written all their records.
+    """
     job, checkpointer = running.job, running.checkpointer
     load = lifecycle_for(job.workload).multi_step_load
     if load is None:
@@ -94,8 +105,10 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
 
 
 async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
-    """Check that no committed batch was lost, and call the scenario's ``after_load`` hooks. Return a problem if the
-    load is incomplete."""
+    """Run a scenario's post-load hooks, such as index builds, after checking that the database has lost no loaded rows.
+
+    Return a problem for the report if rows are missing or the hooks did not finish, and ``None`` on success.
+    """
     checkpointer, lifecycle = running.checkpointer, lifecycle_for(running.job.workload)
     has_log = checkpointer is not None and checkpointer.has_batch_log
 

@@ -86,7 +86,11 @@ def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:
 
 
 def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
-    """Return the plan with the workload's load steps and their total record count, if the workload has steps."""
+    """Return a load's plan with the workload's ordered steps, such as "customers, then orders", and their total record
+    count.
+
+    The plan is unchanged if the workload defines no steps.
+    """
     if (steps := workload._ycsbpy_load_steps) is None:  # noqa: SLF001  ours
         return plan
     return replace(plan, steps=steps, count=sum(step.records for step in steps))

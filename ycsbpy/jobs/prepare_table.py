@@ -1,4 +1,5 @@
-"""Prepares a job's table: drops it if requested, creates it, and registers the job as a writer.
+"""Prepares a job's table: drops it if requested, creates it, and marks it as in use so that other commands can detect
+conflicts.
 
 This is step 3 in ``jobs/execute.py``, and the first that writes to the database.
 """
@@ -34,10 +35,10 @@ __all__ = ["drop_data", "prepared_table"]
 
 @asynccontextmanager
 async def prepared_table(running: RunningJob, database: Database, resources: JobResources) -> AsyncIterator[None]:
-    """Set up the table for the phases that run within the context, and check for lost records afterwards.
+    """Create the job's table on entry, and check it for lost records on exit.
 
-    Meanwhile, a heartbeat shows other commands that the table is in use. If the job is stopped during the setup, the
-    context is entered with the setup unfinished.
+    In between, a heartbeat in the database shows other commands that the table is in use. A stop request cuts the setup
+    short, but the ``with`` body still runs.
     """
     async with AsyncExitStack() as stack:
         heartbeat = await running.stop.unless_requested(_prepare_table(running, database, resources, stack))

@@ -48,8 +48,9 @@ _TABLE_READ_TIMEOUT_S = 5.0
 class JobResources(NamedTuple):
     """The open driver, table and workload of a connected job.
 
-    ``table`` is ``None`` if the data do not outlive the job, or the driver cannot manage tables. ``workload`` is
-    adjusted to the records that currently exist. ``is_new_database`` means that the database has no records yet.
+    - ``table``: ``None`` if the database is temporary, or the driver cannot manage tables.
+    - ``workload``: the job's workload, with its key range adjusted to the records that currently exist.
+    - ``is_new_database``: whether the database has no records yet.
     """
 
     driver: Driver | SyncDriver
@@ -97,8 +98,11 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
 
 
 async def _check_table_has_data(table: Table) -> None:
-    """Raise ``RunError`` if the table is missing or empty. The user would otherwise get a confusing error about unset
-    properties, which a loaded table would have supplied."""
+    """Raise ``RunError`` if the table is missing or empty.
+
+    A run normally gets ``recordcount`` from the loaded table. Without this check, a user who forgot to load would get a
+    confusing error about that property.
+    """
     with suppress(ClusterError, TimeoutError):
         async with asyncio.timeout(_TABLE_READ_TIMEOUT_S):
             if not table.metadata and await table.is_empty():
@@ -126,9 +130,9 @@ async def _open_job_resources(job: Job, database: Database) -> JobResources:
 async def check_server(
     running: RunningJob, database: Database, resources: JobResources, stack: AsyncExitStack
 ) -> JobResources:
-    """Run the checks that need the server, and return ``resources`` with the workload adjusted to the existing records.
+    """Validate the job against the live server. Return ``resources`` with the workload's key range fitted to the table.
 
-    Until ``stack`` closes, ``Database.protect_from_job`` stops the job if it endangers the database.
+    Safety monitoring starts too, and lasts until ``stack`` closes. It stops the job if a disk fills up, for example.
     """
     job, driver, table = running.job, resources.driver, resources.table
     intent = job_intent(job, running.warn_once, is_new=resources.is_new_database)
@@ -151,10 +155,10 @@ async def check_server(
 
 
 async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncDriver) -> None:
-    """Check that the server accepts connections for all clients, before a load changes the table.
+    """Check that the server accepts one connection for every client, before a load changes the table.
 
-    A load that is split over several processes skips the check. Its clients must all connect at the same time, so that
-    a load balancer spreads them evenly.
+    The check is skipped if the load is split over several processes. Each process would connect at a different time,
+    and a load balancer might then spread the connections unevenly.
     """
     job = running.job
     if job.settings.shard.is_unsharded:
@@ -164,8 +168,11 @@ async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncD
 
 
 async def _read_metadata(table: Table, *, is_needed: bool) -> None:
-    """Read the table's metadata. If ``is_needed`` is false, continue without metadata after an error or a timeout; the
-    run's operations will reveal the outage."""
+    """Read the table's metadata from the database.
+
+    If ``is_needed`` is false, errors and timeouts are ignored, and the job continues without metadata. An outage then
+    shows up as failed operations.
+    """
     try:
         async with asyncio.timeout(None if is_needed else _TABLE_READ_TIMEOUT_S):
             await table.refresh_metadata()
@@ -223,8 +230,10 @@ async def _with_inserts_after_existing(
 
 
 def make_heartbeat_info(job: Job) -> TableWriter:
-    """Return the description of a job that its heartbeat stores in the table's metadata. Other commands read it to
-    detect conflicting writes."""
+    """Describe a job's writes: its command, its record format, and whether it inserts or deletes.
+
+    The description is stored in the database while the job runs, so that other commands can detect conflicting writes.
+    """
     records = {}
     if job.config_describes_records:
         manifest = Manifest.from_config(job.config)

@@ -58,8 +58,10 @@ def workload_from_write_logs(
 ) -> tuple[CoreWorkload, Config]:
     """Build a workload that verifies a table against the logs of acknowledged writes from earlier commands.
 
-    Return the workload, and ``config`` extended to all logged records. ``gaps`` are the record ranges whose inserts
-    were not acknowledged. From the first such range on, a record must exist only if a log lists it.
+    Return the workload, and ``config`` with a record count that covers all logged records.
+
+    ``gaps`` are the ranges of record numbers whose inserts were not acknowledged. All records before the first gap must
+    exist. A later record may be missing, unless a log shows that it was written.
 
     Raises ``UsageError`` if the table was not loaded with ``dataintegrity=strict``, or if a log is incomplete.
     """
@@ -103,7 +105,11 @@ class RecordMismatch(NamedTuple):
 
 
 class StrictVerificationResult(NamedTuple):
-    """The result of a verification: wrong records, and the keys of those whose last write is uncertain."""
+    """The result of comparing a table with the logs of acknowledged writes.
+
+    - ``wrong_records``: the records that differ from their last acknowledged write.
+    - ``uncertain_keys``: the keys of the records whose last write is uncertain.
+    """
 
     wrong_records: Sequence[RecordMismatch]
     uncertain_keys: Sequence[str]

@@ -42,10 +42,11 @@ Default = TypeVar("Default")
 def fetch_table_config(
     database: str, config: Config, *, driver: DriverBase | None = None, on_workers: bool = False
 ) -> Config:
-    """Return the configuration with unset properties filled in from the table's manifest, if there is one.
+    """Return the configuration with unset properties filled in from the settings that the table's load stored.
 
-    Raises ``PropertyError`` if a user's value contradicts the manifest, and ``ClusterError`` or ``DriverError`` if the
-    cluster does not respond. With ``on_workers``, the latter is only a warning, because the workers may still reach it.
+    Raises ``PropertyError`` if a user's value contradicts a stored one, and ``ClusterError`` or ``DriverError`` if the
+    cluster is unreachable. With ``on_workers``, an unreachable cluster only causes a warning, because remote workers
+    may still reach it.
     """
     if not reads_table_properties(database, config, driver):
         return config

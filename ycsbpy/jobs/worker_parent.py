@@ -57,10 +57,10 @@ class StartedWorkers(Protocol):
 
 
 async def connect_if_possible(running: RunningJob, database: Database, stack: AsyncExitStack) -> JobResources | None:
-    """Connect the coordinating process of remote workers to the database, to read the manifest or drop the table.
+    """Connect the parent process to the database, in a job whose workers run on other machines.
 
-    Return ``None`` if neither is needed. A run also gets ``None`` if the database is unreachable from here, and
-    continues without the manifest.
+    The parent needs a connection only to read the table's stored settings or to drop the table, and otherwise returns
+    ``None``. If the database is unreachable, a load raises an error, while a run warns and returns ``None``.
     """
     job = running.job
     if job.deferred_config is None and not job.drops_table:
@@ -80,8 +80,8 @@ async def prepare_for_workers(
 ) -> None:
     """Before the workers load, drop the table if requested, and check that the server accepts enough connections.
 
-    Only the parent process can do this. A worker's drop could delete what other workers have loaded, and a worker opens
-    only its own connections.
+    The parent process must do both. If a worker dropped the table, it could delete rows that other workers had loaded.
+    And no single worker opens enough connections to test the server's limit.
     """
     job = running.job
     if job.drops_table and resources.table is not None:

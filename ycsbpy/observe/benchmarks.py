@@ -31,9 +31,10 @@ _MetricSample = tuple[float, float, float | None, float | None]
 
 @dataclass(slots=True)
 class _BenchmarkSeries:
-    """One line in a dashboard chart: the throughput and latency per second of successive benchmarks that share a name.
+    """The throughput and latency samples behind one line of a dashboard chart.
 
-    Each sample pairs a benchmark's id with (time, rate, p50, p99). ``benchmark_id`` identifies the latest benchmark.
+    Consecutive benchmark runs with the same name share a line. Each sample is (run id, (time, rate, p50, p99)), and
+    ``benchmark_id`` is the id of the latest run.
     """
 
     benchmark_id: str

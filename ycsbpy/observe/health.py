@@ -30,8 +30,8 @@ __all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replicatio
 EMPTY_REGION_MIB = 1
 EMPTY_REGION_BALANCE_LIMIT = 100
 MIN_REGIONS_TO_BALANCE = 5
-"""An empty store counts as an imbalance only if another store has at least this many Regions. PD does not even out
-smaller differences."""
+"""The number of Regions that some store must hold before PD is expected to move any to an empty store. PD does not even
+out smaller differences."""
 MAX_LISTED_IDS = 5
 SCHEDULING_HALTED_MESSAGE = "halt-scheduling is true, so PD does not move Regions"
 LATE_HEARTBEAT_S = 15.0
@@ -70,9 +70,10 @@ class Spread:
 class LeaderReads:
     """The result of reading one key of each Region through its leader.
 
-    ``read`` counts the Regions that responded. ``without_key`` counts those skipped because they contain no valid key
-    (API V2). ``silent`` maps each unresponsive store to its error, and ``refused`` maps each Region that rejected the
-    read to its error.
+    - ``read``: the number of Regions that responded.
+    - ``without_key``: the number of Regions skipped because their range has no key that TiKV's API V2 accepts.
+    - ``silent``: the error of each unresponsive store, by store id.
+    - ``refused``: the error of each Region that rejected the read, by Region id.
     """
 
     read: int
@@ -86,9 +87,11 @@ class LeaderReads:
 class Verdict:
     """The result of checking a cluster's replication or balance.
 
-    The check has failed if there are ``findings``, and ``hints`` suggest why. ``warnings`` do not make it fail.
-    ``spreads`` show how evenly the stores are loaded, and ``reads`` holds the results of test reads from the Region
-    leaders.
+    - ``findings``: the problems found. The check has passed if there are none.
+    - ``hints``: possible causes of the problems.
+    - ``warnings``: remarks that do not fail the check.
+    - ``spreads``: how much the stores differ in Region count, leader count, size and PD's score.
+    - ``reads``: the results of test reads from the Region leaders.
     """
 
     findings: tuple[Finding, ...]

@@ -28,8 +28,8 @@ __all__ = ["PdHttp", "StoreView", "answer_or", "ssl_context"]
 
 TIMEOUT_S = 5.0
 MIN_SERVER_ERROR_STATUS = 500
-"""The lowest HTTP status at which a GET is retried on another PD member, because the failing member may be cut off from
-PD's leader."""
+"""The lowest HTTP status that means a server error. After such an error, a GET is retried on another PD member, because
+the failing member may be cut off from PD's leader."""
 T = TypeVar("T")
 Default = TypeVar("Default")
 
@@ -51,9 +51,9 @@ class StoreView:
 
 
 def answer_or(ask: Callable[[], T], otherwise: Default) -> T | Default:
-    """Call ``ask``, which sends a request to PD, and return its result, or ``otherwise`` after a ``ClusterError``.
+    """Return the result of the PD request ``ask()``, or the default ``otherwise`` if it raises ``ClusterError``.
 
-    PD rejects requests until the first store has joined, for example.
+    Use this where failures are expected. For example, PD rejects requests until the first store has joined.
     """
     try:
         return ask()

@@ -75,12 +75,14 @@ def verify_balance(
     progress: Callable[[Snapshot, Verdict], None] = lambda _picture, _verdict: None,
     notify: Callable[[str], None] = lambda _line: None,
 ) -> VerificationResult:
-    """Check that PD has spread the Regions and has moved nothing for ``stable_s`` seconds.
+    """Wait until the Regions are balanced across the stores, then test one read from each Region's leader.
 
-    ``new_stores`` are ids of stores that must hold Regions. ``tolerance`` is the largest allowed difference of Region
-    counts between stores, as a share of their mean; by default any difference is allowed, because PD balances by its
-    own score. The check is repeated for up to ``timeout_s`` seconds, but ends early if nothing has moved for ``rest_s``
-    seconds. Finally, one key of each Region is read through its leader.
+    - ``new_stores``: the ids of stores that must hold Regions.
+    - ``tolerance``: the largest allowed difference between the stores' Region counts, as a fraction of their mean. By
+      default there is no limit, because PD balances by its own score.
+    - ``stable_s``: how long the cluster must stay balanced with no Region moving.
+    - ``timeout_s``: how long to keep checking.
+    - ``rest_s``: give up early if the cluster is unbalanced and no Region has moved for this long.
     """
 
     def judge(snapshot: Snapshot) -> Verdict:

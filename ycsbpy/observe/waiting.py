@@ -33,10 +33,11 @@ load on PD."""
 
 @dataclass(frozen=True, slots=True)
 class VerificationResult:
-    """The result of verifying a cluster's replication or balance. Times are in seconds.
+    """The result of verifying a cluster's replication or balance.
 
-    ``stable`` means that the check kept passing for the required time. If the verification gave up early because PD was
-    idle, ``at_rest_s`` is how long no Region had moved; otherwise it is 0.
+    - ``stable``: whether the check kept passing for the required time.
+    - ``waited_s``: the seconds spent waiting for the result.
+    - ``at_rest_s``: the seconds without a Region move that made the verification give up early, or 0 if it did not.
     """
 
     snapshot: Snapshot
@@ -74,13 +75,14 @@ def wait_for(
     sleep: Callable[[float], object] = time.sleep,
     glance: Callable[[Snapshot], Snapshot] | None = None,
 ) -> VerificationResult:
-    """Poll a cluster until a check has passed, with no Region moving, for ``stable_s``. Give up after ``timeout_s``.
+    """Poll a cluster until a check passes and keeps passing, or until ``timeout_s`` has elapsed.
 
-    - ``look`` fetches a full snapshot of the cluster. The result always comes from a full snapshot.
-    - ``judge`` checks a snapshot. It runs at least once.
+    - ``look``: fetches a full snapshot of the cluster. The result always comes from a full snapshot.
+    - ``judge``: checks a snapshot. It runs at least once.
+    - ``stable_s``: how long the check must keep passing with no Region moving.
     - ``rest_s``: give up early if the check fails and PD has been idle for this long.
-    - ``glance`` optionally refreshes only a snapshot's stores and operators, which is cheap. It replaces most calls of
-      ``look``, and all of them while the check passes and nothing moves.
+    - ``glance``: a cheap alternative to ``look`` that refreshes only stores and operators. If given, it is used for
+      most polls, and for every poll while the check passes and nothing moves.
 
     Raises ``ClusterError`` if PD does not respond at the timeout.
     """
@@ -136,8 +138,10 @@ class _SnapshotPoller:
     store_region_counts: list[tuple[int, int]] | None = None
 
     def poll(self, last: VerificationResult | None) -> tuple[Snapshot, bool]:
-        """Fetch the cluster's state from PD. Return a snapshot, and whether its Regions were fetched too, rather than
-        reused from ``last``. If ``last`` is ``None``, they are always fetched."""
+        """Fetch the cluster's state from PD. Return the snapshot, and whether its list of Regions is fresh.
+
+        Listing Regions is expensive, so the list may be reused from ``last``. Pass ``None`` to force a fresh list.
+        """
         began = self.now()
         if self.refresh_stores is not None and last is not None:
             pause = max(
