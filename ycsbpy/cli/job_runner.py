@@ -97,7 +97,10 @@ def _script_errors_if_sole_cause(document: Document) -> list[Problem]:
 
 
 def _announce_written_files(job: Job, document: Document, notify: Callable[[str], None]) -> None:
-    """Print the paths of the report files, unless a report could not be saved under its requested name."""
+    """Tell the user which report files were written.
+
+    Prints nothing if any report was not saved at its requested path, because the list would be wrong.
+    """
     are_elsewhere = any(
         problem.kind in (ProblemKind.FILE_NOT_WRITTEN, ProblemKind.BASELINE_KEPT) for problem in document.headlines
     )
@@ -106,9 +109,10 @@ def _announce_written_files(job: Job, document: Document, notify: Callable[[str]
 
 
 def _keep_or_remove_recovery_journal(job: Job, document: Document, *, was_printed: bool) -> None:
-    """Remove the run's crash-recovery file, or store the final result in it if printing failed.
+    """Delete the run's crash-recovery file if the result was printed; otherwise save the result in that file.
 
-    ``ycsbpy report`` can then recover the result. If a report file was written, the recovery file is already gone.
+    ``ycsbpy report`` can recover a result saved this way. A run with a JSON or HTML report needs no deletion here,
+    because writing the report deletes the recovery file.
     """
     if not was_printed:
         with ignore_first_interrupt():

@@ -36,7 +36,7 @@ def find_playground_by_pd(endpoints: Collection[str]) -> PlaygroundDir | None:
 
 
 class BenchmarkFeed(NullObserver):
-    """An observer that sends a run's live metrics to a playground.
+    """Sends a run's live metrics to the dashboard of a local TiKV cluster (a playground).
 
     A background thread sends them, so the run never blocks. Sending stops if the playground does not respond.
     """

@@ -108,7 +108,7 @@ def run(
 
 
 class Host:
-    """Runs one playground from start to stop."""
+    """Supervises a local TiKV cluster: starts its servers, serves control commands, and stops the servers."""
 
     def __init__(
         self, spec: Spec, home: statedir.PlaygroundDir, notify: Callable[[str], None], owner: ParentProcess

@@ -64,10 +64,11 @@ class PdInfo:
 
 @dataclass(frozen=True)
 class LocatedCluster:
-    """The cluster that a command will use.
+    """The TiKV cluster that a command will use.
 
-    ``endpoints`` are PD's addresses, empty for an embedded cluster that has yet to be started. ``reason`` explains the
-    choice in one line. ``info`` goes into the report, and has ``cluster_id`` and ``version`` if PD was queried.
+    - ``endpoints``: PD's addresses; empty for an embedded cluster that has yet to be started.
+    - ``reason``: one line that explains why this cluster was chosen.
+    - ``info``: details for the report, with ``cluster_id`` and ``version`` if PD was queried.
     """
 
     kind: ClusterSource

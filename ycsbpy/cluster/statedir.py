@@ -84,7 +84,7 @@ def validate_tag(tag: str) -> str:
 
 
 def with_current_process(topology: Topology) -> Topology:
-    """Return a copy of the topology that records this process as the playground's host process."""
+    """Return a copy of a local cluster's description that names the current process as the cluster's supervisor."""
     pid = os.getpid()
     return replace(topology, pid=pid, start=reaper.start_time(pid), boot_id=boot_id(), started_at=time.time())
 

@@ -47,13 +47,17 @@ class Phase(enum.StrEnum):
 class Spec:
     """The settings for a new playground (a local TiKV cluster). Ports that are ``None`` are chosen automatically.
 
-    ``kv`` is the number of TiKV stores. ``backend`` is ``auto``, ``tiup``, ``binaries`` or ``minicluster``. ``tag``
-    names the playground and keeps its data for the next start. ``data_dir`` keeps the data in a folder of the user's
-    choice. Without either, the data are deleted when the playground stops.
+    - ``backend``: ``auto``, ``tiup``, ``binaries`` or ``minicluster``.
+    - ``kv``: the number of TiKV stores.
+    - ``region_split_size``: in bytes; 0 keeps the store's default.
+    - ``tag``: the playground's name.
+    - ``data_dir``: a folder of the user's choice for the data.
+    - ``monitor``: whether to provide the dashboard and the Prometheus files.
+    - ``tiup``, ``version``: the path of TiUP, and the TiKV version that it runs.
+    - ``wait_s``: the startup timeout.
 
-    ``region_split_size`` is in bytes; 0 keeps the store's default. ``monitor`` enables the dashboard and the Prometheus
-    files. ``tiup`` is the path of TiUP, and ``version`` is the TiKV version that it runs. ``wait_s`` is the startup
-    timeout.
+    With ``tag`` or ``data_dir``, the data are kept for the next start. Otherwise they are deleted when the playground
+    stops.
     """
 
     backend: str = "auto"
@@ -92,13 +96,14 @@ class Spec:
 
 @dataclass(frozen=True, slots=True)
 class Instance:
-    """A process of a cluster.
+    """A PD or TiKV server process of a local cluster.
 
-    ``pid`` and ``start`` together identify the process; ``start`` is its start time exactly as the system reports it.
-    ``started_at`` is the same time in seconds since 1970. ``address`` is host:port for clients, ``status_address``
-    serves ``/metrics``, and ``peer_address`` is PD's peer address. ``store_id`` is 0 for PD, and for a store until it
-    is known. ``ended`` is ``exit status 1`` or ``signal 9``, for example, and empty while the process runs.
-    ``leaving`` is set for a store that is being removed, while PD moves its Regions.
+    - ``start``: the start time as the operating system reports it. With ``pid``, it identifies the process.
+    - ``started_at``: the start time in seconds since 1970.
+    - ``address``, ``status_address``, ``peer_address``: host:port for clients, for ``/metrics`` and for peers.
+    - ``store_id``: the TiKV store's id; 0 for PD, or if not yet known.
+    - ``ended``: how the process exited, such as ``exit status 1`` or ``signal 9``; empty while it runs.
+    - ``leaving``: whether the store is being removed, and waits for PD to move its Regions.
     """
 
     name: str
@@ -136,12 +141,14 @@ class Instance:
 
 @dataclass(frozen=True, slots=True)
 class Topology:
-    """The layout of a playground: its host process, its backend and its server processes.
+    """The processes and addresses of a playground (a local TiKV cluster).
 
-    ``why`` explains the choice of backend in one line. ``endpoints`` are PD's addresses (host:port). ``dashboard`` is
-    the dashboard's URL, if there is one. ``pid``, ``start`` and ``boot_id`` identify the host process. ``data_id`` is a
-    random id that is also stored in the data folder. ``owns_data`` is true if this playground created the data, and so
-    may delete them.
+    - ``why``: one line that explains the choice of ``backend``.
+    - ``endpoints``: PD's addresses (host:port).
+    - ``dashboard``: the dashboard's URL, if there is one.
+    - ``data_id``: a random id that is also stored in the data folder.
+    - ``owns_data``: whether this playground created the data, and so may delete them.
+    - ``pid``, ``start``, ``boot_id``: identify the host process, which supervises the servers.
     """
 
     tag: str

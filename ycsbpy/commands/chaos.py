@@ -150,9 +150,10 @@ def with_check_results(checks: Iterable[Callable[[], str]], document: Document) 
 
 
 def _mark_replicas_recovered(document: Document) -> Document:
-    """Update a chaos run's report after the final replication check has passed.
+    """Record in a fault-injection report that all Regions are fully replicated again, as of now.
 
-    If replicas were still missing when the workload ended, the current time is recorded as their recovery time.
+    Call this after the final replication check has passed. The report changes only if replicas were still missing when
+    the workload ended.
     """
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:

@@ -57,7 +57,10 @@ async def _check_can_drop(database: Database, notify: Notify) -> None:
 
 
 async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: bool) -> str:
-    """Build the confirmation prompt for a drop. For a scenario, query the database for the tables that it owns."""
+    """Build the question that asks the user to confirm ``ycsbpy drop``.
+
+    For a scripted workload (a scenario), this connects to the database to find out which tables would be dropped.
+    """
     lifecycle = lifecycle_for(database.config)
     if lifecycle.lacks_record_lookup and database.capabilities.scenario_tables is not None:
         async with database.open_for_drop(notify) as (driver, config):

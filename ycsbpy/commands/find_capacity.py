@@ -102,8 +102,10 @@ def capacity_job(
     driver: DriverBase | None = None,
     workload: Workload | None = None,
 ) -> Job:
-    """Build a capacity search job. Unset properties, such as ``recordcount``, come from the metadata that the load
-    stored."""
+    """Build the job that searches for the highest rate within the SLOs.
+
+    Unset properties, such as ``recordcount``, are read from the metadata that ``ycsbpy load`` stored in the database.
+    """
     make = partial(build_search_job, database, minutes=minutes, driver=driver, workload=workload)
     return build_run_job(make, database, config, driver) if workload is None else make(config)
 
@@ -220,10 +222,10 @@ class _RateTrialMeasurements:
         return {slo: late for slo, late in pairs if late.late > (slo.allowed or 0) * late.total}
 
     def describe_missed_slo(self, slos: Sequence[Objective], displayed_slo: Objective) -> str:
-        """Explain which SLO was missed at this target rate, for the progress line.
+        """Describe an SLO that this trial run missed, such as "12 of 900 operations failed", for the progress line.
 
-        Return "" if no explanation is needed: either all SLOs were met, or the line already shows a latency above the
-        limit of ``displayed_slo``.
+        Return "" if all SLOs were met. Also return "" if the miss is obvious, because the line already shows a latency
+        above the limit of ``displayed_slo``.
         """
         reasons = []
         for slo, (late, total) in self.missed_slos(slos).items():
@@ -250,8 +252,10 @@ def _count_slo_violations(slos: Sequence[Objective], series: Mapping[str, Series
 
 
 class _SloViolationCounter(NullObserver):
-    """Reports each second's SLO violations to the capacity search, and stops a trial run once its rate can be
-    judged."""
+    """Counts SLO violations during a trial run at one target rate, and reports them to the capacity search each second.
+
+    The trial is stopped as soon as the search has enough data about that rate.
+    """
 
     def __init__(self, step: SearchStep, search: CapacitySearch, slos: Sequence[Objective]) -> None:
         self.measurements = _RateTrialMeasurements(step.rate, [SloMissCount(0, 0)] * len(slos))
@@ -263,9 +267,10 @@ class _SloViolationCounter(NullObserver):
         """Do nothing: the counter does not need the phase's start time."""
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
-        """Called after each second of a trial run, to count its SLO violations. Warm-up seconds are skipped.
+        """Count the SLO violations in one measurement interval of a trial run. Warm-up intervals are skipped.
 
-        The last interval may be shorter. Below half a second, the search ignores it unless it contains violations.
+        Intervals last one second, except the final one. If that is under half a second and has no violations, the
+        capacity search ignores it.
         """
         if (start_ns + end_ns) // 2 < self._begin_ns:
             return
@@ -476,9 +481,9 @@ class RateSearch:
         return result if limiting is None else replace(result, diagnosis=self._diagnose_with_slos(limiting))
 
     def _diagnose_with_slos(self, step: Summary) -> Diagnosis | None:
-        """Diagnose a trial run's bottleneck again, focusing on the operations that missed their SLOs.
+        """Find the bottleneck that made a trial run miss its SLOs.
 
-        The trial's own diagnosis ignores the SLOs, because the search does not pass them to the runner.
+        Trials run without SLOs, so the diagnosis already in ``step`` does not take them into account.
         """
         known = step.diagnosis
         if known is None or not known.breakdowns:
@@ -582,18 +587,19 @@ class RateSearch:
 
 
 def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -> Objective:
-    """Choose the latency SLO to display: the one that limits the capacity, else the first.
+    """Choose the latency SLO whose percentile the output of a capacity search shows.
 
-    The choice matches ``Capacity.shown_objective``.
+    This is ``slos[limiting_index]``, the SLO that limits the capacity. If that is an error-rate SLO, the first latency
+    SLO is used. ``Capacity.shown_objective`` makes the same choice.
     """
     return next(each for each in (slos[limiting_index], *slos) if each.figure != "errors")
 
 
 def _with_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
-    """Mark a capacity search's initial run (``probe``) as failed if the user's scenario script has bugs.
+    """Return a run's summary, marked as failed if the user's script raised more errors than ``plan`` allows.
 
-    The probe runs without an error limit, so the limit in the user's ``plan`` is checked here. If script errors exceed
-    that limit, they replace the warnings in the returned summary.
+    ``probe`` is the initial run of a capacity search, which does not enforce the error limit itself. On failure, the
+    script errors replace the summary's warnings.
     """
     if script_errors := find_script_errors(plan, probe):
         return replace(probe, problems=worst_first((*script_errors, *(one for one in probe.problems if one.exit_code))))

@@ -47,9 +47,9 @@ if TYPE_CHECKING:
 __all__ = ["replay_job"]
 
 _ASSUMED_MAX_RATE = 300_000
-"""The assumed maximum operations per second, used to decide how much of a trace a timed replay must read.
+"""An optimistic replay rate, in operations per second, for estimating how much of a trace a fixed-duration run needs.
 
-A faster replay runs out of operations, starts again from the first one, and prints a warning.
+If the replay is faster still, it runs out of operations, starts again from the first one, and prints a warning.
 """
 _MIN_OPS_PER_SECOND = 0.001
 _READ_AHEAD_OPERATIONS = 10_000
@@ -255,7 +255,7 @@ def _explain_missing_records(store: TraceStore, *, preload: bool) -> str:
 async def _run_replay(
     schedule: TraceSchedule | None, stream: TraceStream, truncated_at: int | None, why_missing: str, order: PhaseRequest
 ) -> Summary:
-    """Run the replay phase, and add replay-specific problems to its summary.
+    """Replay a trace and return the summary, with warnings such as operations delayed by others on the same key.
 
     ``truncated_at`` is the number of operations read if the trace was only partly read, else None.
     """

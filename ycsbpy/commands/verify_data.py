@@ -49,10 +49,15 @@ IGNORED_PROPERTIES = ("stages", "catchup", "maxexecutiontime", "warmuptime", "sl
 
 @dataclass(frozen=True, slots=True)
 class Verification:
-    """The result of verifying a table.
+    """The result of verifying a table's records.
 
-    ``text`` is a one-line summary, ``records`` is the number of records to check, and ``error`` is ``None`` on success.
-    With write logs, ``wrong`` has the lost writes, and ``uncertain`` has the keys with several valid values.
+    - ``text``: a one-line summary.
+    - ``records``: the number of records to check.
+    - ``error``: the failure, or ``None`` on success.
+    - ``wrong``: the records that have lost an acknowledged write.
+    - ``uncertain``: the keys for which more than one value would be correct.
+
+    ``wrong`` and ``uncertain`` are filled only when the table is compared with logs of acknowledged writes.
     """
 
     text: str
@@ -108,9 +113,10 @@ def verify_data(
 
 
 def _merge_results(results: Sequence[Verification], expected_records: ExpectedRecords) -> Verification:
-    """Merge the verification results of all record ranges into one.
+    """Combine the results of verifying several ranges of a table's records into one result.
 
-    If some records were expected to be absent, the warning about them comes first in the summary text.
+    The summary begins with the warning, if any, about records that may never have been inserted. If there are enough of
+    them to suggest data loss, the result is a failure.
     """
     texts, error = [result.text for result in results], results[-1].error
     if len(expected_records.record_range_configs) > 1:

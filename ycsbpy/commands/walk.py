@@ -69,14 +69,15 @@ MIN_WINDOW_S = 0.5
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The settings of ``walk``, which runs TiKV's scale-out tutorial. ``spec`` describes the initial cluster.
+    """The settings of ``walk``, which runs TiKV's scale-out tutorial.
 
-    ``records`` is the size of the first load. ``more_records`` is the size of the second, which starts again at the
-    first key, as in the tutorial. ``add`` is the number of stores to add. The workload first runs for ``before_s``
-    seconds, to measure a baseline latency.
-
-    ``timeout_s`` limits the time for balancing. ``tolerance`` is the allowed difference between the stores' Region
-    counts, as a fraction of their mean. ``keep`` leaves the cluster running at the end.
+    - ``spec``: the initial cluster.
+    - ``records``, ``more_records``: the sizes of the two loads. Both start at the first key, as in the tutorial.
+    - ``add``: the number of stores to add.
+    - ``tolerance``: the allowed difference between the stores' Region counts, as a fraction of their mean.
+    - ``timeout_s``: the time limit for balancing.
+    - ``before_s``: how long the workload runs before stores are added, to measure a baseline latency.
+    - ``keep``: whether to leave the cluster running at the end.
     """
 
     spec: Spec = field(default_factory=Spec)
@@ -98,10 +99,11 @@ class Plan:
 
 @dataclass(slots=True)
 class Step:
-    """One step of the tutorial.
+    """The result of one step of TiKV's scale-out tutorial, such as loading data or adding stores.
 
-    ``expects`` and ``saw`` describe the expected and the observed result. ``good`` is true if the step passed, and
-    ``facts`` has the details for the JSON report.
+    - ``expects``, ``saw``: the expected and the observed result, in words.
+    - ``good``: whether the step passed.
+    - ``facts``: details for the JSON report.
     """
 
     name: str
@@ -157,9 +159,12 @@ def walk(
 ) -> Proof:
     """Run TiKV's "Replication and Rebalancing" tutorial on a new cluster, and verify each step.
 
-    A failed step does not raise an exception; see ``Proof.error``. ``notify`` receives messages, ``begins`` and
-    ``done`` are called before and after each step, ``loading`` provides the observer of each load, and ``progress``
-    receives each verdict while a check is repeated. ``KeyboardInterrupt`` is raised after the cleanup.
+    - ``notify``: receives messages for the user.
+    - ``begins``, ``done``: called before and after each step.
+    - ``loading``: returns a context manager that yields a progress observer for a data load.
+    - ``progress``: receives the result of each poll while waiting for replication or balance.
+
+    A failed step sets the result's ``error`` instead of raising. ``KeyboardInterrupt`` is raised after the cleanup.
     """
     walker = _TutorialRunner(plan, notify, begins, done, loading, progress)
     with ExitStack() as stack:
@@ -407,10 +412,12 @@ def _cluster_snapshot_to_json(snapshot: Snapshot) -> dict[str, Any]:
 
 
 def scale_out_metrics(phase: Summary, timeline_began_at: float, joined_s: float) -> dict[str, Any]:
-    """Summarize the workload during scale-out: operation counts and service times, in total and per second.
+    """Summarize the workload during scale-out: operation counts and latencies, in total and per second.
 
-    Service times are in microseconds, and ``None`` for a second without successes. ``joined_s`` is when the new stores
-    were added. Like each ``at_s`` in the result, it counts seconds from the Unix time ``timeline_began_at``.
+    - ``timeline_began_at``: the Unix time that counts as second 0, for ``joined_s`` and the result's timestamps.
+    - ``joined_s``: the second at which the new stores were added.
+
+    Latencies are service times in microseconds, and ``None`` for a second without successes.
     """
     ended = phase.accounting
     began_s = phase.started_wall_ns / NS_PER_SECOND - timeline_began_at

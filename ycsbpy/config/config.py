@@ -115,7 +115,7 @@ class Config:
     files: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
-    """The names of unknown properties that no ``${name}`` reference uses, and so may be typos."""
+    """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
 
     def value(self, name: str) -> Value | None:
         """Return the value of a property, or None if it is unset."""
@@ -193,7 +193,7 @@ class Config:
         return self.rank(name) is Rank.FILE and bool(builtin_workload_of(self.origin(name)))
 
     def _total_load_count(self) -> int:
-        """Return the number of records in a full load. ``insertstart`` and ``insertcount`` select a range of them."""
+        """Return the number of records in the fully loaded table, even if this command loads only a range of them."""
         return self.integer("recordcount")
 
     def _format_load_position(self, number: int) -> str:
@@ -566,10 +566,10 @@ def _property_from_wildcard(wildcard: Property, item: _RawSetting) -> Property:
 
 
 def _has_secret(item: _RawSetting, entry: Property | None) -> bool:
-    """Return whether a property's value contains a secret that messages must not reveal.
+    """Return whether a property's value contains a secret, such as a password.
 
-    A password may happen to contain ``${abc}``, which a warning about unset variables would print. A value that is
-    exactly one ``${name}`` reference does not count as a secret.
+    Warnings about unset ``${name}`` variables must not quote such a value, because the apparent variable may be part of
+    the password. A value that is exactly one ``${name}`` is a real reference, not a secret.
     """
     if [item.text] == [f"${{{name}}}" for name in find_references(item.text)]:
         return False

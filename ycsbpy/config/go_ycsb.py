@@ -54,9 +54,9 @@ _PROPERTIES_UNSET_IF_EMPTY = ("fieldlengthhistogram", "hdrhistogram.percentiles"
 
 
 def should_use_default(entry: Property, text: str) -> bool:
-    """Return whether a property's text means "use the default", as an empty value does in go-ycsb.
+    """Return whether a property's value means "use the default" in go-ycsb: an empty value, or 0 for some properties.
 
-    Empty addresses and names do not qualify, because a default could send a load to the wrong destination.
+    An empty address or name is not replaced by its default, which could send a load to the wrong destination.
     """
     if text.strip() == "0" and entry.name in _PROPERTIES_UNSET_IF_ZERO:
         return True

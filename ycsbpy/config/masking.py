@@ -71,7 +71,7 @@ _ACCOUNT_NAME_PATTERN = re.compile(r"\.(user|username|db|authdb|database|host)$|
 _SCHEME_OR_DSN_PATTERN = re.compile(r"^\s*[\w+:.-]++://|@(?:tcp|unix)\(")
 _ENDS_INSIDE_URL_PATTERN = re.compile(r"://\S*\Z")
 _AT_HOST_PATTERN = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-9]+\.){3}[0-9])")
-"""Matches an ``@`` followed by an unmistakable server address, which shows that a password precedes it."""
+"""Matches the ``@host`` of ``user:password@host``, if a port, a path or an IP address shows that it is a server."""
 _IMAGE_TAG_OR_TIME_PATTERN = re.compile(
     r"[^@]*@sha\d+:|(?:[0-9]+/[^@:]*:)?(?:v?[0-9]+\.[0-9][\w.+-]*|latest|nightly)@|[0-5][0-9](?::[0-5][0-9])?@"
 )

@@ -23,20 +23,23 @@ class Origin(StrEnum):
     PYTHON_ARGUMENT = "argument"
     URL = "the URL"
     URL_SCHEME = "the URL's scheme"
-    """A default that the scheme of a database URL implies. Any user setting overrides it."""
+    """The value is implied by the scheme of the database URL (the text before ``://``). Any user setting overrides
+    it."""
     SCENARIO = "the scenario"
     DEFAULT_BATCH_SIZE = "the size of the load"
     """A ``batch.size`` that was chosen automatically."""
     DETECTED_SIZE = "the contents of the tables"
-    """Marks a size setting that the scenario detected from the tables that are already loaded."""
+    """The value is a data size that the workload script detected by inspecting the existing tables."""
     PARTIAL_LOAD = "a load in parts"
-    """A default that applies because the load is split among several commands."""
+    """The value is a default for loading a table with several ``ycsbpy load`` commands, each writing a range of
+    records."""
     USER_TABLES = "your tables"
     """A value that a sweep took from tables which the user had already loaded."""
     RESUME = "--resume"
     """A value that a resumed load restored from its checkpoint."""
     RESUME_REWRITE = "--resume, which repeats records"
-    """Marks the ``insertcount`` set by ``--resume`` when a scenario's load must write some records a second time."""
+    """The value is an ``insertcount`` set by ``--resume``, and includes records that the interrupted load may already
+    have written. Only scripted workloads (scenarios) use this origin."""
 
 
 class FileOrigin(str):
@@ -59,7 +62,7 @@ def is_origin_one_of(origin: str, *members: Origin) -> bool:
 
 
 def is_resume_origin(origin: str) -> bool:
-    """Return whether a resumed load has set the value."""
+    """Return whether a setting's value was computed by ``load --resume``, which continues an interrupted load."""
     return is_origin_one_of(origin, Origin.RESUME, Origin.RESUME_REWRITE)
 
 

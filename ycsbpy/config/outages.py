@@ -14,9 +14,10 @@ _MAX_LOAD_OUTAGE_S = 600.0
 
 
 def load_retry_delays(config: Config) -> tuple[float, ...]:
-    """Return the delays in seconds before each retry of a transient load error. The last delay repeats.
+    """Return the backoff delays, in seconds, for retrying inserts after a transient error in a load.
 
-    The result is empty if the user set a retry limit, or if the program was invoked as go-ycsb.
+    The last delay repeats. An empty result turns this backoff off: the user has set YCSB's own retry limit, or the
+    program was invoked as go-ycsb.
     """
     if config.as_go_ycsb or config.was_set("core_workload_insertion_retry_limit"):
         return ()
@@ -26,7 +27,7 @@ def load_retry_delays(config: Config) -> tuple[float, ...]:
 
 
 def max_load_outage(config: Config) -> float:
-    """Return how many seconds a load may stall, once the database has responded, before it aborts; 0 for no limit."""
+    """Return how many seconds a load waits for a database that has stopped responding; 0 for no limit."""
     if load_retry_delays(config) and not config.was_set("giveupafter"):
         return _MAX_LOAD_OUTAGE_S
     return config.number("giveupafter")

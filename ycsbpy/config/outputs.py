@@ -23,9 +23,12 @@ _MAX_PERCENTILE_DIGITS = 12
 class OutputSettings:
     """The formats and files in which a job's results are written.
 
-    ``raw`` enables one latency line per operation. These lines go to ``raw_file``, and result tables to
-    ``tables_file``; for both, an empty name means standard output. Any other empty name disables its file, such as
-    ``hlog``, the HdrHistogram log. Names are kept as the user wrote them.
+    - ``tables_file``: the file for result tables; empty for standard output.
+    - ``raw``: whether to write one latency line per operation.
+    - ``raw_file``: the file for those lines; empty for standard output.
+    - ``hlog``: the HdrHistogram log. For this and the other files, an empty name disables the file.
+
+    File names are kept as the user wrote them.
     """
 
     style: str = "plain"

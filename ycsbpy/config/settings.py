@@ -363,9 +363,10 @@ def _effective_insert_order(config: Config) -> str:
 
 
 def _request_distribution(config: Config) -> str:
-    """Return the request distribution for ``OperationSource``.
+    """Return the name of the distribution from which the operation generator picks keys.
 
-    ``zipfian`` becomes ``zipfian-exact`` with the profile ``exact``, or with an exponent other than YCSB's.
+    This is normally ``requestdistribution``. YCSB's approximate ``zipfian`` is replaced by ``zipfian-exact`` if the
+    user set ``profile=exact`` or changed ``zipfian.exponent``.
     """
     distribution = config.text("requestdistribution")
     is_exact = config.text("profile") == "exact" or config.number("zipfian.exponent") != YCSB_ZIPFIAN_EXPONENT
@@ -382,7 +383,11 @@ def _zipfian_exponent_warnings(config: Config) -> list[str]:
 
 
 def conflict_error(config: Config, reason: str, *names: str) -> PropertyError:
-    """Create an error about conflicting properties, attributed to the one with the highest precedence."""
+    """Create the error for properties whose values contradict each other.
+
+    The message lists all of ``names``, and blames the one whose source has the highest precedence, such as a flag over
+    a file.
+    """
     blamed = max(names, key=config.rank)
     details = ", ".join(_value_and_origin(config, name) for name in names)
     return with_related_properties(names, config.error(blamed, f"{reason}: {details}"))
@@ -404,7 +409,10 @@ def _value_and_origin(config: Config, name: str) -> str:
 
 
 def _record_range(config: Config) -> tuple[int, int, int]:
-    """Read recordcount, insertstart and insertcount. They can be 0; each command checks whether it needs records."""
+    """Return ``(recordcount, insertstart, insertcount)``, after checking that the insert range lies within the table.
+
+    Zero counts are accepted here, because not every command needs records.
+    """
     recordcount, insertstart = config._total_load_count(), config.integer("insertstart")  # noqa: SLF001  ours
     insertcount = config.optional_integer("insertcount")
     if recordcount == 0 and insertstart:

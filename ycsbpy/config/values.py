@@ -61,8 +61,11 @@ class Latency(enum.StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class MeasurementInterval:
-    """The value of ``measurement.interval``: seconds between status lines (go-ycsb), or the latency to show (Java
-    YCSB)."""
+    """The parsed property ``measurement.interval``, which means different things in go-ycsb and Java YCSB.
+
+    - ``seconds``: the time between status lines (go-ycsb).
+    - ``latency``: whether to show latency from an operation's actual start, its scheduled start, or both (Java YCSB).
+    """
 
     seconds: float | None = None
     latency: Latency | None = None

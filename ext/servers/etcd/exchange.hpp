@@ -146,7 +146,8 @@ class CallExchange {
             bodies.clear();
             items.clear();
         }
-        /// Record where the newest request ends in the buffer `bodies`, and which row of the batch it belongs to.
+        /// Add the request just appended to `bodies` to this list. `row_index` is the batch row that the request reads
+        /// or writes.
         void register_request(std::uint32_t row_index) { items.push_back({row_index, bodies.size()}); }
         [[nodiscard]] std::size_t size() const noexcept { return items.size(); }
         [[nodiscard]] std::string_view body(std::size_t at) const noexcept {

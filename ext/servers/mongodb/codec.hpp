@@ -216,8 +216,10 @@ class Session final : public servers::Session {
         send_next_write();
     }
 
-    /// Process a write command's per-record errors. Inserts that hit a duplicate key go to `_existing`, to be replaced.
-    /// Other errors fail their rows, and records without an error go to `_accepted`.
+    /// Sort the records of a batch write by the error that MongoDB reported for each:
+    /// - no error: the record is added to `_accepted`;
+    /// - duplicate key on insert: it is added to `_existing`, so that a later command replaces the document;
+    /// - any other error: its operation fails.
     void handle_write_errors() {
         _errors.assign(_sent.size(), nullptr);
         for (const Error& error : _reply.write_errors) {

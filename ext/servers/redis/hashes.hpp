@@ -16,8 +16,8 @@
 
 namespace ycsbpy::redis {
 
-/// What one thread's recent writes have shown about the table. The hints decide whether an insert also looks for
-/// leftover fields (HKEYS), and whether an update first checks that its record exists (HLEN).
+/// Predicts from one thread's recent writes whether records already exist in Redis. If they probably do, an insert also
+/// looks for old fields to delete (HKEYS). If some are missing, an update first checks that its record exists (HLEN).
 struct HashTableHints {
     bool expects_existing = true;
     bool has_partial_records = false;
@@ -226,8 +226,10 @@ class HashSession final : public Session {
         send_follow_up(sent, RecordCommand::undo);
     }
 
-    /// Whether an earlier update of the same key and field in this batch is still in progress. Normally, an HSET that
-    /// overwrites a field proves that the record exists. Here, the earlier HSET may have just created the field.
+    /// Whether an earlier update of the same key and field in this batch is still in progress.
+    ///
+    /// The caller infers that a record exists when HSET reports an overwritten field. That inference is unsafe in this
+    /// case, because the earlier update may have just created the field.
     [[nodiscard]] static bool has_earlier_pending_update(Call& call, const Row& row) {
         if (call.rows.data() + call.finished_rows() >= &row) {
             return false;

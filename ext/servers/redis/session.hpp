@@ -21,7 +21,8 @@ using servers::Outcome;
 using servers::Row;
 using servers::Verb;
 
-/// State shared by the sessions of one thread. `ycsbpy/databases/redis/native.py` defines the order of the settings.
+/// The settings and the cluster slot map that all Redis connections of one thread share. The constructor receives the
+/// settings as a list, built by `ycsbpy/databases/redis/native.py`.
 struct SharedState {
     SharedState(servers::Context& given, const servers::CodecArgs& settings)
         : context(given),
@@ -190,8 +191,8 @@ class Session : public servers::Session {
         end_call_if_finished(call);
     }
 
-    /// Arrange to discard the reply to the next pending record command. This is used when an HSET fails, which makes
-    /// the HKEYS pipelined behind it pointless.
+    /// Discard the reply to the next pipelined command on a record. An insert sends HSET and HKEYS together; if the
+    /// HSET fails, the HKEYS reply is no longer needed.
     void ignore_next_reply() noexcept {
         for (PendingCommand& sent : _sent) {
             if (sent.call != nullptr) {

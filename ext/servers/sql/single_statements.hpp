@@ -150,9 +150,10 @@ class SingleStatementCodec final : public servers::Codec {
         void leave() override { _protocol->leave(); }
 
       private:
-        /// Prepare the scenario's next statement before any operation needs it. PostgreSQL requires the parameter
-        /// types. They are taken from a sample operation, because all statements of a benchmark phase have the same
-        /// ones.
+        /// Prepare the workload's next SQL statement on the server, ahead of its first use.
+        ///
+        /// PostgreSQL needs the parameter types for this. All statements of a benchmark phase have the same types, so
+        /// they are copied from a sample operation.
         void prepare_next_statement() {
             const std::vector<Operation>& examples = _codec._context.source().python_workload_info()->examples;
             if (_prepared == _codec._to_prepare.size() || examples.empty()) {

@@ -85,8 +85,10 @@ class SqlTextCache {
         }
     }
 
-    /// Set `fields` to the columns of an INSERT. An insert replaces whole records, so it names all configured fields,
-    /// followed by any others that a custom workload writes. Without others, `fields` is left empty, which means all.
+    /// Set `fields` to the columns that an INSERT of these rows must name.
+    ///
+    /// Usually `fields` is left empty, which stands for all configured fields. If a custom workload writes extra
+    /// fields, it lists the configured fields and then the extra ones, because an insert replaces the whole record.
     void choose_insert_fields(std::span<const servers::Row* const> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (!rows.front()->op->is_external) {

@@ -107,8 +107,10 @@ class Call {
     /// Mark the operation on one record as successful, for example when its write is acknowledged.
     void mark_succeeded(Row& row) noexcept { set_final_outcome(row, Outcome::ok); }
 
-    /// Set the outcome of an operation that found no record. The outcome is normally "not found", but a deliberate read
-    /// of an absent key succeeds, and a `dataintegrity` read may fail.
+    /// Record that the server has no record with this row's key. The operation counts as:
+    /// - successful, if the workload chose a nonexistent key on purpose;
+    /// - failed, if data verification (`dataintegrity`) requires the record to exist;
+    /// - "not found" otherwise.
     void mark_not_found(Row& row) {
         if (has_absent_key_flag(row.op->record)) {
             return mark_succeeded(row);

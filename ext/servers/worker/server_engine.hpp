@@ -80,10 +80,10 @@ class ServerEngine final : public engine::PhaseEngine {
     [[nodiscard]] int lost_connection_event_fd() const noexcept;
     [[nodiscard]] std::vector<std::uint64_t> take_lost_connections();
     /// Return the connections that were closed with a request in flight, so that Python can cancel the requests on the
-    /// server. Each item is an ID and a socket (or -1), which the caller must close.
+    /// server. This includes connections closed by a forced stop of the run.
     ///
-    /// A connection is reported here before `take_lost_connections` reports it. Those closed by a forced stop are
-    /// included.
+    /// Each item is a connection ID and a socket (or -1), which the caller must close. A connection appears here before
+    /// it appears in `take_lost_connections`.
     [[nodiscard]] std::vector<std::pair<std::uint64_t, int>> take_interrupted_connections();
 
     /// Record why Python cannot connect to a pool's server. Operations that time out waiting for a connection report

@@ -352,7 +352,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     // ---- calls
 
-    /// Return a connection pool, and queue it so that its waiting calls are matched with its free connections.
+    /// Return the connection pool with this index, and queue it for `assign_connections`, which hands the pool's free
+    /// connections to waiting operations.
     [[nodiscard]] Pool& queue_pool_for_matching(std::uint32_t number) {
         if (number >= _pools.size()) {
             _pools.resize(number + std::size_t{1});

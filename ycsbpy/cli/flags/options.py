@@ -84,8 +84,10 @@ FILE_NAME_TYPE = _FileNameType()
 class BenchArguments:
     """The parsed arguments of a workload command, such as ``load`` or ``run``.
 
-    ``properties`` has the ``-p`` arguments. ``flags`` has the values of other flags, keyed by the property that each
-    sets. ``lenient`` tolerates unknown properties, and ``summary`` forces human-readable output.
+    - ``properties``: the ``-p name=value`` arguments.
+    - ``flags``: the values of other flags, keyed by the property that each sets.
+    - ``lenient``: whether unknown properties are tolerated.
+    - ``summary``: whether to force human-readable output.
     """
 
     database: str = "tikv"
@@ -199,9 +201,9 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def _reject_conflicting_pd(pd: str | None, properties: tuple[str, ...]) -> None:
-    """Raise ``UsageError`` if an environment variable would override ``-p tikv.pd``.
+    """Raise ``UsageError`` if the environment and ``-p tikv.pd`` give different PD addresses.
 
-    A load would otherwise write to the wrong cluster.
+    The environment variable would silently win, and a load would write to the wrong cluster.
     """
     from ycsbpy.config import Placed, written_value
 

@@ -64,7 +64,7 @@ class ResultPrinter(ABC):
     """The base class of result printers. It handles the live status line and messages on standard error."""
 
     prints_failure_reason = False
-    """Whether ``print_result`` shows why the command failed. Otherwise the command must raise an error."""
+    """Whether this printer's output includes the reason for a failure. If not, the caller must report the reason."""
 
     def __init__(self, job: Job, line: LiveProgress | None, *, verbose: bool) -> None:
         self._job = job
@@ -234,10 +234,10 @@ class MachineReadablePrinter(ResultPrinter):
         super().progress(progress)
 
     def print_after_script_error(self, document: Document) -> None:
-        """Print the metrics of a job that failed because of a bug in the scenario script.
+        """Print the metrics of a job that failed because of a bug in the user's workload script.
 
-        They are printed in only two cases: the user chose an output format, or the run finished and some operations
-        succeeded.
+        Metrics are printed if the run reached its end with some successful operations, or if the user explicitly chose
+        an output format.
         """
         has_metrics = document.command == "run" and any(
             phase.accounting.ok and phase.stopped_by != MISTAKE for phase in document.phases

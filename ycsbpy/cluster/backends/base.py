@@ -38,12 +38,13 @@ class Availability:
 
 @dataclass(frozen=True)
 class BackendContext:
-    """The settings and services that the playground's host process passes to a backend.
+    """The settings and services that a backend needs to launch a local TiKV cluster (a playground).
 
-    ``data_dir`` is the existing folder for the processes' files. ``previous_topology`` is the topology of the previous
-    run, whose ports are reused; it is ``None`` at the first start. ``owns_data`` is true if this playground created the
-    data, and so may delete a store's folder. ``ports`` reserves ports. ``notify`` shows a message to the user.
-    ``stopping`` is set when shutdown is requested; code that waits must check it.
+    - ``data_dir``: the existing folder for the servers' files.
+    - ``notify``: shows a message to the user.
+    - ``previous_topology``: the servers of the last start, whose ports are reused; ``None`` at the first start.
+    - ``owns_data``: whether this playground created the data, and so may delete a store's folder.
+    - ``stopping``: set when shutdown is requested. Code that waits must check it.
     """
 
     spec: Spec

@@ -96,10 +96,10 @@ def _first_exit_message(output: str) -> str:
 
 
 def new_output_lines(output: str, start: int) -> tuple[list[str], int]:
-    """Return the complete lines of TiUP's output from offset ``start``, without terminal codes, and the next offset.
+    """Return the lines of TiUP's output to show to the user, and the offset at which to continue next time.
 
-    Address lines are skipped, because the host process prints them when the cluster is ready. Echoes of the commands
-    that this module sends are skipped too.
+    Only complete lines from offset ``start`` are returned, without terminal codes. Two kinds are skipped: server
+    addresses, which ycsbpy prints itself when the cluster is ready, and TiUP's echoes of commands.
     """
     end = output.rfind("\n") + 1
     if end <= start:
