@@ -92,9 +92,10 @@ def _split_out_network_time(whole: Breakdown, all_round_trips_ns: float) -> Brea
 
 
 def latency_breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]) -> Breakdown:
-    """Return the latency breakdown of the operation type ``name``.
+    """Return the mean latency of the operation type ``name``, split into components such as network and fsync time.
 
-    If ``known`` has no breakdown for this type, build a coarse one that reports all database time as one component.
+    ``known`` has the breakdowns that were already computed. If this type is not among them, all of its database time is
+    reported as one component.
     """
     if found := next((each for each in known if each.operation == name), None):
         return found
@@ -274,7 +275,10 @@ def _shrink_to_fit(parts: Mapping[str, float], whole: float) -> NsByLatencyCompo
 
 
 def _fit_to_total(parts: Mapping[str, float], whole: float, rest: str) -> NsByLatencyComponent:
-    """Make latency components add up to ``whole``: scale them down, or add the remainder to the component named by
-    ``rest``."""
+    """Return a copy of the latencies in ``parts``, adjusted so that their sum equals ``whole``.
+
+    If the sum is too large, all values are scaled down. If it is too small, the difference is added under the key
+    ``rest``.
+    """
     fitted = _shrink_to_fit(parts, whole)
     return fitted | {rest: fitted.get(rest, 0.0) + max(0.0, whole - sum(fitted.values()))}

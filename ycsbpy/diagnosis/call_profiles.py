@@ -33,13 +33,16 @@ _MAX_LABEL_CHARS = 40
 
 
 class CallProfile(NamedTuple):
-    """The timings of one SQL statement or command, summed over all operations of one type.
+    """The time that one operation type spent on one SQL statement or command.
 
-    The fields give the number and total duration of those operations, and how much of that duration is attributed to
-    the statement. If calls ran concurrently, the attributed time is less than the sum of their durations.
-
-    Statements that differ only in a table's number (``sbtest1``, ``sbtest2``) share one profile. For workloads other
-    than scenarios, a whole operation counts as one call, and the statement text is empty.
+    - ``statement``: the statement's text. It is empty for workloads other than scenarios, where a whole operation
+      counts as one call.
+    - ``counts``: the statement's call count and summed latency.
+    - ``attributed_ns``: the total time that operations waited for the statement. This is less than the summed latency
+      if calls ran concurrently.
+    - ``operation_count``, ``total_operation_ns``, ``fastest_operation_ns``: statistics of all operations of this type.
+    - ``grouped_statements``: the statements that share this profile because they differ only in a table's number
+      (``sbtest1``, ``sbtest2``).
     """
 
     operation: str
@@ -101,11 +104,12 @@ class CallProfile(NamedTuple):
 
 
 class BottleneckCause(NamedTuple):
-    """A diagnosed bottleneck, and the statement that is responsible for it, if known.
+    """A diagnosed bottleneck, and the statement that is responsible for it.
 
-    ``server_time_fraction`` is the fraction of the server's time that the statement used, or 0 if the diagnosis did not
-    use this value. ``operation`` names the affected operation type, and is empty if the bottleneck is not specific to
-    one type.
+    - ``finding``: the evidence and advice for the user.
+    - ``call``: the responsible statement, if known.
+    - ``server_time_fraction``: the fraction of the server's time that the statement used, or 0 if not reported.
+    - ``operation``: the affected operation type, or empty if the bottleneck is not specific to one type.
     """
 
     finding: Finding
@@ -150,8 +154,11 @@ def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile
 def choose_dominant_call(
     calls: Sequence[CallProfile], cause: BottleneckCause | None, operations: Collection[str]
 ) -> DominantCall | None:
-    """Choose the statement to show at the top of a diagnosis. This is the statement that ``cause`` blames, or else the
-    most expensive statement of the given operation types."""
+    """Choose the statement that a diagnosis shows as the main consumer of time, or return ``None``.
+
+    If the bottleneck ``cause`` was traced to a statement, that statement is chosen. Otherwise, the choice is the
+    statement on which the given operation types spent the most time.
+    """
     if cause is not None and cause.call is not None:
         call, server_share = cause.call, cause.server_time_fraction
     else:

@@ -25,8 +25,10 @@ _MIN_REPEATED_CALLS = 20
 """How often one operation must send the same statement before the diagnosis reports too many round trips."""
 _MIN_TOTAL_CALLS = 100
 _CONCURRENT_CALLS_TIME_RATIO = 1.5
-"""The threshold for concluding that an operation made its database calls concurrently: the sum of the calls' durations
-divided by the operation's duration."""
+"""The threshold for detecting concurrent database calls within an operation.
+
+The calls must have overlapped if their durations add up to more than this multiple of the operation's duration.
+"""
 _LARGE_RESULT_ROWS, LARGE_RESULT_BYTES = 500, 100_000
 """The minimum rows or bytes per call for which the diagnosis reports large results or values."""
 _MAX_NS_PER_ROW, _MAX_NS_PER_BYTE = 10_000, 50

@@ -77,10 +77,10 @@ def thread_time_fraction_in_scenario_code(summary: Summary) -> float:
 def with_client_waits(
     breakdowns: Sequence[Breakdown], summary: Summary, unexplained_part: str
 ) -> tuple[Breakdown, ...]:
-    """Add the load generator's own delays to each latency breakdown, and return the new breakdowns.
+    """Return copies of the latency breakdowns that also show the delays inside the load generator.
 
-    Two delays are estimated: responses that wait for a busy client thread, and the thread's wait for a CPU. Their time
-    is moved out of the latency component named by ``unexplained_part``.
+    Two delays are estimated: a response waits for a busy client thread, and the thread waits for a CPU. To keep the
+    total unchanged, the delays are subtracted from the unexplained latency, whose key is ``unexplained_part``.
     """
     load = busiest_thread_load(summary)
     busy = min(1.0, load.cpu + load.waiting + thread_time_fraction_in_scenario_code(summary))

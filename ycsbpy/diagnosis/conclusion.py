@@ -34,8 +34,10 @@ __all__ = ["diagnose", "diagnose_from_recorded_metrics", "diagnose_merged_shards
 
 _MIN_OPERATIONS_TO_DIAGNOSE = 30
 _MIN_SLOW_CALLS, _MIN_TOTAL_WAIT_S = 3, 2.0
-"""Thresholds for diagnosing a phase with very few operations. Such a phase is diagnosed only if it made this many
-database calls, and the clients waited this many seconds in total."""
+"""The minimum number of database calls, and their minimum total duration, for diagnosing a short but slow phase.
+
+Other phases need at least ``_MIN_OPERATIONS_TO_DIAGNOSE`` operations or calls.
+"""
 _MIN_SCRAPED_PHASE_S = 2.0
 """How long a phase must run to get metrics from the TiKV stores. Rates need two scrapes of ``/metrics``, and a shorter
 phase may end after the first."""

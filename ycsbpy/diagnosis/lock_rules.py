@@ -222,7 +222,8 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
 
 
 def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -> str:
-    """Return evidence that the scenario computes or sleeps while holding locks, or an empty string."""
+    """Return a message if the scenario's Python code computes or sleeps inside a transaction, and so holds locks
+    needlessly. Otherwise return an empty string."""
     summary = server.phase.summary
     if (
         not summary.calls

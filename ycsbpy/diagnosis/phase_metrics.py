@@ -45,8 +45,9 @@ _MIN_TIME_FRACTION_TO_DIAGNOSE = 0.05
 class LatencyComponent(NamedTuple):
     """The time that operations spent on one source of latency, such as lock waits.
 
-    Holds the mean time over all operations, the operation type that is most affected, and the fraction of that type's
-    service time which is lost.
+    - ``mean_ns``: the mean time per operation, over all operation types.
+    - ``most_affected_operation``: the operation type that lost the largest fraction of its service time.
+    - ``service_time_fraction``: the fraction that this operation type lost.
     """
 
     mean_ns: float
@@ -146,8 +147,11 @@ class PhaseMetrics:
 
     @cached_property
     def calls_to_diagnose(self) -> list[CallProfile]:
-        """The statements worth diagnosing: those sent by the ``focus_operations``, or else by operation types that take
-        at least 5 % of the total time."""
+        """The timings of the statements that the diagnosis examines.
+
+        These are the statements of every operation type that takes at least 5 % of the total time. If
+        ``focus_operations`` is set, it selects the operation types instead.
+        """
         if self.focus_operations:
             return [call for call in self.call_profiles if call.operation in self.focus_operations]
         min_ns = _MIN_TIME_FRACTION_TO_DIAGNOSE * self.mean_service_ns * self.operation_count
@@ -291,8 +295,10 @@ def _request_count(served: StoreWindow | None) -> int:
 
 
 def sum_stall_latencies_ns(counts: CoarseCounts, usual_ns: int) -> float:
-    """Estimate the total time lost in stalls, by summing the histogram's latencies above both 100 ms and ten times
-    ``usual_ns``."""
+    """Estimate the total duration of the stalled requests in a latency histogram.
+
+    A request counts as stalled if it took more than 100 ms, and more than ten times the normal latency, ``usual_ns``.
+    """
     total, low = 0.0, max(_MIN_STALL_NS, 10 * usual_ns)
     while low < counts.max_ns:
         high = low * 9 // 8

@@ -58,14 +58,17 @@ __all__ = [
 SATURATION_THRESHOLD = 0.8
 """The utilisation from which a thread or core counts as saturated, because queues then grow quickly."""
 _SMALL_LOAD_RECORDS = 1000
-"""The record count of YCSB's sample workloads. Loads up to this size get no advice to add clients."""
+"""The record count of YCSB's sample workloads. The diagnosis does not suggest more clients for loading so few
+records."""
 _NS_PER_MS = 1_000_000
 _MIB = 1 << 20
 _STORE_QUEUE_COMPONENTS = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 _CPU_STARVED_FRACTION = 0.6
 _BOTTLENECK_TIME_FRACTION = 0.4
-"""The fraction of the mean service time above which a finding counts as the throughput limit. The diagnosis then does
-not advise adding clients."""
+"""The fraction of the mean service time that a bottleneck must cause to count as the main limit on throughput.
+
+If there is such a bottleneck, more clients would not help, so the diagnosis does not suggest them.
+"""
 _NOT_FIXED_BY_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu", "full_host", "one_stream")
 _SYMPTOM_CAUSE_PAIRS = {
     ("round_trips", "conflicts"),
@@ -73,8 +76,10 @@ _SYMPTOM_CAUSE_PAIRS = {
     (SLOW_NETWORK_RULE, "round_trips"),
     ("slow_timestamps", SLOW_NETWORK_RULE),
 }
-"""Pairs of rule names, as ``(symptom, cause)``. The symptom's finding is omitted if the cause's finding explains at
-least half as much latency."""
+"""Pairs of diagnosis rules, ``(symptom, cause)``, where the first problem can be a side effect of the second.
+
+If both are detected, only the cause is reported, unless the symptom accounts for over twice as much latency.
+"""
 
 
 def find_tikv_causes(run: PhaseMetrics) -> list[BottleneckCause]:
@@ -92,7 +97,10 @@ def find_tikv_causes(run: PhaseMetrics) -> list[BottleneckCause]:
 
 
 def top_causes(found: Sequence[BottleneckCause], run: PhaseMetrics) -> list[BottleneckCause]:
-    """Return up to three causes that are not mere symptoms, sorted by the time that they explain."""
+    """Return up to three bottlenecks to report, starting with the one that adds the most latency.
+
+    A bottleneck is omitted if it is only a side effect of another one in ``found``.
+    """
     causes = [one for one in found if not any(_is_symptom_of(one, other, run) for other in found)]
     if has_outage(run.summary):
         causes = [cause for cause in causes if cause.finding.rule != "other_programs"]
@@ -506,9 +514,11 @@ def _cpu_bound_latency_ns(run: PhaseMetrics) -> float:
 
 
 def _load_fraction_without_skew_or_other_traffic(run: PhaseMetrics, stores: Sequence[int]) -> float:
-    """Return the fraction of the given stores' load that would remain without other programs' traffic and without skew.
+    """Return the fraction of the stores' load that would remain if only this benchmark ran, with evenly spread
+    requests.
 
-    CPU findings are scaled by this fraction, because other traffic and skew are reported as separate findings.
+    The latency blamed on a lack of CPU is multiplied by this fraction. That avoids double counting, because other
+    programs' traffic and uneven load are reported separately.
     """
     (received, others), (busiest, excess) = run.total_and_other_client_rates, find_overloaded_store(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)

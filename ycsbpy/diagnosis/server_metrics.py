@@ -61,8 +61,11 @@ class ServerMetrics:
 
     @property
     def has_write_timings(self) -> bool:
-        """Whether the metrics show everything that a write waits for, including log syncs and replicas. Replica waits
-        are visible only if sessions were sampled."""
+        """Whether it is known how long writes waited for log fsyncs and for replicas.
+
+        Samples of the server's sessions show both waits. The server's counters show only fsyncs, which is enough if
+        writes wait for no replica.
+        """
         if self.sampled_waits.samples:
             return True
         return self.setup.copies == 1 and (self.setup.syncs is False or "sync_s" in self.counters.growth)
@@ -85,8 +88,10 @@ class ServerMetrics:
         return min(1.0, self.phase.operation_count / requests) if requests else 0.0
 
     def count_from_other_clients(self, counter: str) -> float:
-        """Return a lower bound for the server's ``requests`` or ``write_operation_count`` that came from other
-        clients."""
+        """Return a lower bound for the number of requests that other programs sent to the server.
+
+        ``counter`` is ``"requests"`` to count all requests, or ``"writes"`` to count only writes.
+        """
         summary, counters = self.phase.summary, self.counters
         factors = counters.requests_per_record
         ours = 0.0

@@ -110,10 +110,10 @@ class _LatencyComponentTime(NamedTuple):
 
     @property
     def is_worth_diagnosing(self) -> bool:
-        """Whether this source of latency accounts for a notable fraction of the operation's service time.
+        """Whether this source of latency accounts for at least a quarter of the operation's service time.
 
-        Time in which the load generator waited for a CPU would make every other source look small. It is therefore
-        excluded from the service time, but may reduce the service time by at most half.
+        The load generator's waits for a CPU are first subtracted from the service time, because they would make every
+        other source look small. At most half of the service time is subtracted.
         """
         service_ns = self.breakdown.service_ns
         return self.breakdown.of(*self.component_names) >= NOTABLE_TIME_FRACTION * max(
@@ -231,8 +231,11 @@ def _apply_rules(
 
 
 def _explain_long_held_locks(locks: _LatencyComponentTime, server: ServerMetrics) -> list[BottleneckCause]:
-    """Find out why locks are held so long, by diagnosing what the lock holders spend most of their time on, apart from
-    lock waits."""
+    """Return the bottleneck that makes transactions hold their locks for long, such as a full scan or a slow fsync.
+
+    The diagnosis rules are applied to the lock holders' largest source of latency other than lock waits. The list is
+    empty if no rule finds a cause.
+    """
     holder = server.lock_holder_activity
     if not lock_rules.may_be_caused_by_slow_calls(server, locks.breakdown):
         return []

@@ -35,8 +35,8 @@ __all__ = [
 Key = TypeVar("Key")
 
 _MIN_SESSION_SAMPLES = 5
-"""How often sessions must be sampled in one type of wait before time is attributed to that wait. Fewer samples could be
-chance."""
+"""The number of session samples that must show a type of wait, such as lock waits, before the diagnosis counts it.
+Fewer samples could be chance."""
 _WRITE_ACTIVITIES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.REPLICA)
 _WRITE_ONLY_CALLS = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
 _READ_ONLY_CALLS = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
@@ -76,10 +76,11 @@ def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
 
 
 def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Add the times from the server's per-statement statistics to the matching benchmark calls in ``times_by_call``.
+    """Add the execution and wait times from the server's per-statement statistics to ``times_by_call``.
 
-    If several calls match one statement, they share its time in proportion to their latency that is not yet explained.
-    Statistics that are labelled only ``select`` or ``begin`` match many calls, and are therefore processed last.
+    One entry in the statistics can match several of the benchmark's statements. The entry's time is then divided in
+    proportion to each statement's still unexplained latency. The generic entries ``select`` and ``begin`` match the
+    most statements, so they are processed last.
     """
     counters = server.counters
     executions = counters.growth_by_name("executions")
@@ -152,10 +153,11 @@ def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerM
 def _attribute_time_counter(
     times_by_call: ActivityTimesByCall, server: ServerMetrics, activity: Activity, ns: float
 ) -> None:
-    """Distribute a server-wide time counter, such as total lock wait time, over the statements in ``times_by_call``.
+    """Divide the server's total time in one activity, such as lock waits, among the statements in ``times_by_call``.
 
-    ``ns`` is the counter's increase. Session sampling has usually attributed some of this time already, so only the
-    difference is added. Sampling may have missed those waits, or mistaken them for running time.
+    ``ns`` is the total according to a server counter. ``times_by_call`` usually has part of this time already,
+    estimated from samples of the sessions. Only the remainder is added: the waits that sampling missed, or mistook for
+    running time.
     """
     calls = _calls_that_may_have_waited(server.phase.call_profiles, activity, "")
     if ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(
@@ -248,7 +250,10 @@ def find_call_sending_command(calls: Sequence[CallProfile], name: str) -> CallPr
 
 
 def _calls_that_may_have_waited(calls: Sequence[CallProfile], activity: str, statement: str) -> Sequence[CallProfile]:
-    """Return the benchmark calls that may have caused a server wait, given the wait's activity and statement text."""
+    """Return the benchmark's statements that could have been waiting when the server recorded a wait.
+
+    ``activity`` is the type of wait, such as a row lock. ``statement`` is the text of the waiting statement, if known.
+    """
     found = [call for call in calls if statement in call.grouped_statements]
     if not found and activity in _WRITE_ACTIVITIES:
         found = [call for call in calls if call.operation not in READING_KINDS]

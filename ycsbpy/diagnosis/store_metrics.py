@@ -41,18 +41,21 @@ A store's latency metric for a request type has the same name as the type. Read 
 """
 
 SLOW_SYNC_S = 0.004
-"""The duration from which an fsync counts as slow; ``quick_syncs`` counts the faster ones.
+"""The duration from which an fsync counts as slow. SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms.
 
-SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms.
+The store metric ``quick_syncs`` is the number of fsyncs within this limit.
 """
 
 
 class TikvThreadPool(NamedTuple):
     """The description of one TiKV thread pool, used to detect that the pool is saturated.
 
-    Holds the display name, a pattern for the thread names, the TiKV setting for the pool size, and the latency
-    components that grow when the pool is busy. The store metric ``cpu_s.NAME`` is the pool's CPU time, and
-    ``busiest.NAME`` is the CPU time of its busiest thread.
+    - ``title``: the pool's name in messages.
+    - ``thread_name_pattern``: a regular expression for the names of its threads.
+    - ``size_setting``: the TiKV setting for its number of threads.
+    - ``affected_latency_components``: the sources of latency that grow when the pool is busy.
+
+    The store metric ``cpu.NAME`` is the pool's CPU time, and ``busiest.NAME`` is the CPU time of its busiest thread.
     """
 
     title: str
@@ -239,8 +242,12 @@ class MetricDeltas:
         self._totals: DownsampledList[_ScrapeTotals] = DownsampledList(max_points)
 
     def add(self, at_s: float, scraped: Mapping[str, float], uncertainty_s: float = 0.0) -> None:
-        """Accumulate the increases since the previous scrape, unless the store restarted in between. The scrape was
-        taken at ``at_s``, give or take ``uncertainty_s``."""
+        """Record one reading of the store's metrics, and add each counter's increase since the previous reading to its
+        total.
+
+        Nothing is added if the store restarted in between. The reading was taken at ``at_s``, give or take
+        ``uncertainty_s``.
+        """
         if self._totals and at_s - self._totals[-1].scraped_at_s < self.MIN_INTERVAL_S:
             return
         self._deltas["doubt_s"] = max(self._deltas["doubt_s"], uncertainty_s)

@@ -52,9 +52,9 @@ _COMPARED_REQUEST_TYPES = (*READ_REQUEST_TYPES, "kv_prewrite", "kv_commit")
 their latency depends on other transactions."""
 _SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 50_000_000
 _BUSY_THRESHOLD_FACTOR, _BUSY_CPU_FRACTION = 4, 0.85
-"""The factor that raises latency thresholds on a busy machine, and the utilisation from which it applies.
+"""The multiplier for the "slow" latency thresholds on a busy machine, and the CPU utilisation that counts as busy.
 
-On a busy machine, each hop between processes also waits for a core.
+Higher latencies are normal on a busy machine, because TiDB, PD and TiKV each wait for a core.
 """
 _LOCKING_STATEMENT_PATTERN = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
 _MAX_SMALL_COMMIT_KEYS = 30
@@ -76,9 +76,10 @@ def _latency_threshold_factor(server: ServerMetrics) -> int:
 def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect that TiDB waits too long for transaction timestamps from PD.
 
-    PD serves timestamps from memory, so a request should take about one network round trip. All queries except point
-    reads need a timestamp, but TiDB's statistics omit this wait for queries. The rule therefore also checks whether the
-    wait could be hidden in TiDB's own time.
+    PD serves timestamps from memory, so a request should take about one network round trip.
+
+    All queries except point reads need a timestamp, but TiDB's statistics count that wait as execution time. So slow
+    timestamps are also reported if they could account for half of an operation's latency.
     """
     counters, time = server.counters, _latency_component(server, operation, "timestamps")
     waited_s = counters.of("all_timestamps_s") or sum(counters.growth_by_name("timestamp_s").values())

@@ -45,17 +45,18 @@ after startup or for new connections."""
 def _latency_component(server: ServerMetrics, operation: Breakdown, part: str) -> LatencyComponent:
     """Return the time that an operation type loses to one type of server wait, such as ``log`` or ``disk``.
 
-    If the sessions that held locks were mostly in this wait, the wait also caused the lock waits, so their time is
-    added.
+    Indirect losses are included. For example, if lock holders were mostly waiting for the disk, the time spent waiting
+    for their locks also counts as ``disk``.
     """
     parts = (part, "lock_waits") if server.sampled_waits.lock_holder_fraction(part) >= _MAJORITY_FRACTION else (part,)
     return server.phase.latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
 def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
-    """Return how long a commit waits on average for the log or for replicas, as selected by ``part``.
+    """Return a commit's mean wait for the write-ahead log (``part="log"``) or for replicas (``part="replicas"``).
 
-    Return 0 if the machine's CPU is saturated and some operations were fast. The wait may then be due to a lack of CPU.
+    Return 0 if the real cause may be a lack of CPU: the machine is saturated, and the fastest operation shows that a
+    commit can be quick.
     """
     fastest_ns = min(call.fastest_operation_ns for call in server.call_profiles_of(operation))
     if server.is_machine_saturated and fastest_ns < server.slow_sync_threshold_ns:

@@ -77,9 +77,10 @@ _ADVICE_BY_COMMAND = {
 
 
 class _RowsRead(NamedTuple):
-    """The number of rows that the server read, either in full table scans or through indexes.
+    """A server's count of the rows that it read, either in full table scans or through indexes.
 
-    For index reads, the number of scans is ``None``. ``table`` is empty if the server does not count rows per table.
+    - ``full_scan_count``: the number of full scans, or ``None`` if the rows were read through indexes.
+    - ``table``: the table that was read, or empty if the count is for the whole server.
     """
 
     rows: float
@@ -215,9 +216,9 @@ def _call_explains_rows_read(server: ServerMetrics, call: CallProfile, reads: _R
 def _call_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: float, fastest_ns: float) -> bool:
     """Return whether a statement ran long enough to have scanned ``rows`` rows per call on MySQL.
 
-    MySQL's scan counters are global, so the scans could also come from another session. The check uses the statement's
-    fastest call, because the mean duration is inflated by waits for a CPU. For a clearly slow statement, it uses the
-    mean.
+    This check is needed because MySQL's scan counters also include other sessions. It uses the duration of the fastest
+    call, ``fastest_ns``, because waits for a CPU inflate the mean. The mean is used only if the statement is already
+    known to be slow.
     """
     if not call.statement and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
         return False  # it uses the primary key of a table without triggers
@@ -229,17 +230,17 @@ def _call_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: flo
 
 
 def _reads_no_rows(server: ServerMetrics, call: CallProfile) -> bool:
-    """Return whether a statement cannot have scanned rows, because it is a plain ``INSERT`` or a commit and no trigger
-    is known."""
+    """Return whether a statement is a plain ``INSERT`` or a commit, with no known trigger. Such a statement scans no
+    rows."""
     is_insert = _PLAIN_INSERT_PATTERN.match(call.statement) if call.statement else call.operation.endswith("INSERT")
     return bool(is_insert or call.is_commit) and not _describe_triggers(server, call)
 
 
 def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
-    """Estimate how many of the rows that the server counted (``reads``) were read by ``call``.
+    """Estimate the total number of rows that one statement read, from the server's counters in ``reads``.
 
-    Normally the answer is all of them. But if a server-wide counter shows far more scans than the statement had calls,
-    each call is assumed to have made one scan of average size.
+    Normally, all counted rows are assigned to the statement. But if a server-wide counter shows far more scans than the
+    statement had calls, other statements scanned too. Each call is then assigned one scan of average size.
     """
     if (
         reads.full_scan_count
@@ -251,8 +252,10 @@ def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
 
 
 def _rows_returned_or_changed(server: ServerMetrics, call: CallProfile) -> float:
-    """Return an upper bound for the rows that a statement returned or changed: the total for its whole operation
-    type."""
+    """Return an upper bound for the number of rows that a statement returned or changed.
+
+    Rows are not counted per statement, so the bound includes the other statements of the same operation type.
+    """
     counts = server.phase.summary.calls.get(call.operation)
     if counts is None:
         return call.operation_count * server.phase.summary.batch * (500 if call.operation == "SCAN" else 1)
@@ -358,8 +361,10 @@ def _describe_temp_file_spills(server: ServerMetrics, call: CallProfile) -> str:
 def is_slow_statement(server: ServerMetrics, call: CallProfile, ns: float) -> bool:
     """Return whether a statement is slow in itself, rather than delayed by other clients. ``ns`` is its total time.
 
-    Either of two signs is enough. Even the fastest operation that sent the statement was slow. Or the throughput was so
-    low that each call must be expensive, even if the server had only one core.
+    The statement's mean duration must be long, and one of these must hold:
+
+    - Even the fastest operation that sent the statement was slow.
+    - So few calls completed per second that each call must be slow, even if the server ran only one at a time.
     """
     summary = server.phase.summary
     if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch

@@ -37,8 +37,10 @@ __all__ = ["TxnDataEvidence", "detect_txn_data"]
 _SEARCH_BUDGET_S = 0.7
 _FIRST_PAGE_REGIONS, _REGIONS_PER_PAGE, _MAX_PREFIX_JUMPS = 1024, 8, 24
 _SAMPLING_PREFIX_LENGTHS = (1, 8)
-"""The key prefix lengths for sampling a large cluster's Regions, one pass per length. A pass jumps from each distinct
-prefix to the next, skipping the Regions in between."""
+"""The key prefix lengths, in bytes, by which a large cluster is sampled in the search for transactional data.
+
+For each length, the search takes a few Regions, skips ahead to the next key with a different prefix, and repeats.
+"""
 _MAX_OPTIONAL_SCANS, _MAX_CONCURRENT_SCANS = 128, 16
 _MIN_REGIONS_SCANNED = 8
 """The number of Regions that are always checked for transactional data, even if a busy machine has already used up the
@@ -54,10 +56,10 @@ RegionBounds = tuple[bytes, bytes]
 
 
 class TxnDataEvidence(NamedTuple):
-    """The result of a search for transactional data.
+    """The result of searching a TiKV cluster for transactional data. Both fields are empty if there is none.
 
-    ``description`` describes the first evidence. ``inconclusive_reason`` is the reason why a candidate Region could not
-    be checked.
+    - ``description``: what was found, as text for the user.
+    - ``inconclusive_reason``: why the search could not be completed.
     """
 
     description: str = ""
@@ -130,9 +132,10 @@ def _next_page_start(page: list[RegionBounds]) -> bytes:
 
 
 def _scan_priority(region: RegionBounds) -> tuple[bool, int]:
-    """Return the sort key that orders Regions for the search for transactional data.
+    """Return a sort key that puts the Regions most likely to hold transactional data first.
 
-    Regions whose boundaries allow such data come first. Within each group, wider key ranges come first.
+    Regions are ordered by whether their boundary keys look transactional, and then by the width of their key range,
+    widest first.
     """
     return not _may_hold_txn_data(region), len(commonprefix(region))  # noqa: RUF071  these are no paths
 
