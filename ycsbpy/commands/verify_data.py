@@ -115,8 +115,8 @@ def verify_data(
 def _merge_results(results: Sequence[Verification], expected_records: ExpectedRecords) -> Verification:
     """Combine the results of verifying several ranges of a table's records into one result.
 
-    The summary begins with the warning, if any, about records that may never have been inserted. If there are enough of
-    them to suggest data loss, the result is a failure.
+    Records that an earlier run may have deleted, or failed to insert, are not verified; a warning about them begins the
+    summary. If so many are missing that data loss is likely, the result is a failure.
     """
     texts, error = [result.text for result in results], results[-1].error
     if len(expected_records.record_range_configs) > 1:
