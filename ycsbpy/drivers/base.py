@@ -67,8 +67,11 @@ class DriverBase(ABC):
     a cluster."""
 
     has_server: ClassVar[bool] = False
-    """Whether the database runs in other processes, as TiKV does. If so, a fully busy client thread cannot be doing the
-    database's work, so the report names Python as the bottleneck."""
+    """Whether the database is a separate server rather than embedded in this process.
+
+    With a separate server, the report names Python as the bottleneck if a client thread is fully busy. With an embedded
+    database, that CPU time could be the database's.
+    """
 
     keeps_data: ClassVar[bool] = True
     """Whether records remain after the process ends. If not, a run first loads them, which is not measured."""

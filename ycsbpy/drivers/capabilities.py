@@ -158,7 +158,8 @@ class Capabilities:
     """A hook that validates a job against the connected server, and raises ``UsageError`` if the job cannot work. It
     must not write."""
     check_command: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
-    """Validates the arguments of ``db.command`` or ``db.sql`` in a dry run. For a script, it returns the statements."""
+    """A hook that validates the arguments of a scenario's ``db.command`` or ``db.sql`` call in a dry run. If the SQL is
+    a multi-statement script, the hook returns the individual statements."""
     scenario_tables: Callable[[Any], ScenarioTableManager] | None = None
     """Returns the object that finds and drops the tables that a scenario declares. ``None`` if the database does not
     support ``tables=``."""

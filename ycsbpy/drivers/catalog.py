@@ -27,16 +27,16 @@ class Selection(Protocol):
     all_keys: bool
     """Whether to delete the whole table, even data that no benchmark wrote (``--all-keys``)."""
     start: bytes
-    """The key prefix that a drop must scan for records to delete. It is empty, meaning the whole table, unless
-    ``keyprefix`` contains a colon."""
+    """The prefix of the keys that ``Catalog.drop`` must scan. It is normally empty, which means the whole table. It is
+    set only if the ``keyprefix`` property contains a colon."""
 
     async def choose(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
-        """Return the keys to delete from one page of keys.
+        """Select the keys to delete from one page of a table scan.
 
-        ``rows`` is a function that reads records. It maps a key to ``None`` if the value is not in the driver's record
-        format, and omits keys that no longer exist.
+        ``rows`` is a callback that reads the records for given keys. It returns ``None`` for a value that is not in the
+        driver's record format, and omits keys that no longer exist.
         """
 
     def check_fields(self, names: Iterable[str]) -> None:
@@ -46,13 +46,15 @@ class Selection(Protocol):
     async def check_records(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> None:
-        """Raise ``UsageError`` unless a benchmark wrote the records with these keys, or ``all_keys`` is set.
+        """Protect application data from a drop: raise ``UsageError`` if these records were not written by a benchmark.
 
-        Call this before dropping a whole schemaless table. ``rows`` reads records, as in ``choose``.
+        Call this before dropping a whole schemaless table. ``rows`` is a callback that reads the records for given
+        keys. ``--all-keys`` disables the check.
         """
 
     def refuse(self, reason: str) -> None:
-        """Raise ``UsageError`` because the table holds application data, unless ``all_keys`` is set."""
+        """Abort the drop with ``UsageError``, because the table holds application data. Do nothing if the user has
+        forced the drop with ``--all-keys``."""
 
     def say(self, line: str) -> None:
         """Show the user a progress message about the deletion."""

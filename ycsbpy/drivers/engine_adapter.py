@@ -59,8 +59,8 @@ class RecordConstraints:
     """Returns whether the native engine can send a field with this name. It is called only for printable names that the
     workload has not configured."""
     stores_field_names: bool = False
-    """Whether a field that the workload has not configured is stored together with its name inside the record's value,
-    as on TiKV."""
+    """Whether the encoded record includes the names of extra fields, as on TiKV. Extra fields are those other than the
+    configured ``field0``, ``field1`` and so on."""
     needs_utf8_values: bool = False
     """Whether values must be UTF-8 without NUL."""
     unsupported_batch_reason: Callable[[Sequence[Operation]], str] = lambda _: ""

@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 __all__ = ["RowCodec", "field_names", "record_key", "table_prefix", "table_range"]
 
 _MAX_UNKNOWN_COLUMNS = 1024
-"""The number of unknown columns that an update preserves. Data may have been loaded with more fields than are
-configured now."""
+"""The maximum number of columns beyond ``fieldcount`` that an update preserves in a stored row. Such columns exist if
+the data was loaded with a larger ``fieldcount``."""
 
 
 def field_names(config: Config) -> list[str]:

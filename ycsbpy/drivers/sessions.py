@@ -167,15 +167,19 @@ class SessionFactory(ABC):
     """The timeout of one call, and of a transaction including its retries."""
     statements: StatementTally
     has_scenario_tables = False
-    """Whether the scenario declares its own tables with ``tables=``. Such a scenario cannot use the key-value API on an
-    SQL server, because its metadata cannot describe a key-value table as well."""
+    """Whether the scenario declares its own tables with ``tables=``.
+
+    On an SQL server this disables the key-value API. That API needs a table too, and ycsbpy's metadata cannot track
+    both kinds of table for one scenario.
+    """
     only_counts_rows = False
     """Whether the operations ignore the values in SQL results, so that rows may be returned as empty tuples."""
     continues_after_errors = False
-    """Whether ``begin(is_expected=…)`` returns a transaction that can continue after an expected error."""
+    """Whether a transaction can continue after a statement fails with an error that the scenario allows (``expect=``).
+    If so, ``Session.begin`` accepts ``is_expected``."""
     merges_inserts = False
-    """Whether ``begin`` can return a transaction that merges the inserts of a load batch
-    (``scenario/batch_loader.py``)."""
+    """Whether a load's transactions can merge single-row INSERTs into multi-row statements (see
+    ``scenario/batch_loader.py``)."""
 
     @abstractmethod
     def session(self) -> Session: ...
@@ -191,8 +195,8 @@ class SessionFactory(ABC):
 
     @abstractmethod
     def copy_for_hooks(self, *, only_reads: bool) -> Self:
-        """Return a copy of this factory for a scenario's schema hooks and checks. They may process whole tables, so the
-        copy has a timeout of days.
+        """Return a copy of this factory for a scenario's unmeasured code: schema setup and consistency checks. That
+        code may process whole tables, so the copy has a timeout of days.
 
         With ``only_reads``, a call that is known to write raises ``UsageError``, and reads see every acknowledged
         write.

@@ -7,8 +7,8 @@ from ycsbpy.drivers.access import CONFLICT_ERRORS
 __all__ = ["ALWAYS_RETRIED_ERRORS", "NOT_IDEMPOTENT_ERROR", "READ_MODIFY_WRITE_ERROR", "TRANSIENT_ERRORS"]
 
 NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR = "not_repeatable", "changes_what_it_read"
-"""The error names for writes that a resumed load refuses, because they might be applied twice: a non-idempotent
-statement, and a read-modify-write of a key."""
+"""The error names for writes that are unsafe to repeat: a non-idempotent statement, and a read-modify-write of a key. A
+resumed load rejects them, because the interrupted load may already have applied them."""
 ALWAYS_RETRIED_ERRORS = CONFLICT_ERRORS | {
     "connection_lost", "timeout",
     # MySQL and TiDB

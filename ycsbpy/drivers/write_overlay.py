@@ -139,8 +139,11 @@ class WriteOverlay:
         return found
 
     def tighten_scan_end(self, start: bytes, end: bytes, count: int) -> bytes:
-        """Return an earlier end key for a forward scan, if the transaction's own writes already supply ``count`` pairs
-        before it. This speeds up client libraries that visit every buffered write in the range."""
+        """Return a tighter end key for a forward scan of ``count`` pairs.
+
+        If the transaction has written more than ``count`` keys in the range, the scan cannot get past them, so the
+        range is cut there. This speeds up client libraries that visit every buffered write in the range.
+        """
         keys = _ScanRange(start, end or None, reverse=False).keys_in_range(
             self._present_and_deleted_keys().written_keys
         )

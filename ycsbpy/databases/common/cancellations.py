@@ -61,7 +61,8 @@ class AbandonedCall(ABC):
         """
 
     async def wait_for_end(self) -> None:
-        """Wait until the call is seen to end. This runs between cancel attempts, and the next attempt interrupts it."""
+        """Wait for the server to signal that the abandoned statement has ended. The default waits forever; the next
+        cancel attempt interrupts the wait."""
         await asyncio.Event().wait()
 
     def close(self) -> None:  # noqa: B027  optional
@@ -180,8 +181,8 @@ class CallCanceller:
     async def _cancel_when_reachable(self, call: AbandonedCall) -> bool:
         """Retry until one cancel request reaches the server, and return whether the statement has ended.
 
-        A failed attempt counts against the limit of concurrent attempts until its backoff ends. This protects a full or
-        frozen server.
+        A semaphore limits the concurrent requests per server. It stays held during the backoff, so that retries do not
+        flood a full or frozen server.
         """
         call.cancel_failure_reason = "it does not respond"
         while call in self._pending:  # a library can swallow the cancellation of this task

@@ -19,7 +19,7 @@ __all__ = ["ConnectionSource", "Connector", "Pool", "SharedConnection", "one_lin
 C = TypeVar("C")
 
 _MIN_POOL_SIZE = 8
-"""The pool size for calls outside a phase, such as those of ``verify data``."""
+"""The minimum capacity of a connection pool. It applies when no benchmark clients run, as in ``verify data``."""
 
 
 def one_line_message(error: BaseException) -> str:

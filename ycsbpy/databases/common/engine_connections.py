@@ -56,8 +56,8 @@ class _ConnectionSlot:
     server_label: str = ""
     """The server of the slot's latest connection."""
     failovers_at_connect: int = 0
-    """The number of suspected failovers when the connection was opened. After a later failover of its server, the
-    connection must be reopened."""
+    """The value of the driver's failover counter when this connection was opened. A connection that is older than its
+    server's last suspected failover must be reopened."""
     is_being_replaced: bool = False
     """Whether the connection is being replaced on purpose, and so must not be reported as lost."""
     cancel_call: Callable[[socket.socket | None], None] | None = None

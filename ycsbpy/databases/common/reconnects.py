@@ -56,8 +56,10 @@ class ReconnectTracker:
             connection_log().record_reconnect_round(server, message)
 
     def try_mark_for_reconnect(self, server: str) -> bool:
-        """Mark all current connections to a server for reopening, and return true. Return false instead if the previous
-        such round is too recent. Thread-safe."""
+        """Mark all current connections to a server for reopening, and return whether they were marked.
+
+        Reconnects are rate-limited: nothing is marked during the cooldown after the previous reconnect. Thread-safe.
+        """
         with self._lock:
             now_s, last, pause_s = self._clock(), self._last_rounds.get(server), _FIRST_PAUSE_S
             if last is not None and now_s < last.started_at_s + last.cooldown_s:

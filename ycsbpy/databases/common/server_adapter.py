@@ -49,7 +49,8 @@ class ServerAdapter(EngineAdapter):
     max_message_bytes = 1 << 30
     """The size limit of a reply message in bytes. A larger message closes the connection."""
     needs_all_connections: ClassVar[bool] = True
-    """Whether all connections must be open before the phase starts. If not, each thread needs one in each pool."""
+    """Whether all connections must be open before the phase starts. If false, the phase starts once each engine thread
+    has one open connection in each connection pool."""
     failover_errors: ClassVar[frozenset[str]] = frozenset()
     """Additional error names that indicate a failover, and so trigger a reconnect."""
 
@@ -59,13 +60,13 @@ class ServerAdapter(EngineAdapter):
     """The timeout of a call."""
     connect_timeout_s = 10.0
     ready_timeout_s = 0.0
-    """A lower bound on the timeout for connections to become ready. Subclasses raise it if each connection first
-    prepares many statements."""
+    """The time that connections are always allowed for becoming ready, even if the connect timeout is shorter.
+    Subclasses increase it if each connection first prepares many statements."""
     reconnects = ReconnectTracker()
     """The failover state, shared with the Python driver's connections."""
     dedicated_threads_per_core = 0
-    """The limit, per CPU core, for giving each client its own engine thread. With more clients, sharing threads is
-    faster."""
+    """The maximum number of clients per CPU core for running one engine thread per client. Above this number, clients
+    share threads, which is then faster."""
 
     # -- set before the engine's first query
     table: str

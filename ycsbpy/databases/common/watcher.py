@@ -65,7 +65,7 @@ __all__ = [
 ]
 
 ALL_STATS_LABEL = "the server's settings and counters"
-"""The phrase that names the missing data when nothing can be read from the server."""
+"""The text that a warning uses for all server statistics together, when none could be read."""
 
 CounterMapping = Mapping[str, tuple[str, float]]
 """Maps each server counter to the ycsbpy counter that it is added to, and a scale factor."""
@@ -110,14 +110,16 @@ class StatsCollector(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class ServerReading:
-    """A snapshot of the counters and settings of a database's servers.
+    """A snapshot of the counters and settings of a database's servers, taken before or after a phase.
 
-    ``samples`` is keyed by address. ``missing_data_reason`` describes data that could not be read, and why. The other
-    fields match ``ServerCounters``; ``requests_per_record`` need only list operations with more than one request.
+    - ``samples``: each server's counters, by address.
+    - ``missing_data_reason``: which data could not be read, and why.
+    - ``requests_per_record``: the request count of each operation that needs more than one.
+    - ``confirm_durability``: a function that drops the durability guarantees that the counter deltas do not confirm.
+    - ``sampler``: polls session activity during the phase.
+    - ``collectors``: gather further statistics during the phase; the keys name them in warnings.
 
-    ``confirm_durability`` takes the configured durability and a phase's counter deltas, and removes the guarantees that
-    the counters do not confirm. The first reading's ``sampler`` and ``collectors`` run during the phase. The keys of
-    ``collectors`` are used in messages about missing data.
+    Only the first snapshot's sampler and collectors run. ``ServerCounters`` documents the other fields.
     """
 
     samples: Mapping[str, CounterSample] = field(default_factory=dict)
@@ -273,11 +275,13 @@ class ServerWatcher:
 
 
 def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
-    """Reduce a phase's counter deltas to those that matter for the diagnosis.
+    """Return the server counter deltas that can help to diagnose a bottleneck.
 
-    Counters of small tables, and of commands that took no time, are dropped. Scans of other applications' tables are
-    summed without their names. A table counts as another application's if no benchmark statement names it and it was
-    rarely scanned. Frequent scans could come from the benchmark's foreign keys or triggers.
+    - Scans of small tables, and commands that took no time, are dropped.
+    - Scans of unrelated tables are summed into one unnamed counter.
+
+    A table is unrelated if no benchmark statement names it and it was rarely scanned. Frequent scans could come from
+    the benchmark's foreign keys or triggers.
     """
     min_scans = max(_MIN_FULL_SCANS, min((ended.done for ended in summary.by_kind.values()), default=0) / 2)
     texts = " ".join(text for counts in summary.calls.values() for text in counts.statements).lower()

@@ -372,7 +372,8 @@ class _MysqlDialect(Dialect):
         return self._key_clustering.mismatch_warning(design) if self.is_tidb else ""
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
-        """Run EXPLAIN as plain text, because TiDB 6.0 to 6.4 close the connection if it is prepared."""
+        """Run EXPLAIN on a statement, to test the user's privileges. It is sent unprepared, because TiDB 6.0 to 6.4
+        close the connection on a prepared EXPLAIN."""
         await connection.execute_unprepared(
             "EXPLAIN " + _PLACEHOLDER_OR_NAME_PATTERN.sub(lambda found: found[1] or "''", sql)
         )

@@ -90,8 +90,11 @@ class DurabilitySettings:
         )
 
     def confirm_durability(self, setup: Setup, counter_deltas: Mapping[str, float]) -> Setup:
-        """Return ``setup`` without the durability guarantees that the server's counters did not confirm during the
-        phase. For example, semi-synchronous replication may be enabled although no commit waited for a replica."""
+        """Check the configured durability (``setup``) against the server's counters, and return it without the
+        unconfirmed guarantees.
+
+        For example, semi-synchronous replication may be enabled although no commit of the phase waited for a replica.
+        """
         if setup.syncs and not self._engine_sync_policy().waits_for_sync and not counter_deltas.get("binlog_use"):
             setup = replace(setup, syncs=None)
         role = self._semi_sync_role()

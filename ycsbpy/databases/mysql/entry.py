@@ -15,7 +15,8 @@ if TYPE_CHECKING:
 __all__ = ["MYSQL"]
 
 _SESSION_VARIABLE_PREFIXES = ("tidb_", "tikv_", "tiflash_", "innodb_", "sql_", "optimizer_", "transaction_", "tx_")
-"""The prefixes of session variables that need no ``session.`` in a URL, because no client option starts with them."""
+"""The prefixes by which a URL option is recognised as a session variable, as in ``?sql_mode=…``. No client option
+starts with them. Other variables must be written as ``?session.NAME=…``."""
 
 
 def _read_mysql_url(url: DatabaseUrl) -> dict[str, str]:

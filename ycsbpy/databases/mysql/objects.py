@@ -61,8 +61,11 @@ _OBJECT_LIST_QUERIES = {
     "placement": """SELECT 'placement policy', policy_name, '', policy_id, ''
         FROM information_schema.placement_policies WHERE ? <> ''""",  # TiDB only; policies belong to no database
 }
-"""The catalog query for each type of schema object except tables. The columns are the kind, name and parent table, and
-two values that distinguish the object from a later one of the same name."""
+"""The catalog queries that list schema objects other than tables, by object type.
+
+Each row has the object's type, name and parent table. Two more columns, such as creation time and definition, reveal
+whether the object was dropped and recreated.
+"""
 _FOREIGN_KEYS_QUERY = """SELECT DISTINCT table_schema, table_name, constraint_name, referenced_table_schema,
     referenced_table_name FROM information_schema.key_column_usage WHERE referenced_table_name IS NOT NULL"""
 
@@ -196,8 +199,11 @@ class MysqlObjects(SchemaObjects):
         return "" if identity_parts.ownership_marker == _VIEW_IDENTITY_PREFIX else identity_parts.table_id
 
     def stable_identity(self, identity: str) -> str:
-        """Return the part of a table's identity that survives ``ALTER TABLE``: the random marker that ycsbpy put into
-        the table's comment. Without a marker, return the whole identity."""
+        """Return an identifier for a table that does not change with ``ALTER TABLE``.
+
+        ``identity`` combines the table's id, its creation time, and a random tag that ycsbpy put into its comment.
+        Return the tag, or all of ``identity`` if there is no tag.
+        """
         marker = _TableIdentity.parse(identity).ownership_marker
         return marker if _OWNERSHIP_MARKER_PATTERN.fullmatch(marker) else identity
 
@@ -222,10 +228,10 @@ class MysqlObjects(SchemaObjects):
         return [key for key in present if key in same or (key in doubtful and doubtful[key] not in copies)]
 
     async def _find_possible_table_copies(self, tables: Iterable[_TableIdentity]) -> set[_TableIdentity]:
-        """Return the tables that may have been copied with ``CREATE TABLE … LIKE``.
+        """Return the tables that may be ``CREATE TABLE … LIKE`` copies of a table that ycsbpy created.
 
-        A copy inherits the ownership marker in the table's comment. So a table may be a copy if another table has the
-        same marker and is at least as old.
+        ycsbpy recognises its tables by a random tag in the table comment, but a copy inherits the comment. So a table
+        may be a copy if another table has the same tag and is at least as old.
         """
         if not (
             marked := [
@@ -247,8 +253,12 @@ class MysqlObjects(SchemaObjects):
         }
 
     async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:
-        """Append a random ownership marker to each table's comment. Views have no comment, and tables that the user may
-        not alter are skipped."""
+        """Append a random tag to each table's comment, so that later commands can recognise the tables that ycsbpy
+        created.
+
+        Return whether ``objects`` contains a table. Views have no comment, and tables that the user may not alter are
+        skipped.
+        """
         tables = {each.reference: each for each in objects if each.kind == "table"}
         for schema in {each.schema for each in tables.values()}:
             names = [each.name for each in tables.values() if each.schema == schema]

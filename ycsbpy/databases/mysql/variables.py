@@ -44,7 +44,8 @@ _RESTRICTED_VARIABLES = (
     ("tidb_snapshot", "", "checks would read old data"),
     ("tidb_batch_commit", "0|off|false", "a transaction could be committed in part"),
 )
-"""Variables that can falsify results: a pattern for the name, a pattern for the allowed values, and the reason."""
+"""The session variables that users may set only to certain values, because other values would distort the results. Each
+entry is (name pattern, allowed value pattern, reason)."""
 _RUN_ONLY_VARIABLE_PATTERN = re.compile(
     "tidb_(read_staleness|read_consistency|low_resolution_tso|enable_external_ts_read|isolation_read_engines)"
     "|max_(execution|statement)_time|max_join_size|sql_big_selects|sql_safe_updates"

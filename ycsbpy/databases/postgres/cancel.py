@@ -81,11 +81,10 @@ class PostgresAbandonedCall(AbandonedCall):
 
 
 def _read_to_the_end(call_socket: socket.socket, has_ended: asyncio.Event) -> None:
-    """Drain the socket, and set ``has_ended`` when the server closes it.
+    """Discard data from an abandoned statement's socket, and set ``has_ended`` when the server closes the connection.
 
-    Incoming bytes may be encrypted or only a notice, so they do not prove that the statement has ended. After the first
-    bytes, the write side is shut down. The server notices the shutdown when the statement ends, and closes the
-    connection.
+    Only the close proves that the statement has ended: incoming bytes may be encrypted, or only a notice. To cause the
+    close, the write side is shut down after the first bytes. The server detects this once the statement ends.
     """
     try:
         if call_socket.recv(1 << 16):

@@ -26,8 +26,11 @@ UNION ALL SELECT proname::text FROM pg_catalog.pg_proc WHERE proname = 'aurora_v
 
 
 def adjust_for_hosted_service(setup: Setup, markers: Collection[str]) -> Setup:
-    """Return ``setup`` with its durability marked as unknown where a hosted service, such as Aurora, may replicate the
-    storage itself. ``markers`` are the setting and function names that identify the service."""
+    """Return the durability information ``setup``, corrected for a hosted service such as Aurora.
+
+    Such a service may replicate the storage regardless of PostgreSQL's settings, so the affected values become unknown.
+    ``markers`` are the service-specific setting and function names found on the server.
+    """
     if any(marker.startswith(_REMOTE_STORAGE_PREFIXES) for marker in markers):
         return Setup(settings=setup.settings)
     if setup.copies == 1 and any(marker.startswith(_MIRRORING_SERVICE_PREFIXES) for marker in markers):

@@ -72,8 +72,11 @@ _DEPENDENTS_QUERY = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM 
     UNION SELECT 'partition ' || inhrelid::regclass, true FROM pg_inherits JOIN pg_class ON oid = inhrelid
     WHERE inhparent IN (SELECT number FROM parts) AND relispartition AND relkind IN ('r', 'p') AND inhrelid < inhparent
         AND inhrelid NOT IN (SELECT name::oid FROM {NAME_LIST_SQL}) ORDER BY 1"""  # noqa: S608  constants
-"""The query for objects that depend on the given OIDs. A partition counts as part of its table, unless it is older,
-which means that it used to be a separate table."""
+"""The query for objects that depend on the given OIDs.
+
+A table's partitions are normally not listed. A partition that is older than its parent is listed, because it was a
+separate table before it was attached.
+"""
 _HAS_DEPENDENTS_ERROR = "dependent_objects_still_exist"
 
 

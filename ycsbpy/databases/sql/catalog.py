@@ -49,9 +49,10 @@ class SqlCatalog(Catalog):
         statements: RecordStatements,
         length: int,
     ) -> None:
-        """Create a catalog whose new tables hold values of up to ``length`` bytes.
+        """Set up table management. ``length`` is the field size in bytes for new tables.
 
-        Whole-table statements use a connection from ``clients``, so that they do not block metadata writes.
+        Metadata queries use ``admin_pool``. Slow statements such as ``DROP TABLE`` use the pool ``clients``, so that
+        they do not block metadata writes.
         """
         self._dialect = dialect
         self._calls = calls
@@ -165,11 +166,14 @@ class SqlCatalog(Catalog):
     # -- for the driver and its checks
 
     def decide_whether_to_truncate(self, table: str, max_key_bytes: int) -> bool:
-        """Decide whether a load with ``dropdata`` truncates the table (true) or recreates it (false).
+        """Decide how ``dropdata`` clears a table before a load: return true to truncate it, or false to recreate it.
 
         Truncating is preferred, because it preserves table settings, even those that the user cannot see. The table is
-        recreated if it cannot hold the records or has a ``recreate_reason``. It is also recreated if it has unexpected
-        columns and nothing worth preserving, such as indexes. The decision uses the cached layout.
+        recreated if its cached definition shows that it:
+
+        - cannot hold the records,
+        - has a ``recreate_reason``, such as the wrong type of primary key, or
+        - has unexpected columns, and no indexes, grants or other customisations to preserve.
         """
         layout = self._statements.layout(table)
         reason = self._why_table_is_unusable(layout, writes=True) or self.why_inserts_would_fail(layout, max_key_bytes)
@@ -190,13 +194,14 @@ class SqlCatalog(Catalog):
         return wanted == {name: column.max_length for name, column in layout.columns.items()}
 
     async def refresh_layout(self, table: str) -> TableLayout:
-        """Fetch the table's current layout from the server, and adapt the statements to it."""
+        """Fetch and cache a table's definition (columns, key and options). The SQL for YCSB operations is then
+        generated from the new definition."""
         layout = await self._fetch_layout(await self._resolve_name_cached(table))
         self._statements.set_layout(table, layout)
         return layout
 
     def cached_layout(self, table: str) -> TableLayout:
-        """Return the layout cached by the last ``refresh_layout``."""
+        """Return a table's definition (columns, key and options), as cached by the last ``refresh_layout``."""
         return self._statements.layout(table)
 
     def check_columns(self, table: str, *, writes: bool) -> None:

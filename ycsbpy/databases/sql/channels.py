@@ -49,8 +49,10 @@ _SCRIPT_ERROR_SQLSTATES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45",
 _MYSQL_SCRIPT_ERROR_CODES = ("1210/", "1295/", "1364/", "1366/")
 """The MySQL error numbers that mean an invalid statement, but have the generic SQLSTATE."""
 _UNKNOWN_OUTCOME_SQLSTATE = "40003"
-"""The SQLSTATE ``statement_completion_unknown``. It is the only error after which a SELECT that calls a writing
-function may have changed data."""
+"""The SQLSTATE for a statement that may or may not have committed (``statement_completion_unknown``).
+
+This includes a SELECT, which can write through a function. After any other error, a SELECT has changed nothing.
+"""
 _BAD_PROCEDURE_CALL_PATTERN = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
 _TYPE_INFERENCE_ERRORS = ("invalid input syntax for type interval", "could not determine data type of parameter")
 _LIST_PARAMETER_ERROR_PATTERN = re.compile(
@@ -64,7 +66,8 @@ class SqlChannelConnector(Connector[SqlChannel]):
 
     on_connect: Callable[[SqlChannel], Awaitable[None]] | None = None
     may_have_dirty_sessions = False
-    """Whether a hook such as ``schema`` may have used some connections, and so changed their session settings."""
+    """Whether some pooled connections may have non-default session settings, because the scenario's setup code (such as
+    its ``schema`` function) has used them."""
 
     def __init__(self, dialect: Dialect, adapter: ServerAdapter, clients: int) -> None:
         """Create the connector. ``clients`` is the total number of clients over all workers."""

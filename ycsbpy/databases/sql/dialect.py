@@ -187,7 +187,8 @@ class Dialect(Connector[SqlConnection]):
         self._name, self.server_label = name, f"{name} at {self.address}"
 
     def connection_count_for(self, clients: int) -> int:
-        """Return the number of connections to open: one per client, and in an unsharded run at least one per server."""
+        """Return the number of connections to open, normally one per client. If one process runs the whole benchmark,
+        each server gets at least one connection."""
         return max(clients, len(self.addresses)) if self.shard.is_unsharded else clients
 
     def address_for_connection(self, number: int, skipped: int = 0) -> tuple[str, int]:

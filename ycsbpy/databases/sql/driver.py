@@ -222,11 +222,11 @@ class SqlDriver(Driver):
         return reading
 
     async def _written_table_layout(self) -> TableLayout:
-        """Return the layout of the table that the workload writes to, so that the report can state how durable the
-        writes are.
+        """Return the definition of the table that the workload writes to. The report derives the durability of writes
+        from it.
 
-        For a scenario with several tables, use the first if all have the same storage engine or persistence. Otherwise
-        return a placeholder layout, which makes the durability unknown.
+        If a scenario has several tables with the same storage engine or persistence, return the first. If they differ,
+        return a dummy table, so that the durability is reported as unknown.
         """
         usual = self.statements.layout(self._table)
         if usual.exists and not self._scenario_table_names:

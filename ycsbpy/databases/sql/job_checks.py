@@ -25,8 +25,11 @@ __all__ = ["SqlJobChecks"]
 _READ_OPERATIONS = frozenset({"READ", "SCAN", "READ_MODIFY_WRITE"})
 _UPDATE_OPERATIONS = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
 _ALL_OPERATIONS = _READ_OPERATIONS | _UPDATE_OPERATIONS | {"INSERT", "DELETE"}
-"""All YCSB operation types. A workload that does not declare its operations gets this set; the per-operation checks are
-then skipped, because the workload may use only some."""
+"""All YCSB operation types.
+
+This set also stands for "unknown" when a workload does not declare its operations, so no per-operation checks are made
+for it.
+"""
 _DATABASES_WITHOUT_WIDTH_LIMIT = ("cockroach", "cdb")
 """The databases that use PostgreSQL's protocol, but do not have its table width limits."""
 _READ_ONLY_ERRORS = ("option_prevents_statement", "mysql_1792", "mysql_1836")

@@ -41,8 +41,10 @@ _ESTIMATED_NUMBER_BYTES = 8
 
 
 class LoadBatchTransaction(SqlTransaction):
-    """A load transaction that merges single-row inserts. Call ``end_record`` after each record, and ``flush_inserts``
-    before the commit."""
+    """A transaction that speeds up a scenario's load by merging single-row INSERTs into multi-row statements.
+
+    Call ``end_record`` after the statements of each loaded record, and ``flush_inserts`` before the commit.
+    """
 
     def __init__(self, outer: SqlSession, *arguments: Any) -> None:
         super().__init__(outer, *arguments)
@@ -76,8 +78,8 @@ class LoadBatchTransaction(SqlTransaction):
 
     @staticmethod
     def merged_result(size: int = 0) -> Rows:
-        """Return the result that a scenario gets for an insert that is buffered and not yet sent: one changed row of
-        ``size`` bytes."""
+        """Build the result of an INSERT that is only buffered so far. It reports one changed row and ``size`` bytes
+        written."""
         rows = Rows()
         rows.changed, rows._bytes_written = 1, size  # noqa: SLF001  hidden from users
         return rows

@@ -119,8 +119,12 @@ class MergeableInsert(BufferedInsert):
         self._copy: tuple[SqlStatement, list[tuple[int, object, CopyEncoders]]] | None = None
 
     def set_target_table(self, target: InsertTarget | None) -> None:
-        """Allow this insert's rows to be reordered and sent with ``COPY``, as far as the table's definition permits.
-        ``target`` is ``None`` if inserts into the table may have side effects, which rules out both."""
+        """Record the definition of the table that this INSERT writes to, and enable the optimisations that are safe for
+        it.
+
+        The optimisations are reordering rows, and sending them with ``COPY``. Neither is used if ``target`` is
+        ``None``, which means that inserts may have side effects such as triggers.
+        """
         self.has_table_info = True
         if target is None:
             return

@@ -89,8 +89,11 @@ async def _kill_session(connection: SqlConnection, session: SessionIdentity, tab
 
 
 async def _local_clients_with_id(connection: SqlConnection, session: SessionIdentity) -> list[str]:
-    """Return the client address of any session on the connected TiDB node that has the same connection id as
-    ``session``. Ids can repeat across nodes, so the address shows whether it is the same session."""
+    """Look up the session's connection id in the connected TiDB node's process list, and return the client address, if
+    any.
+
+    Ids can repeat across nodes, so the caller needs the address to confirm that it has found the right session.
+    """
     sql = f"SELECT host FROM information_schema.{_NODE_PROCESSLIST} WHERE id = {session.connection_id} LIMIT 1"
     return [host for (host,) in await query_text_rows(connection, sql)]
 

@@ -34,11 +34,11 @@ class KeyClustering:
         return _CLUSTERED_CLAUSE if self.wants_clustered else ""
 
     def add_to_table_features(self, design: TableFeatures, definition: str) -> TableFeatures:
-        """Return the table features ``design``, extended by whether the ``CREATE TABLE`` text has a clustered primary
-        key.
+        """Return the table's features (``design``), adding a clustered primary key if its ``CREATE TABLE`` text has
+        one.
 
-        If the user's ``tidb.cluster_index`` may require the other type of key, mark the table so that ``dropdata``
-        recreates it.
+        If the key may contradict the user's ``tidb.cluster_index``, also set ``recreate_reason``. A load with
+        ``dropdata`` then recreates the table instead of truncating it.
         """
         if _CLUSTERED_CLAUSE in definition:
             design = replace(design, default_features=(_CLUSTERED_KEY_LABEL,))

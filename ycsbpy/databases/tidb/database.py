@@ -73,8 +73,10 @@ class TidbDatabase(Database):
 
 
 def _explicit_cluster_settings(job: Job) -> TikvSettings | None:
-    """Return the TiKV settings if the command itself specifies a PD. A PD from a properties file is ignored, because it
-    may be for another cluster. Raises ``UsageError``."""
+    """Return the settings for connecting to the TiKV cluster, or ``None`` unless the command line gives a PD address.
+
+    An address from a properties file is ignored, because it may be for another cluster. Raises ``UsageError``.
+    """
     return TikvSettings.from_config(job.config) if job.config.rank("tikv.pd") >= Rank.OPTION else None
 
 

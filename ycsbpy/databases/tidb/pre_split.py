@@ -157,7 +157,10 @@ def _has_sharded_row_ids(layout: TableLayout) -> bool:
 
 
 def _build_split_clauses(layout: TableLayout, keys: Sequence[bytes], records: int) -> list[str]:
-    """Return the clause after the table name for each required ``SPLIT TABLE`` statement."""
+    """Build the ``BY (…)`` clauses of the ``SPLIT TABLE`` statements that split a table at ``keys``.
+
+    A table with a NONCLUSTERED primary key needs two: one for the index, and one for the rows.
+    """
     if not keys:
         return []
     by_keys = "BY " + ", ".join(f"(x'{key.hex()}')" for key in keys)

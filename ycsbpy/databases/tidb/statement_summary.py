@@ -66,8 +66,8 @@ _RECENT_WINDOWS_SQL = (
 ``summary_begin_time`` is needed if TiDB keeps the history on disk: it would otherwise return only one hour."""
 _TRUNCATION_SUFFIX_PATTERN = re.compile(r"\(len:\d+\)$")
 _PLANS_PER_DIGEST = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
-"""The estimated number of cached plans per statement, by text pattern. Each ``IN`` list length and ``LIMIT`` value has
-its own plan."""
+"""Maps SQL patterns to the estimated number of plan cache entries that a matching statement needs. TiDB caches a
+separate plan for each ``IN`` list length and ``LIMIT`` value."""
 
 _LARGE_READ_ROWS = 200
 _FULL_SCAN_PATTERN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")

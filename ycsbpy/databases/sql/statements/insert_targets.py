@@ -42,8 +42,10 @@ class TargetColumn(NamedTuple):
 
 
 class InsertTarget(NamedTuple):
-    """A table whose inserts have no side effects. It is not a view, and has no triggers, rules or defaults that read
-    data."""
+    """The columns and foreign keys of a table that a load inserts into, used to reorder and merge the inserts safely.
+
+    Only plain tables get an instance: no views, and no tables with triggers, rules or defaults that read data.
+    """
 
     table: str
     """A canonical table identifier, independent of how the name is spelled."""

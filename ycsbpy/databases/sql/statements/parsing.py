@@ -58,10 +58,11 @@ class Syntax(NamedTuple):
 
 
 class ParsedStatement(NamedTuple):
-    """A parsed statement, whose fields are the arguments of ``SqlStatement``.
+    """A parsed SQL statement, from which the native ``SqlStatement`` is built.
 
-    ``id`` is 0 if the statement is not prepared. ``order`` has the indexes of the parameters, in the order in which
-    they are sent. ``returns_changed`` means that any result rows are the changed rows.
+    - ``id``: identifies the prepared statement; 0 if it is not prepared.
+    - ``order``: the parameter indexes, in the order in which the values are sent.
+    - ``returns_changed``: whether any result rows are the changed rows, as with ``RETURNING``.
     """
 
     text: bytes
@@ -131,8 +132,10 @@ _statement_ids = itertools.count(1)
 
 
 def cache_size_for(text: str) -> int:
-    """Return how many parsed statements to cache: many if ``text`` is short, and fewer if it is long. The cache is
-    large enough for the ``oltp`` scenario with all its tables."""
+    """Return the capacity of the statement cache for SQL texts of this length.
+
+    Long texts get fewer entries. The capacity is enough for the ``oltp`` scenario with all its tables.
+    """
     return _SHORT_SQL_CACHE_SIZE if len(text) <= _MAX_SHORT_SQL_LENGTH else _LONG_SQL_CACHE_SIZE
 
 
@@ -176,7 +179,8 @@ _CACHED_PARSERS = {size: lru_cache(size)(_parse) for size in (_SHORT_SQL_CACHE_S
 
 
 def calls_procedure(text: str, syntax: Syntax) -> bool:
-    """Return whether a statement runs other statements, which may commit before one of them fails."""
+    """Return whether a statement runs procedural code, as ``CALL`` and ``DO`` do. Such code may commit part of its work
+    before it fails."""
     verb = next(_lowercase_words(text, syntax), "")
     return verb in ("call", "do", "execute", "begin", "if", "case", "for", "loop", "repeat", "while")
 

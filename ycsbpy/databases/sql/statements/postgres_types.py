@@ -68,7 +68,8 @@ _UNSUITABLE_INFERRED_TYPES = {
     ValueKind.AWARE_DATETIME: (_INTERVAL, *_NUMBER_OIDS),
 }
 _KINDS_NEEDING_EXPLICIT_TYPE = (ValueKind.BOOLEAN, ValueKind.LIST, ValueKind.LIST_OF_INTEGERS, ValueKind.LIST_OF_FLOATS)
-"""The value kinds whose text encoding depends on the parameter type, so the type must be explicit."""
+"""The kinds of Python value whose PostgreSQL type must be chosen before they are sent, because the type determines
+their encoding. For example, a list can be an array literal or JSON."""
 _TYPE_ERROR_CODES = ("0/42883", "0/42804", "0/42725", "0/42P18", "0/42P08", "0/42846", "0/22023")
 _SAVEPOINT_NAME = b"ycsbpy_types"
 
@@ -98,7 +99,7 @@ class ParameterTypes:
     prevents a deadlock if the lookup needs a lock that the waiting connection holds."""
 
     def __init__(self, text: bytes, parameter_count: int, *, compared: Collection[int], is_insert_only: bool) -> None:
-        """Set up the choice of parameter types for the statement ``text``.
+        """Create an empty cache of parameter types for the SQL statement ``text``.
 
         ``compared`` has the indexes of the parameters that are compared directly, as in ``id = $1``. Pass
         ``is_insert_only`` if all parameters are values in an INSERT's row.
@@ -143,11 +144,11 @@ class ParameterTypes:
         return None
 
     def _next_kinds_to_resolve(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
-        """Return the next combination of value kinds, one per parameter, whose PostgreSQL types must be looked up.
-        Return ``None`` if all types are known.
+        """Return the input for the next type lookup on the server: one ``ValueKind`` (integer, text, …) per parameter.
+        Return ``None`` if all ``values`` already have a PostgreSQL type.
 
-        Several lookups may be needed, because a parameter in an IN list or a multi-row insert can have values of
-        different kinds.
+        Several lookups may be needed, because one parameter can stand for mixed values, as in an IN list or a multi-row
+        insert.
         """
         kinds = [ValueKind.NULL] * self.parameter_count
         is_missing = False
@@ -224,8 +225,10 @@ class _TypeResolver:
         yield (_UNSPECIFIED_OID,) * len(kinds)
 
     def _find_usable_inferred_types(self, best: _DescribeResult) -> LookupGenerator[dict[int, int]]:
-        """Return a new type OID for each parameter whose server-inferred type suits the statement better without
-        changing the value, such as ``numeric`` for a ``float``."""
+        """Let the server infer the parameter types, and return those that are safe to use, as OIDs by parameter index.
+
+        A type is safe if it does not change the value, such as ``numeric`` for a ``float``.
+        """
         candidates = [
             index
             for index in range(len(self._kinds))
@@ -270,7 +273,11 @@ class _TypeResolver:
     def _try_type_changes(
         self, start: _DescribeResult, changes: dict[int, int], *, keeps_columns: bool = False
     ) -> LookupGenerator[_DescribeResult]:
-        """Apply as many parameter type changes as the server accepts, by bisection."""
+        """Try new type OIDs for some parameters, and return the server's description of the statement with the accepted
+        types.
+
+        ``changes`` maps parameter indexes to OIDs. If the server rejects them together, each half is tried recursively.
+        """
         pairs = [(index, new_type) for index, new_type in changes.items() if new_type != start.requested_types[index]]
         if not pairs:
             return start

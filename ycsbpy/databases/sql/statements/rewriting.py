@@ -51,16 +51,22 @@ class _BindMode(Enum):
 class _RewrittenStatement(NamedTuple):
     statement: SqlStatement
     first_placeholders: dict[tuple[int, _BindMode], int]
-    """The index of each original parameter's first placeholder in the rewritten SQL. The key includes the
-    ``_BindMode``, because a parameter can be sent both as one value and as list items."""
+    """Maps each original parameter to the index of its first placeholder in the rewritten SQL.
+
+    The key is (parameter index, ``_BindMode``), because one statement can use a list both as a single value and
+    expanded in ``IN (…)``.
+    """
 
 
 class StatementRewriter:
-    """Builds and caches the variants of one statement for different IN list lengths and value types.
+    """Rewrites one SQL statement to fit its parameter values, such as ``IN ($1)`` to ``IN ($1, $2)`` for a list of two.
+    The rewritten statements are cached.
 
-    The callback ``make(text, short, origins)`` builds a statement from rewritten SQL. For a variant with several list
-    items, ``short`` is the variant with one item per list, whose parameter types are reused. ``origins`` maps each
-    placeholder to its counterpart in ``short``.
+    The callback ``make(text, short, origins)`` builds each statement from:
+
+    - ``text``: the rewritten SQL.
+    - ``short``: the same statement with one item per list. Longer lists reuse its parameter types.
+    - ``origins``: the matching placeholder in ``short`` for each placeholder in ``text``.
     """
 
     def __init__(self, text: str, placeholders: Sequence[Placeholder], syntax: Syntax, make: MakeStatement) -> None:

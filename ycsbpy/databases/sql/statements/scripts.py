@@ -46,7 +46,11 @@ class ScriptStatement(NamedTuple):
 
 
 class _Segment(NamedTuple):
-    """The part of a script up to a delimiter. ``words`` has its words in lower case, each followed by a space."""
+    """The text between two delimiters (normally semicolons) in an SQL script: a statement, or a piece of a routine
+    body.
+
+    ``words`` has the text's words in lower case, each followed by a space.
+    """
 
     start: int
     end: int
