@@ -21,10 +21,10 @@ class StatementCounter:
     keys_absent: int
     bytes_read: int
     bytes_written: int
-    """The bytes written by this Redis command.
+    """The total bytes written by all executions of this Redis command.
 
-    Keys and bytes are counted per command, because only the Redis session can interpret the replies. The counts are
-    later added to the operation's totals.
+    The Redis session counts keys and bytes here, because only it can interpret the replies. The counts are later added
+    to the scenario operation's totals.
     """
     def record_call(self, ns: int, has_failed: bool) -> None: ...
 
@@ -154,11 +154,14 @@ class SqlChannel(Channel):
         """Send the protocol's termination message, and close the connection."""
 
 class SqlSender:
-    """Sends one scenario operation's SQL statements on a pooled connection. The native base class of ``SqlSession``.
+    """Sends one scenario operation's SQL statements on a pooled connection.
 
-    The Python subclass handles the slow cases. ``_connect_for(request)`` gets a connection if none is idle, and
-    ``_stop_connecting()`` cancels the attempt. ``_refuse_open_transaction()`` raises if the operation left a
-    transaction open. ``_transaction_class`` is the type that ``begin`` creates.
+    The Python subclass, ``SqlSession``, must provide:
+
+    - ``_connect_for(request)``: gets a connection if none is idle.
+    - ``_stop_connecting()``: cancels the connection attempt.
+    - ``_refuse_open_transaction()``: raises if the operation left a transaction open.
+    - ``_transaction_class``: the type that ``begin`` creates.
     """
 
     sessions: Any
@@ -189,11 +192,13 @@ class SqlSender:
         """Detach the connection from this session. Return the connection if it can be reused."""
 
 class TransactionSender(SqlSender):
-    """Sends the SQL statements of one transaction. The native base class of ``SqlTransaction``.
+    """Sends the SQL statements of one transaction.
 
-    It borrows the connection of the enclosing session, ``outer``, until released. The Python subclass provides two
-    hooks. ``_begin_statements()`` replaces the plain ``BEGIN``, for example to set an isolation level, and may raise.
-    ``_commit_without_statements()`` handles the commit of an empty or ended transaction.
+    It borrows the connection of the enclosing session, ``outer``, until released. The Python subclass,
+    ``SqlTransaction``, must provide:
+
+    - ``_begin_statements()``: replaces the plain ``BEGIN``, for example to set an isolation level. It may raise.
+    - ``_commit_without_statements()``: handles the commit of an empty or ended transaction.
     """
 
     isolation: str
@@ -224,10 +229,16 @@ class BufferedInsert:
     placeholder_count: int
     row_bytes: int
     table: str | None
-    """The target table, or ``None`` if the rows must not be reordered with rows for other tables."""
+    """The table that the statement inserts into.
+
+    ``None`` forbids bulk loading to reorder these rows with other inserts, for example because a trigger may depend on
+    the order.
+    """
     prerequisite_tables: frozenset[str] | None
-    """The tables that this insert depends on. Merging must not move a row ahead of its record's rows for these
-    tables."""
+    """The tables whose rows must be inserted before this statement's rows, such as the parents of a foreign key.
+
+    Bulk loading reorders inserts, but keeps this order within each call of the scenario's load function.
+    """
     has_table_info: bool
     """Whether the table's definition was fetched from the server. Until then, ``try_add`` accepts no row."""
 

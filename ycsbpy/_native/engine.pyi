@@ -126,9 +126,12 @@ class PhaseEngine:
     def totals(self) -> dict[str, int | str]:
         """Return the counters of all threads combined.
 
-        The keys are: operations ``begun``, operations ``dropped`` for being late, ``requests`` sent, operations
-        ``recorded``, ``errors``, data integrity ``violations``, the first ``violation``, ``ended_ns`` (the end of the
-        last operation) and ``worst_lag_ns`` (the longest delay of a scheduled start).
+        - ``begun``, ``recorded``: the numbers of operations started and measured.
+        - ``dropped``: the number of operations skipped for being late.
+        - ``requests``, ``errors``: the numbers of requests sent and of errors.
+        - ``violations``, ``violation``: the number of data integrity violations, and the first one's message.
+        - ``ended_ns``: when the last operation ended.
+        - ``worst_lag_ns``: the longest delay of a scheduled start.
         """
 
     def thread_cpu_times(self) -> list[tuple[int, int, int]]:
@@ -224,10 +227,13 @@ class Engine(PhaseEngine):
         """Return the ids of the stores that lead Regions but whose address is unknown."""
 
     def pd_queries(self, wait_ns: int) -> tuple[list[tuple[bytes, bytes]], list[int], bool]:
-        """Return the routing information that the engine needs from PD, waiting up to ``wait_ns`` for a request.
+        """Return the lookups that the engine needs Python to send to PD.
 
-        The result is (sorted key ranges whose Regions are needed, stores whose addresses may have changed, whether to
-        look up PD's leader again because timestamps fail). After the phase, an empty result is returned at once.
+        If there are none, wait up to ``wait_ns``, unless the phase has ended. The tuple has:
+
+        - the sorted key ranges whose Regions are needed;
+        - the ids of the stores whose addresses may have changed;
+        - whether to look up PD's leader again, because timestamp requests fail.
         """
 
     def complete_pd_queries(self, problem: str = "") -> None:
@@ -264,11 +270,13 @@ class Engine(PhaseEngine):
         commit_ts: int = 0,
         problem: str = "",
     ) -> None:
-        """Give the engine the result of a request from ``take_lock_query``.
+        """Give the engine the result of resolving a blocking lock or an unknown commit status.
 
-        If resolving failed, ``state`` is ``None`` and ``problem`` is the error message. Otherwise ``state`` is a
-        ``LockState``. A request for a commit status accepts any state, and reads its result from ``commit_ts``, where 0
-        means rolled back.
+        - ``lock_ticket``: the request's id, from ``take_lock_query``.
+        - ``state``: the lock's ``LockState``; for a commit status, any ``LockState``. ``None`` means that resolving
+          failed.
+        - ``commit_ts``: for a commit status, the commit timestamp, or 0 if the transaction was rolled back.
+        - ``problem``: the error message if resolving failed.
         """
 
     def lost_stores(self) -> list[tuple[int, str, int, int]]:
@@ -352,10 +360,10 @@ class ServerEngine(PhaseEngine):
 
     def take_lost_connections(self) -> list[int]: ...
     def take_interrupted_connections(self) -> list[tuple[int, int]]:
-        """Return the connections that the engine gave up while a request was still in flight.
+        """Return the connections that the engine abandoned with a request in flight, including at a forced stop.
 
-        Each is (the connection's ``slot_id``, its socket or -1). The caller must close the socket. A connection is
-        reported here before it is reported as lost. Connections interrupted by a forced stop are included.
+        Each is (the ``slot_id`` passed to ``add``, the socket's file descriptor or -1). The caller must close the
+        socket. ``take_lost_connections`` never reports such a connection before this method can.
         """
 
     def set_connect_error(self, pool: int, problem: str) -> None:

@@ -51,7 +51,10 @@ class Operation:
     scan_length: int
 
 ABSENT_KEY_FLAG: Final[int]
-"""A bit in ``Operation.key_number`` that marks a deliberate miss: a read of a nonexistent key next to the record's."""
+"""A flag bit in ``Operation.key_number`` that makes a read miss on purpose.
+
+The read uses a key that is never written, and that sorts next to the record's real key.
+"""
 DOMAIN_LOAD: Final[int]
 DOMAIN_RUN: Final[int]
 DOMAIN_WARMUP: Final[int]
@@ -136,25 +139,35 @@ class OperationSource:
 
     @property
     def finished_load_inserts(self) -> int:
-        """The number of load inserts that have finished, successfully or not, up to the first pending one."""
+        """The count of the load's inserts before the first unfinished one. Failed inserts count as finished.
+
+        For example, the count is 2 if inserts 0, 1 and 3 have finished.
+        """
 
     def failed_load_inserts(self, start: int, stop: int) -> list[range]:
         """Return the sequence numbers of the load's failed inserts within [`start`, `stop`), as ranges.
 
-        Each shard numbers its inserts from 0. Inserts from `finished_load_inserts` on may still fail later.
+        Each load generator numbers its inserts from 0. Inserts that are still in flight may yet fail.
         """
 
     @property
     def finished_inserts(self) -> int:
-        """The number of this shard's run and warm-up inserts that have finished, up to the first pending one."""
+        """The count of the run's inserts before the first unfinished one, such as 2 if inserts 0, 1 and 3 have
+        finished.
+
+        Only this load generator's inserts count, including those of the warm-up.
+        """
 
     def failed_inserts(self, start: int, stop: int) -> list[range]:
-        """Return the ranges of this shard's failed run and warm-up inserts within [`start`, `stop`)."""
+        """Return the sequence numbers of the run's failed inserts within [`start`, `stop`), as ranges.
+
+        Each load generator numbers its inserts from 0, including those of the warm-up.
+        """
 
     def records_of_inserts(self, start: int, stop: int) -> list[range]:
-        """Map this shard's insert sequence numbers [`start`, `stop`) to the record numbers that they write.
+        """Return the record numbers that this load generator's inserts [`start`, `stop`) write, as ranges.
 
-        Future inserts may be included.
+        Its inserts are counted from 0, and need not have been issued yet.
         """
 
     @property
@@ -289,12 +302,14 @@ CATCH_UP_NONE: Final[int]
 
 @final
 class Schedule:
-    """The due times of operations 0, 1, 2, … in nanoseconds since the start of the phase.
+    """Computes each operation's scheduled start, in nanoseconds since the start of the phase.
 
-    The rate is constant, or changes linearly in stages. ``period`` is the time between two operations in nanoseconds,
-    as (numerator, denominator). Without it, ``stages`` are (seconds, rate at the start, rate at the end), with rates in
-    operations per second. With a ``seed``, arrivals are a Poisson process; otherwise they are uniform. Raises
-    ``ValueError`` if a number is invalid or no operation is planned."""
+    - ``period``: for a constant rate, the nanoseconds between two operations, as (numerator, denominator).
+    - ``stages``: without ``period``, linear ramps as (seconds, start rate, end rate), in operations per second.
+    - ``seed``: if given, operations arrive as a Poisson process instead of at even intervals.
+
+    Raises ``ValueError`` if a number is invalid or no operation is planned.
+    """
 
     def __init__(
         self,
@@ -330,9 +345,11 @@ least this long."""
 class IntegrityChecker:
     """Detects lost and corrupted writes (``dataintegrity=strict``). The engine uses one object in all phases.
 
-    It stamps each written row, logs which writes were acknowledged, and checks the rows that are read. ``writer`` is a
-    random number that identifies the ycsbpy command. No record before ``first_record`` is written. ``origin_ns`` is the
-    current ``time.monotonic_ns()``.
+    It embeds a write id and a checksum in each row, logs the acknowledged writes, and checks the rows that are read.
+
+    - ``writer``: a random number that identifies this invocation of ycsbpy.
+    - ``first_record``: the lowest record number that may be written.
+    - ``origin_ns``: the current ``time.monotonic_ns()``.
     """
 
     def __init__(self, *, writer: int, first_record: int, origin_ns: int) -> None: ...
@@ -356,18 +373,20 @@ class IntegrityChecker:
         """Make verification accept missing records from this number on, unless a write log shows a write to them."""
 
     def findings(self) -> list[tuple[bytes, int, int, str, str]]:
-        """Return the records that verification reports, as (key, Region id, store id, expected, found).
+        """Return the wrong or ambiguous records, as (key, Region id, store id, expected, found).
 
-        For a wrong record, the last two strings describe the mismatch. They are empty if the value is valid, but
-        several writes could have been the last one.
+        For a wrong record, the two strings describe the mismatch. For an ambiguous record they are empty: its value is
+        valid, but another write could also have been the last.
         """
 
 @final
 class ReadResultDecoder(Generic[_Item]):
     """Converts a key-value store's encoded rows to a driver's read results.
 
-    ``found`` is the template for a successful result, into which the decoded row is copied. ``missing`` is the result
-    for an absent key. ``bad_row`` builds the result for a decoding error. Rows may have fields beyond ``names``.
+    - ``names``: the configured field names. A row may have additional fields.
+    - ``found``: the template for a successful result, into which the decoded row is copied.
+    - ``missing``: the result for an absent key.
+    - ``bad_row``: builds the result for a row that cannot be decoded.
     """
 
     def __new__(
@@ -518,10 +537,10 @@ class ScenarioFunctionCaller:
 
 @final
 class RecordLoadLoop:
-    """Calls a scenario's load function for each of the ``records`` (at least one), all in one transaction.
+    """An awaitable that calls a scenario's load function for each of the ``records``, all in one transaction.
 
-    ``blocks`` is the batch loader, whose ``max_transaction_records`` can end the loop early. Awaiting this object
-    returns the number of records loaded.
+    It returns the number of records loaded, and stops early at the transaction size limit,
+    ``blocks.max_transaction_records``. ``records`` must not be empty.
     """
 
     def __init__(self, db: DbCalls, function: object, source: DrawSource, records: range, blocks: object) -> None: ...

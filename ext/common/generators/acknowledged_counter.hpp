@@ -31,8 +31,8 @@
 
 namespace ycsbpy {
 
-/// Numbers inserts from 0 (their "offsets"), and tracks up to which offset all inserts have completed. Reads stay below
-/// that offset, so that they request only existing records. All methods are thread-safe.
+/// Tracks which concurrent inserts have completed, so that reads request only existing records. Each insert gets a
+/// sequence number from 0, and reads stay below the first unfinished number. All methods are thread-safe.
 template <std::size_t kWords>
 class BasicAcknowledgedCounter {
     static_assert(std::has_single_bit(kWords));
@@ -43,7 +43,7 @@ class BasicAcknowledgedCounter {
     BasicAcknowledgedCounter(const BasicAcknowledgedCounter&) = delete;
     BasicAcknowledgedCounter& operator=(const BasicAcknowledgedCounter&) = delete;
 
-    /// Allocate the next insert's offset, which is its sequence number from 0.
+    /// Allocate the sequence number of the next insert. The first number is 0.
     std::uint64_t next_insert_number() noexcept { return _issued.fetch_add(1, std::memory_order_relaxed); }
 
     [[nodiscard]] std::uint64_t issued_insert_count() const noexcept { return _issued.load(std::memory_order_relaxed); }
@@ -100,8 +100,8 @@ class BasicAcknowledgedCounter {
         return (word / kWords) % 2 == 0;
     }
 
-    /// Whether the ring buffer of completion bits can hold word number `word` (64 inserts) yet. A word reuses the slot
-    /// of an earlier word, whose inserts must all have completed.
+    /// Whether the completion bitmap has space yet for the 64 inserts from number `word * 64` on. The bitmap is a ring
+    /// buffer, so the inserts that last used this space must all have completed.
     [[nodiscard]] bool fits_in_ring(std::uint64_t word) const noexcept { return word < _prefix.load() / 64 + kWords; }
 
     void set_completion_bits(std::uint64_t word, std::uint64_t bits) noexcept {
@@ -113,8 +113,8 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    /// Count the consecutive completed inserts from insert number `completed_prefix_length` on. Reads only one 64-bit
-    /// word of the completion bitmap.
+    /// Count the consecutive completed inserts that start at the given insert number. Counting stops at the next
+    /// multiple of 64, because only one word of the completion bitmap is read.
     [[nodiscard]] std::uint64_t count_completed_from(std::uint64_t completed_prefix_length) const noexcept {
         const std::uint64_t word = completed_prefix_length / 64;
         const std::uint64_t bits = _ring[word % kWords].load();

@@ -31,8 +31,10 @@ class KeyChooser {
           _permutation(permutation_size()),
           _exponential(make_exponential(spec)) {}
 
-    /// Choose the record that operation `number` accesses, and return its position in `keys`. If the record's insert
-    /// failed, sample again. After `kMaxAttempts` attempts, use a record from the load phase, if one still exists.
+    /// Choose the record that operation `number` accesses, and return the record's index in insertion order.
+    ///
+    /// A record whose insert failed does not exist, so another one is sampled. After `kMaxAttempts` such retries, a
+    /// record from the load phase is used, if any remain.
     [[nodiscard]] std::uint64_t position(SplitMix64& rng, std::uint64_t number, LiveKeys& keys) {
         const LiveKeys::Range live = keys.range();
         if (live.size() == 0) {
@@ -121,9 +123,10 @@ class KeyChooser {
         });
     }
 
-    /// The size of the permutation that scatters popular keys over the table. With a custom Zipf exponent, the
-    /// permutation covers only the loaded records. Otherwise the most popular keys could be ones that are not inserted
-    /// yet, which would distort a steep distribution.
+    /// The number of records over which the popular keys are scattered.
+    ///
+    /// With YCSB's Zipf exponent, this includes the records that the run will insert. With a custom exponent, only
+    /// loaded records count, because a steep distribution would be distorted if its hottest key did not exist yet.
     [[nodiscard]] std::uint64_t permutation_size() const noexcept {
         return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.count() : std::max<std::uint64_t>(1, _loaded_count);
     }
@@ -135,9 +138,10 @@ class KeyChooser {
         }
     }
 
-    /// Sample until an existing record is chosen, and return its position. `sample_slot` returns an index into a key
-    /// space that also includes future inserts. After `kMaxAttempts` misses, use the last index modulo the number of
-    /// records.
+    /// Choose an existing record by rejection sampling, and return its index in insertion order.
+    ///
+    /// `sample_slot` proposes an index, which is rejected if its record is not inserted yet. After `kMaxAttempts`
+    /// rejections, the last proposal is taken modulo the number of records.
     template <class SampleSlot>
     [[nodiscard]] std::uint64_t sample_until_live(LiveKeys::Range live, SampleSlot&& sample_slot) const noexcept {
         std::uint64_t slot = 0;

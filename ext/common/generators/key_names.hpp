@@ -97,8 +97,8 @@ class DecimalDigits {
     }
 
   private:
-    /// Return the 64 bits that start at bit `lead` of `first` and continue in `next`. This drops the leading zeros of
-    /// packed digits. It uses shifts, because a memory load that spans two recent stores is slow.
+    /// Shift the 128-bit value `next:first` right by `lead` bits, and return the low 64 bits. Used to drop a formatted
+    /// number's leading zeros. Shifting is faster than storing both words and reloading them at an offset.
     [[nodiscard]] static constexpr std::uint64_t shift_across(std::uint64_t first, std::uint64_t next,
                                                               unsigned lead) noexcept {
         return (first >> lead) | ((next << 1) << (63 - lead));

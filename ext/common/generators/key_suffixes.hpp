@@ -27,9 +27,10 @@ class KeySuffixes {
         return _max != 0 || has_absent_key_flag(record);
     }
 
-    /// Pad a key of `size` bytes with letters to its configured length, and return the new length. A deliberately
-    /// absent key also gets a '-'. The letters do not depend on the seed, so that every run generates the same keys as
-    /// the load.
+    /// Pad a key of `size` bytes with letters to its configured length, and return the new length.
+    ///
+    /// If the read is meant to miss, the padding starts with '-', which gives a key that is never written. The letters
+    /// do not depend on the seed, so that every run generates the same keys as the load.
     [[nodiscard]] std::size_t append(std::uint64_t record, char* key, std::size_t size) const noexcept {
         SplitMix64 rng(mix64(record & ~kAbsentKeyFlag), kGoldenGamma);
         const std::size_t length =

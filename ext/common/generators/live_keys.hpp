@@ -97,18 +97,18 @@ class LiveKeys {
 
     // The inserts of this load generator are counted from 0, in the order in which they are issued.
 
-    /// The number of finished inserts, up to the first pending one.
+    /// The sequence number of the run's first unfinished insert. All earlier inserts have succeeded or failed.
     [[nodiscard]] std::uint64_t contiguous_finished_inserts() const noexcept {
         return _inserts.completed_prefix_length();
     }
 
-    /// The ranges of failed inserts within [start, stop).
+    /// Return the sequence numbers of the run's failed inserts within [start, stop), as ranges.
     [[nodiscard]] IntegerRanges failed(std::uint64_t start, std::uint64_t stop) const {
         return _inserts.failed_ranges(start, stop);
     }
 
-    /// Map this shard's insert sequence numbers [start, stop) to the record numbers that they write. Future inserts may
-    /// be included.
+    /// Return the record numbers that this load generator's inserts [start, stop) write, as ranges. Its inserts are
+    /// counted from 0, and need not have been issued yet.
     [[nodiscard]] IntegerRanges records_written_by_inserts(std::uint64_t start, std::uint64_t stop) {
         IntegerRanges records;
         while (start < stop) {
@@ -121,8 +121,8 @@ class LiveKeys {
     }
 
   private:
-    /// An index entry that maps positions to record numbers in a table with missing ranges (`WorkloadSpec::gaps`). It
-    /// describes the first record after one gap.
+    /// The first record after a range of missing records. `record` is its record number, and `position` is its index if
+    /// the missing records are not counted. Used to convert a sampled index to a record number.
     struct AfterGap {
         std::uint64_t position;
         std::uint64_t record;

@@ -10,13 +10,13 @@
 
 namespace ycsbpy {
 
-/// Tracks which inserts of this shard of a load have finished. All methods are thread-safe.
+/// Tracks which of this process's inserts have finished during a load. All methods are thread-safe.
 class LoadProgressTracker {
   public:
     explicit LoadProgressTracker(const WorkloadSpec& spec)
         : _shard(spec.shard), _shards(spec.shards), _batch(spec.batchsize) {}
 
-    /// Report the result of the insert of record `number`, counted from the first record of the whole load.
+    /// Record whether an insert of the load succeeded. `number` is the record number minus `insertstart`.
     void acknowledge(std::uint64_t number, bool ok) {
         const std::uint64_t local = (number / _batch - _shard) / _shards * _batch + number % _batch;
         if (!ok) {
@@ -34,12 +34,13 @@ class LoadProgressTracker {
         return std::min(written, _first_failed.load());
     }
 
-    /// The number of finished inserts, successful or not, up to the first pending one.
+    /// The sequence number of the load's first unfinished insert. All earlier inserts have succeeded or failed.
     [[nodiscard]] std::uint64_t contiguous_finished_inserts() const noexcept {
         return _written.completed_prefix_length();
     }
 
-    /// The ranges of failed inserts within [start, stop). This shard's inserts are numbered from 0.
+    /// Return the sequence numbers of the load's failed inserts within [start, stop), as ranges. Each load generator
+    /// numbers its inserts from 0.
     [[nodiscard]] IntegerRanges failed(std::uint64_t start, std::uint64_t stop) const {
         return _written.failed_ranges(start, stop);
     }

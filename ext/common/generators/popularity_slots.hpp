@@ -23,8 +23,8 @@ class PopularitySlots {
 
     [[nodiscard]] std::uint64_t count() const noexcept { return _count; }
 
-    /// Resize the sampled key space so that it has a slot for each of `live` records. Returns whether the size has
-    /// changed.
+    /// Resize the range of indexes that the Zipfian distribution samples, so that it covers `live` records. Returns
+    /// whether the size has changed.
     bool resize_for_records(std::uint64_t live) noexcept {
         if (live <= _count && live >= _min_live_records) [[likely]] {
             return false;
@@ -37,8 +37,10 @@ class PopularitySlots {
         return true;
     }
 
-    /// Return the position of the record that occupies a slot of the sampled key space. Position p occupies slot p
-    /// modulo `count()`. Positions below `front` were deleted, and are skipped.
+    /// Convert a sampled index (`slot`) to a record's index in insertion order.
+    ///
+    /// The two are equal, unless that record was deleted, as all records below `front` were. Then `count()` is added
+    /// until the index reaches `front`, so that a newer record inherits the deleted record's popularity.
     [[nodiscard]] std::uint64_t record_position_for_slot(std::uint64_t front, std::uint64_t slot) const noexcept {
         if (slot >= front) [[likely]] {
             return slot;
@@ -49,8 +51,8 @@ class PopularitySlots {
   private:
     static constexpr std::uint64_t kMaxSlotsPerRecord = 10;
 
-    /// Return 1 for YCSB's zipfian distribution, and otherwise 0. YCSB's key space is one larger than its record count,
-    /// and using the same size makes the same records popular.
+    /// The number of extra keys needed to match Java YCSB's key space: 1 for `zipfian`, otherwise 0. YCSB samples from
+    /// one more key than it has records, and only the same size makes the same records popular.
     [[nodiscard]] static std::uint64_t ycsb_key_space_padding(const WorkloadSpec& spec) noexcept {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }

@@ -110,8 +110,9 @@ class Reader {
   private:
     static constexpr std::size_t kFastPathHeaderBytes = 5;
     static constexpr std::size_t kFastPathLengthLimit = 8192;
-    /// The mask and pattern that recognise a common field header in four bytes (little-endian), for fast decoding. A
-    /// common header has valid type tags, a one-byte column number, and no negative column or length.
+    /// The bit mask that tests whether a field can be decoded on the fast path. The field's first four bytes
+    /// (little-endian), masked, must equal `kFastPathPattern`. They do if the type tags are valid, the column number
+    /// fits in one byte, and neither the column nor the length is negative.
     static constexpr std::uint32_t kFastPathMask = 0x01FF81FF;
     static constexpr std::uint32_t kFastPathPattern = kVarintFlag | std::uint32_t{kBytesFlag} << 16;
 

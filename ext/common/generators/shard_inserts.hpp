@@ -21,8 +21,9 @@
 
 namespace ycsbpy {
 
-/// Maps a load generator's own (local) insert numbers to global ones and back, so that the shards of a run insert
-/// different records. Both count from 0. All methods are thread-safe.
+/// Numbers the inserts of a run that is split over several processes (shards), so that no two insert the same record.
+/// It converts between a "local" number, which counts one shard's inserts, and a "global" number, which counts those of
+/// all shards. Both start at 0. All methods are thread-safe.
 class ShardInsertNumbering {
   public:
     static constexpr std::uint64_t kOtherShard = ~std::uint64_t{0};
@@ -47,8 +48,8 @@ class ShardInsertNumbering {
         return block.global_number + (local - block.local);
     }
 
-    /// Count how many of this shard's inserts, from number `local` on, are known to write consecutive records. Call
-    /// `global_number(local)` first, because the mapping is computed lazily.
+    /// Count this process's inserts that are known to write consecutive record numbers, starting at its insert number
+    /// `local`. Call `global_number(local)` first, because record numbers are assigned lazily.
     [[nodiscard]] std::uint64_t count_consecutive_inserts(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};
@@ -76,18 +77,18 @@ class ShardInsertNumbering {
     }
 
   private:
-    /// One entry of the mapping from shard-local to global insert numbers. It holds both numbers for this shard's first
-    /// insert in a block of consecutive operations. Blocks without such an insert have no entry.
+    /// A lookup table entry that converts this process's insert numbers to run-wide ones. Insert `local + i` has the
+    /// run-wide number `global_number + i`, until the next entry begins.
     struct Block {
         std::uint64_t local;
         std::uint64_t global_number;
     };
 
     static constexpr std::uint64_t kBlockOperationsPerShard = 512;  ///< operations per shard in a block
-    /// The number of `Block` entries in the first memory allocation. Each further allocation is twice as large.
+    /// The number of entries in the lookup table's first memory allocation. Each further allocation is twice as large.
     static constexpr std::size_t kFirstChunkBlocks = 64;
 
-    /// Extend the mapping of insert numbers until it covers the shard-local insert `local`.
+    /// Assign run-wide numbers to this process's inserts, at least up to its insert number `local`.
     void count_inserts_until(std::uint64_t local) {
         const std::lock_guard lock(_mutex);
         while (_counted.load(std::memory_order_relaxed) <= local) {
@@ -144,8 +145,8 @@ class ShardInsertNumbering {
         _blocks.store(index + 1, std::memory_order_release);
     }
 
-    /// Binary-search for the last `Block` that satisfies `is_before`, and return its index. Block 0 must satisfy the
-    /// predicate. The search starts at the end, because new records are requested most often.
+    /// Return the index of the last lookup table entry that satisfies `is_before`; entry 0 must satisfy it. The binary
+    /// search starts at the end, because new records are requested most often.
     template <class IsBefore>
     [[nodiscard]] std::size_t find_last_block_where(IsBefore&& is_before) const noexcept {
         std::size_t high = _blocks.load(std::memory_order_acquire);

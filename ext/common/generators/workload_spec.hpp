@@ -55,8 +55,8 @@ struct WorkloadSpec : NumericProperties {
     std::uint64_t seed = 0;
     /// The first record that the run inserts. Greater than recordcount if earlier runs have inserted records.
     std::uint64_t firstinsert = 0;
-    /// Ranges of record numbers that a run must not access. They lie at or after `insertstart`, and `insertcount`
-    /// excludes them.
+    /// Ranges of record numbers that a run must skip when it chooses keys. No range starts before `insertstart`. The
+    /// skipped records do not count towards `insertcount`.
     IntegerRanges gaps;
     /// This load generator's index among the `shards` that share a run. It runs operations `shard`, `shard + shards`, …
     std::uint64_t shard = 0;

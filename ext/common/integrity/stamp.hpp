@@ -83,8 +83,8 @@ class Checksum {
 
 namespace detail {
 
-/// Find the integrity stamp in a row. Returns null if the first field is too short for one. Throws
-/// std::invalid_argument if the first field cannot be decoded.
+/// Find the integrity header (write id and checksum) at the start of a row's first field. Returns null if the field is
+/// too short for one. Throws std::invalid_argument if the field cannot be decoded.
 [[nodiscard]] inline const char* find_integrity_header(std::string_view row) {
     row::Reader reader({reinterpret_cast<const unsigned char*>(row.data()), row.size()});
     if (reader.done()) {
@@ -115,7 +115,8 @@ inline void write_integrity_header(const IntegrityHeader& stamp, char* row, std:
     bytes::store64(address + 24, detail::checksum(whole, address));
 }
 
-/// Read a value's integrity stamp. Returns nothing if there is none or the checksum does not match.
+/// Read the header that identifies which write produced a row. Returns nothing if the header is missing or the row's
+/// checksum does not match.
 [[nodiscard]] inline std::optional<IntegrityHeader> read_integrity_header(std::string_view value) {
     const char* address = nullptr;
     try {

@@ -18,8 +18,10 @@
 
 namespace ycsbpy::integrity {
 
-/// A record that verification reports. Either its value is wrong, or several writes could have been the last one. In
-/// the second case, `expected` is empty.
+/// A record that the data integrity check found to be wrong or ambiguous.
+///
+/// For a wrong record, `expected` and `found` describe the mismatch. For an ambiguous record they are empty: its value
+/// is valid, but another write could also have been the last.
 struct IntegrityFinding {
     std::string key;
     std::uint64_t region = 0;

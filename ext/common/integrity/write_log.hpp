@@ -20,14 +20,14 @@
 
 namespace ycsbpy::integrity {
 
-/// Log times are nanoseconds since the log's start, shifted right by this many bits. Start times are rounded down and
-/// end times up, so that overlapping writes never appear sequential.
+/// The resolution of the write log's timestamps: one tick is 2^kTimeShift nanoseconds, counted from the log's start.
+/// Start times are rounded down and end times up, so that overlapping writes never appear sequential.
 inline constexpr int kTimeShift = 13;  // 8.192 µs
 inline constexpr std::uint64_t kMaxLogTime = (std::uint64_t{1} << 40) - 1;
 inline constexpr std::uint64_t kNeverEnds = std::numeric_limits<std::uint64_t>::max();
 
-/// A record's latest acknowledged write, by start time. Its id, start and end are packed into 16 bytes. The id is 0 if
-/// the record has no acknowledged write.
+/// The most recently started write to a record that the database acknowledged. The write's id, start time and end time
+/// are packed into 16 bytes. The id is 0 if there is no such write.
 class LastWrite {
   public:
     LastWrite() = default;

@@ -178,8 +178,8 @@ class Schedule {
         return segment.planned + elapsed * (segment.rate + segment.slope * elapsed / 2);
     }
 
-    /// The time by which the target rate calls for `planned` operations in total. If an interval with rate 0 starts at
-    /// that time, return the interval's end.
+    /// Return how long the target rate takes to reach a total of `planned` operations. If a pause (rate 0) begins at
+    /// exactly that time, the pause is included.
     [[nodiscard]] std::int64_t time_of_planned_ns(double planned) const noexcept {
         std::size_t i = 0;
         while (i + 1 < _segments.size() && _segments[i + 1].planned <= planned) {
@@ -204,9 +204,10 @@ class Schedule {
 
     // ---- Poisson arrivals
 
-    /// The Poisson arrivals within a fraction of one second. Each second is halved repeatedly, so that one arrival can
-    /// be computed without generating all others. `id` numbers the slices like a binary heap: 1 is the whole second,
-    /// and a slice's halves are 2 * id and 2 * id + 1.
+    /// A time slice of at most one second, and the operations that a Poisson schedule starts in it.
+    ///
+    /// Each second is halved repeatedly, so that one start time can be computed without generating all others. `id`
+    /// numbers the slices like a binary heap: 1 is the whole second, and a slice's halves are 2 * id and 2 * id + 1.
     struct ArrivalSlice {
         std::uint64_t first;  ///< number of its first operation
         std::uint64_t count;
@@ -325,8 +326,8 @@ class Schedule {
         return due;
     }
 
-    /// Convert a `position` from 0 to 1 within the current second to a scheduled start time. At 0.5, for example, half
-    /// of the second's expected operations are due.
+    /// Return the time by which the fraction `position` (0 to 1) of the current second's expected operations is due. At
+    /// a constant rate, for example, 0.5 gives the middle of the second.
     [[nodiscard]] std::int64_t time_at_fraction_ns(double position) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
         return std::clamp(time_of_planned_ns(_second_begin + position * _second_size), earliest,

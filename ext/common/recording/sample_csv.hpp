@@ -27,9 +27,11 @@ class SampleCsvFormatter {
 
     /// Create a formatter that writes one CSV line per operation.
     ///
-    /// `names` has the labels for each operation type and, within a type, each outcome. `offset_ns` converts the
-    /// recorder's clock to wall-clock time. `wide` adds columns for the response time (empty unless `paced`) and the
-    /// outcome. `with_totals` repeats the lines marked `in_total` with the label TOTAL, like go-ycsb.
+    /// - `names`: the labels for each operation type and, within a type, each outcome.
+    /// - `offset_ns`: converts the recorder's clock to wall-clock time.
+    /// - `wide`: adds columns for the response time and the outcome.
+    /// - `paced`: whether operations have scheduled starts. If not, the response time is empty.
+    /// - `with_totals`: repeats the lines marked `in_total` with the label TOTAL, like go-ycsb.
     SampleCsvFormatter(std::vector<Name> names, std::size_t outcomes, std::int64_t offset_ns, bool wide, bool paced,
                        bool with_totals)
         : _names(std::move(names)),

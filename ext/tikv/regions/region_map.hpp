@@ -58,7 +58,8 @@ struct alignas(64) CachedRegion {
     std::uint32_t start_size = 0;
     std::uint32_t replicas = 0;  ///< number of replicas, including the leader; 0 unless the map keeps replicas
 
-    /// Point this Region at the buffer with its boundary keys and encoded context. Their sizes must be set already.
+    /// Set the buffer that holds this Region's start key, end key and encoded request context. Set `start_size`,
+    /// `end_size` and `context_size` first.
     void set_key_storage(const char* from) noexcept {
         text = from;
         if (context_size <= short_context.size()) {
@@ -439,8 +440,8 @@ class RegionMap {
 
     // ---- the caller must hold `_write_mutex`
 
-    /// How many of the sorted `reported` Regions to add to the cache in one update. An update copies every cached
-    /// Region in the key range that it spans, so that range is limited too.
+    /// Return how many of the sorted `reported` Regions to add to the cache in one update. Both their number and their
+    /// key span are limited, because an update copies all cached Regions in that span while it holds the lock.
     [[nodiscard]] std::size_t merge_batch_size(std::span<const RegionWithLeader> reported) const {
         const auto some = reported.first(std::min(reported.size(), kMaxRegionsPerMerge));
         const std::size_t end_leaf = _latest->leaf_index_for_key(reported.front().region.start) + kMaxLeavesPerMerge;

@@ -25,9 +25,11 @@ namespace ycsbpy::engine {
 inline constexpr std::size_t kMaxRequestRows = 512;
 inline constexpr std::size_t kMaxRequestBytes = std::size_t{1} << 20;
 
-/// Count how many of the rows listed in `part`, from the first on, fit in one request to `region`. They must lie in the
-/// Region, and stay within the row and byte limits. Rows with the same key stay together, because their order matters.
-/// `value_size(i)` is the size of row i without its key.
+/// Return how many of a batch's next rows fit in one request to `region`.
+///
+/// The rows must lie in the Region, and stay within the row and byte limits. Rows with the same key are never
+/// separated, because their order matters. `part` lists the candidate rows, and `value_size(i)` is the size of row i
+/// without its key.
 template <class ValueSize>
 [[nodiscard]] std::size_t rows_that_fit(const Batch& batch, const std::vector<std::uint32_t>& part,
                                         std::string_view prefix, const tikv::CachedRegion& region,

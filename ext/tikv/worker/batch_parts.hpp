@@ -119,8 +119,8 @@ class BatchSplitter {
                                   part.stage == RequestType::read ? RequestType::read_for_update : RequestType::write);
     }
 
-    /// Whether the values from this batch get must be kept, because an update will modify them. In a transaction, this
-    /// includes the first read of a read-modify-write, which is not repeated.
+    /// Whether this batch get reads rows that will be modified and written back, so that their values must be kept. A
+    /// read-modify-write reads twice in RawKV mode, and only its second read qualifies. In a transaction it reads once.
     [[nodiscard]] bool is_read_for_update(const Client& part) {
         return part.stage == RequestType::read_for_update ||
                (self()._plan.transactions.enabled && part.op.kind != OpKind::read);

@@ -24,8 +24,8 @@ namespace ycsbpy::engine {
     return {call.is_reverse ? call.end : call.start, {}};
 }
 
-/// Encode the RawKV request for a key-value call from Python. If the call spans Regions, the request has only the keys
-/// assigned to `client`.
+/// Encode the RawKV request for a key-value call from Python. A call that spans Regions needs one request per Region,
+/// and `client.rows` selects the keys for this one.
 inline void write_raw_call(const Client& client, http2::Buffer& out, std::string_view context, std::string_view cf) {
     namespace commands = kvproto::commands;
     using kvproto::Command;

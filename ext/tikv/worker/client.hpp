@@ -17,8 +17,7 @@ namespace ycsbpy::engine {
 /// allocates memory for all requested rows at once.
 inline constexpr std::uint64_t kMaxScanPageRows = 10'240;
 
-/// The type of TiKV request that an operation is currently making. An update, for example, reads and then writes. The
-/// comments name the RawKV command, then the transactional one.
+/// The type of TiKV request that an operation is currently making. An update, for example, reads and then writes.
 enum class RequestType : std::uint8_t {
     read,             ///< RawGet / KvGet of a read or read-modify-write
     read_for_update,  ///< RawGet / KvGet for the row that an update changes

@@ -77,9 +77,11 @@ class CommandWriter {
         write_updated_row(update, client.op, client.key, reserve(update.size()));
     }
 
-    /// Generate the row values of a batch write. `write` is the request's encoder, and is called once with two
-    /// callbacks. `value_size(i)` returns the size of row i. `write_value(i, out)` writes row i, and returns a pointer
-    /// past it.
+    /// Generate the row values of a batch write directly in the request's buffer. Calls the request encoder once, as
+    /// `write(value_size, write_value)`:
+    ///
+    /// - `value_size(i)` returns the size of row i.
+    /// - `write_value(i, out)` writes row i, and returns a pointer past it.
     template <class Write>
     void write_values(const Client& part, const Batch& batch, Write&& write) const {
         const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };

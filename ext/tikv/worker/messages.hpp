@@ -70,8 +70,11 @@ struct LostStore {
     std::uint64_t operations = 0;  ///< operations that have waited for the store since then
 };
 
-/// The request statistics of one store. `service` is a serialised latency histogram (`recording/coarse_counts.hpp`),
-/// which covers successful and unanswered requests. `failed` counts all unsuccessful requests, even retried ones.
+/// The request statistics of one TiKV store.
+///
+/// - `service`: a serialised latency histogram (`PackedHistogram`). A request without a response counts with the time
+///   that it waited.
+/// - `failed`: the number of failed requests, including those that were retried.
 struct StoreStatsRow {
     std::uint64_t id = 0;
     std::string service;

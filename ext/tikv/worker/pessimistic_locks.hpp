@@ -95,8 +95,8 @@ class PessimisticLocks {
         self().start_background_client(end, std::move(keys));
     }
 
-    /// Extend a transaction's locks with a background heartbeat. Only the primary lock needs it, because its TTL
-    /// applies to all.
+    /// Keep a transaction's locks from expiring, by sending a heartbeat in the background. Only the primary lock is
+    /// renewed, because its TTL applies to all locks of the transaction.
     void renew_locks(const PythonTransactionState& given, std::int64_t now) {
         Transaction beat;
         beat.start_ts = given.start_ts;

@@ -47,7 +47,7 @@ class PythonCallHandler {
         }
     }
 
-    /// Start a key-value call from Python by queueing its first TiKV requests. Calls that lock keys do not use this.
+    /// Queue the first TiKV requests of a get, scan or raw write that Python has submitted.
     void queue_first_call_requests(Client& client, std::uint32_t index) {
         const KeyValueCall& call = *client.call;
         if (client.batch != nullptr) {
@@ -60,9 +60,10 @@ class PythonCallHandler {
         self().queue_request(index);
     }
 
-    /// Limit a scan's next request to the bounds of `region`. Returns false if this is the wrong Region, because a
-    /// reverse scan starts beyond its end. `client.key` is then advanced, so that the caller can look up the next
-    /// Region.
+    /// Limit a scan's next request to the bounds of `region`, and return whether the request can be sent there.
+    ///
+    /// A reverse scan may have to start in a later Region. In that case, set `client.key` to the next Region's start
+    /// and return false, so that the caller repeats the Region lookup.
     [[nodiscard]] static bool clamp_scan_to_region(Client& client, const tikv::CachedRegion& region) {
         KeyValueCall& call = *client.call;
         const bool ends_early = !region.end().empty() && region.end() < call.end;
@@ -206,9 +207,10 @@ class PythonCallHandler {
 
     // ---- scans
 
-    /// Queue the request for a scan's next page. A reverse scan starts just below its exclusive end key, so its Region
-    /// is looked up with an approximate predecessor of that key. If the lookup finds an earlier Region,
-    /// `clamp_scan_to_region` moves on to the right one.
+    /// Queue the request for a scan's next page.
+    ///
+    /// A reverse scan continues at the last key before its end key. That key is unknown, so the request is routed by a
+    /// key slightly below the end key. `clamp_scan_to_region` corrects the route if this guess is in the wrong Region.
     void continue_scan(Client& client, std::uint32_t index) {
         const KeyValueCall& call = *client.call;
         client.key = call.is_reverse ? call.end : call.start;

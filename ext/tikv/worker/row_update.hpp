@@ -21,9 +21,11 @@ namespace ycsbpy::engine {
 
 class RowUpdate {
   public:
-    /// Prepare to apply field `changes` to an encoded row, and compute the new size. `layout` caches field offsets
-    /// between rows. `external_bytes` is needed only for an operation generated in Python, and supplies the names of
-    /// fields that have no column number.
+    /// Prepare to apply field `changes` to an encoded row, and compute the new size.
+    ///
+    /// - `layout`: a cache of field offsets, reused between rows.
+    /// - `external_bytes`: the data of an operation generated in Python. It supplies the names of fields that the
+    ///   workload's configuration does not list.
     RowUpdate(std::string_view row, RowLayout& layout, const std::vector<FieldValueSpec>& changes,
               std::span<const char> external_bytes = {}) {
         if (changes.size() != 1 || changes.front().field >= row::kFirstNamedColumn ||
@@ -68,8 +70,8 @@ class RowUpdate {
         [[nodiscard]] std::size_t length() const noexcept { return change != nullptr ? change->length : value.size(); }
     };
 
-    /// Split the row around the one changed field, so that the rest is copied in two pieces. Returns false unless the
-    /// columns are in order and the field exists.
+    /// Try the fast path for a single-field update, which copies the bytes before and after the field unchanged.
+    /// Returns false if the row lacks the field or its columns are not sorted.
     [[nodiscard]] bool split_around_field(std::string_view row, RowLayout& layout, const FieldValueSpec& change) {
         layout.read(row);
         const RowLayout::FieldLocation* const location = layout.find_in_order(change.field);

@@ -46,7 +46,8 @@ class ServerStream {
     [[nodiscard]] bool is_resolving() const noexcept { return _state == State::resolving; }
     /// Whether the server has sent its HTTP/2 settings.
     [[nodiscard]] bool is_ready() const noexcept { return _is_ready; }
-    /// For a lost connection: whether the server never completed the handshake, or stopped responding to PINGs.
+    /// Whether the connection was lost because the server did not complete the handshake or stopped responding to
+    /// PINGs. Meaningful only if `is_lost()`.
     [[nodiscard]] bool is_unresponsive() const noexcept { return !_is_ready || _is_stalled; }
     /// The number of sockets opened by connection attempts. When it changes, the caller must register the new socket
     /// with the event loop.

@@ -36,7 +36,8 @@ struct PdLeader {
     std::uint64_t cluster_id = 0;
 };
 
-/// Notifies the threads that a PD query for these key ranges has completed. The Region cache is already updated.
+/// The result of looking up the Regions of some key ranges in PD. The engine's threads receive it after the Region
+/// cache has been updated.
 struct PdQueryResult {
     std::vector<tikv::KeyRange> ranges;                  ///< sorted, without overlaps
     std::string problem;                                 ///< why the query failed; empty on success

@@ -222,8 +222,8 @@ class StoreConnection final : public ServerStream {
         }
     }
 
-    /// Discard the messages that were buffered while connecting, so that abandoned commands in them are never sent. The
-    /// commands that are still wanted are queued again.
+    /// Discard the batches that were buffered while connecting, so that commands that have timed out meanwhile are
+    /// never sent. Commands that a client still waits for are queued again.
     void discard_held_batches() {
         for (const Batch* const batch : std::exchange(_held_batches, {})) {
             on_buffer_released(batch->entry, http2::Sent::nothing);

@@ -98,8 +98,8 @@ class StoreHealthTracker {
     /// Count one more operation that waits for a store that is unreachable.
     void count_waiting_operation(std::uint64_t store_id) { ++_health.at(store_id).affected_operations; }
 
-    /// Reset each store's count of currently waiting operations, before the next stall check recounts them. The total
-    /// of affected operations is kept, even for operations that have moved to another store.
+    /// Reset each store's count of currently waiting operations, so that the next health check can count them again.
+    /// The cumulative count of operations that each store has delayed is kept.
     void reset_waiting_counts() {
         for (auto& [store_id, health] : _health) {
             health.previously_waiting = std::exchange(health.waiting, 0);

@@ -18,8 +18,8 @@ namespace ycsbpy::engine {
 template <class Owner>
 class TimestampStream final : public ServerStream {
   public:
-    /// Create the stream without connecting. `id` is PD's key in the connection pool, which is otherwise keyed by store
-    /// id.
+    /// Create a timestamp stream to PD, without connecting yet. `id` is a dummy store id, which the connection pool
+    /// needs as a key.
     TimestampStream(Owner& owner, std::uint64_t id, const std::string& address, const loop::TlsContext* tls)
         : ServerStream(address, tls, "/pdpb.PD/Tso"), _owner(owner), _id(id) {}
 

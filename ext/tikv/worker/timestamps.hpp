@@ -38,8 +38,8 @@ class Timestamps {
           _connections(*this, reactor, shared.resolver, 1, 1, shared.tls.get(), kFirstEventId),
           _rng(SplitMix64{kGoldenGamma, kGoldenGamma}) {}
 
-    /// Queue a client's request for a timestamp. `turn` is the version of the client's state; the result is ignored if
-    /// the state has changed, for example by a timeout.
+    /// Queue a client's request for a timestamp. `turn` is a counter that changes whenever the client stops waiting,
+    /// for example after a timeout. It is passed back with the timestamp, so that a stale result can be ignored.
     void enqueue(std::uint32_t client, std::uint64_t turn) { _waiting.push_back({client, turn}); }
 
     /// Connect to PD before the first timestamp is needed.

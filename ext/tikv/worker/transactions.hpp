@@ -89,8 +89,8 @@ class TransactionRunner {
 
     // ---- requests and responses
 
-    /// Request a minimum commit timestamp from PD if the client's prewrite still needs one, and return whether it did.
-    /// With `txn.timestamps=2`, a one-phase or async commit waits for this timestamp before its first prewrite.
+    /// Fetch a lower bound for the commit timestamp from PD, if needed. Returns true if the prewrite must wait for it.
+    /// The bound is needed once per one-phase or async commit, when the property `txn.timestamps` is 2.
     [[nodiscard]] bool wait_for_min_commit_ts(Client& client, std::uint32_t index) {
         const bool is_prewrite = client.stage == RequestType::write || client.stage == RequestType::remove;
         if (!is_prewrite || transaction_of(client).latest_ts != 0 || !(options().one_pc || options().async_commit)) {
@@ -185,9 +185,12 @@ class TransactionRunner {
         return true;
     }
 
-    /// Finish the client's transaction, and return whether the operation's outcome can be recorded now. Returns false
-    /// if a write conflict restarts the transaction, or if its commit status must be resolved first. Also returns false
-    /// for background commits and rollbacks, which are not recorded.
+    /// Finish the client's transaction, and return whether the caller should record the operation's outcome now.
+    /// Returns false in three cases:
+    ///
+    /// - The transaction restarts after a write conflict.
+    /// - The commit's outcome is unknown, and is looked up first.
+    /// - The request was a background commit or rollback, which is never recorded.
     [[nodiscard]] bool try_end_transaction(Client& client, std::uint32_t index, Outcome& outcome,
                                            std::string_view error, std::string_view detail, std::int64_t now) {
         Transaction& txn = *client.transaction;
@@ -228,7 +231,8 @@ class TransactionRunner {
         return true;
     }
 
-    /// Commit `keys` in the background at `txn.commit_ts`. If `txn.commit_ts` is 0, roll them back instead.
+    /// Send a request for a transaction's `keys` in the background. It is a heartbeat if `txn.heartbeat_ttl_ms` is set,
+    /// a commit if `txn.commit_ts` is set, and otherwise a rollback.
     void start_background_client(const Transaction& txn, std::vector<std::string> keys) {
         if (self()._is_force_stopping) {
             return;  // the next client that encounters the locks removes them
@@ -556,8 +560,10 @@ class TransactionRunner {
         self().queue_request(index);
     }
 
-    /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed. The operation's
-    /// timeout restarts. It restarts in full, so that the list of running operations stays sorted by deadline.
+    /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed.
+    ///
+    /// The operation gets a new, full timeout for this lookup. A shorter one would break the list of running
+    /// operations, which is appended to and must stay sorted by deadline.
     void resolve_commit_status(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
                                std::int64_t now) {
         Transaction& txn = *client.transaction;
