@@ -44,7 +44,8 @@ class ScriptRefusedError(NotSupportedError):
 
 
 class DatabaseObject(NamedTuple):
-    """A schema object such as a view, type or trigger. The fields are stored in the table's metadata."""
+    """A schema object such as a table, view, type or trigger. The field names are stored as JSON keys in ycsbpy's
+    metadata."""
 
     kind: str
     """The object type as written after ``DROP``, in lower case."""
@@ -68,21 +69,24 @@ class DefinedObjects(NamedTuple):
 
     created: Sequence[DatabaseObject] = ()
     renamed: Sequence[DatabaseObject] = ()
-    """The objects whose names a script assigns with ``RENAME``. The script may not have created them, so they may
-    belong to the user."""
+    """The existing objects whose names appear as the new name in a ``RENAME`` statement. Such an object may originally
+    have been the user's."""
 
 
 class OwnedObjects(NamedTuple):
-    """The tables and objects that a scenario owns or has created, after one of its hooks has run."""
+    """The tables, views and other database objects that a scenario has created, as found after a hook such as
+    ``schema`` has run."""
 
     tables: Sequence[str]
     """The tables in ``tables=`` that certainly belong to the scenario."""
     objects: Sequence[DatabaseObject]
     """The objects that the scenario owns in addition to ``tables=``."""
     replaceable_objects: Sequence[DatabaseObject]
-    """The existing objects that the scenario's statements may replace, but that ``ycsbpy drop`` leaves alone."""
+    """The objects that the scenario's SQL may drop and recreate, such as a table made by an earlier ``before_run``
+    hook. ``ycsbpy drop`` does not delete them."""
     created_by_before_run: Sequence[DatabaseObject] = ()
-    """The objects that this call of ``before_run`` has created. They belong to the user."""
+    """The database objects that the ``before_run`` hook has just created. They are listed separately, because ``ycsbpy
+    drop`` does not treat them as loaded data."""
 
 
 class SchemaHook(StrEnum):
@@ -111,8 +115,8 @@ class HookPermissions:
     """The objects besides its declared tables, such as views and functions, that the scenario is recorded to have
     created."""
     replaceable_objects: Sequence[DatabaseObject]
-    """The objects that the scenario has created but does not own, such as those from ``before_run``. The scenario's
-    statements may remove them, but ``ycsbpy drop`` leaves them alone."""
+    """Further objects that the hook may drop and recreate, such as a table made by an earlier ``before_run`` hook.
+    ``ycsbpy drop`` does not delete them."""
     notify: Callable[[str], None]
     unowned_table_ids: Collection[str] = ()
     """The server's internal ids of all tables that existed before the hook ran and do not belong to the scenario."""
@@ -120,14 +124,15 @@ class HookPermissions:
     """The user's existing tables that have the same name as a table that the scenario tried to create. Writes to them
     are rejected as accidental."""
     may_remove_user_objects: bool = False
-    """Whether the statements may also remove the user's objects. This is never true in a load."""
+    """Whether the hook may also drop or truncate objects that the scenario did not create. Always false during a
+    load."""
     rejection_hint: str = ""
     """The hint appended to a rejection message, explaining how to allow the statement."""
     is_schema_done: bool = False
     """Whether the ``schema`` hook has completed without an error."""
     earlier_ddl_checksums: frozenset[str] | None = frozenset()
-    """Checksums of the DDL statements that the ``after_load`` hook sent before the load was interrupted, except
-    rejected ones. A resumed load ignores "already exists" errors from these statements.
+    """Checksums of the DDL statements that an interrupted load may already have executed in its ``after_load`` hook.
+    When the load is resumed, "already exists" errors from these statements are ignored.
 
     ``None`` if the interrupted load used a release that did not record checksums.
     """
@@ -158,12 +163,16 @@ class SchemaGuard:
         self.permissions = permissions
 
     async def find_colliding_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
-        """Search the SQL strings of a scenario's source code for a write to a user's table that the scenario mistakes
-        for its own. Return a description of the write, or an empty string."""
+        """Search the SQL strings ``texts`` for an accidental write to one of the user's tables. Return a description of
+        the write, or an empty string.
+
+        A write is accidental if the scenario tried to create a table, but the user already had one with that name.
+        """
         return ""
 
     async def owned_objects(self, *, has_failed: bool) -> OwnedObjects:
-        """Return the tables and objects that the scenario owns after the hook has ended."""
+        """Return the tables and other database objects that the scenario has created so far. Call this after the
+        guarded hook has ended."""
         return OwnedObjects(
             self.permissions.declared_tables, self.permissions.owned_objects, self.permissions.replaceable_objects
         )
@@ -186,8 +195,8 @@ class LoadLog:
     """Whether a batch was only partly committed, because one of its statements committed the transaction early."""
     batch_start_sql: Callable[[int], tuple[str, Sequence[object]]]
     batch_end_sql: Callable[[range], tuple[str, Sequence[object]]]
-    """Builds the SQL and parameters that log a batch as complete, sent last in the batch's transaction.
-    ``batch_start_sql`` builds the statement that is sent first."""
+    """A function that returns the SQL and parameters which record a range of records as loaded. The statement is sent
+    last in the transaction that inserts those records; ``batch_start_sql`` builds the one that is sent first."""
     reload: Callable[[], Awaitable[LoadLog]]
     compact: Callable[[], Awaitable[None]]
     """Shrinks the stored log by merging adjacent record ranges."""
@@ -228,10 +237,10 @@ class ScenarioTableManager(ABC):
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
     def stable_identity(self, identity: str) -> str:
-        """Return the part of a table's identity that survives ``ALTER`` and ``TRUNCATE``.
+        """Reduce a table's identity string to the part that ``ALTER`` and ``TRUNCATE`` do not change.
 
-        The identity is a string that distinguishes the table from others that had the same name.
-        ``tables_with_same_identity`` accepts the returned part in its place.
+        An identity string distinguishes a table from earlier tables with the same name. ``tables_with_same_identity``
+        accepts both the full and the reduced form.
         """
         return identity
 
@@ -249,10 +258,11 @@ class ScenarioTableManager(ABC):
         return ""
 
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
-        """Mark the tables that the ``schema`` hook has created as the scenario's. Return a string for each, such as its
-        OID, by which it can be recognised later.
+        """Mark the named tables as created by the scenario, so that ycsbpy may drop them later. Return an identifier
+        for each table, such as its OID.
 
-        A schemaless database creates the tables here, or returns the strings that they will have.
+        On a schemaless database, the tables may not exist yet. This method then creates them, or returns the
+        identifiers that they will get.
         """
         return await self.fetch_table_identities(names)
 
@@ -325,8 +335,11 @@ class ScenarioTableManager(ABC):
         """Drop the key-value table. Call ``has_key_table`` first."""
 
     async def why_not_durable(self, names: Sequence[str]) -> str:
-        """Return why a crash or rollback could leave these tables inconsistent with the log of committed load batches,
-        as with an unlogged table. Return an empty string if it cannot."""
+        """Return the reason why these tables are not crash-safe or not transactional, such as being unlogged. Return an
+        empty string if they are both.
+
+        Such tables can disagree with the load's record of which batches were committed.
+        """
         return ""
 
     async def is_sharded(self) -> bool:
@@ -344,4 +357,4 @@ class ScenarioTableManager(ABC):
         return None
 
     async def clear_load_log(self, table: str) -> None:  # noqa: B027  optional
-        """Delete all entries of the load log, because the loaded tables are gone."""
+        """Delete the record of which batches a load has committed. Called after the loaded tables were dropped."""

@@ -111,10 +111,12 @@ class DataPlan:
         return config
 
     def uses_existing_tables(self, case: SweepCase) -> bool:
-        """Whether a variant runs on the user's existing tables.
+        """Whether a sweep variant runs on tables that the user loaded earlier, rather than on tables that the sweep
+        loads.
 
-        Comparing an aged table with fresh ones is unfair, so the user's tables are used on all servers or on none.
-        Tables with fixed names are the exception, because the sweep cannot load a second copy.
+        Comparing used tables with fresh ones is unfair, so existing tables are used only if every compared server has
+        them. If a scenario hard-codes its table names, suitable existing tables are always used, because no second copy
+        can be loaded.
         """
         found = self._existing_data(case)
         if case.has_external_tables or (found.has_needed_records and found.has_hardcoded_table_names):

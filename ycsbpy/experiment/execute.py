@@ -199,9 +199,9 @@ class _SweepRunner:
 
 
 def _script_error_group_key(case: SweepCase) -> tuple[str, ...]:
-    """Return a key shared by the variants that would hit the same bug in a scenario.
+    """Return a key that groups the sweep variants in which a bug in the scenario's script would recur.
 
-    The key has the varied values, except run settings such as the client count, rate and duration.
+    Variants get the same key if they differ only in run settings such as the client count, rate and duration.
     """
     run_properties = {name for name, entry in case.config.properties.items() if entry.section is Section.RUN}
     return tuple(value for name, value in case.values.items() if name not in run_properties)

@@ -98,9 +98,10 @@ def _apply_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
 
 
 def _may_use_tables_without_manifest(case: SweepCase, config: Config, state: SweepState) -> bool:
-    """Whether the sweep may run on existing tables that have no manifest, such as a restored backup.
+    """Whether the sweep may run on existing tables that have no record of a ycsbpy load (no manifest), such as a
+    restored backup.
 
-    It may if the user has chosen these tables, and no sweep created them.
+    This is allowed if the user has selected the tables, and they are not left over from a sweep.
     """
     if not case.hardcoded_table_names:
         return config.was_set("table") or config.boolean("ignoremanifest")

@@ -133,8 +133,9 @@ class SweepOptions:
 class SweepCase:
     """One variant of a sweep: a combination of varied settings, such as ``workload=a threadcount=8``.
 
-    ``values`` has the varied settings, and ``masked_values`` has them with secrets hidden, for display. ``job`` is the
-    validated benchmark job. The sweep chooses the table later, before each run.
+    - ``values``: the varied settings.
+    - ``masked_values``: the same settings with secrets hidden, for display.
+    - ``job``: the validated benchmark job. Its table is chosen later, before each run.
     """
 
     values: dict[str, str]
@@ -169,9 +170,10 @@ class SweepCase:
 
     @cached_property
     def server_identity(self) -> tuple[str, ...]:
-        """A key that identifies the variant's server: the driver's name and settings, without secrets. Empty for TiKV.
+        """The driver's name and settings, without secrets, as a key for telling a sweep's servers apart. Empty for
+        TiKV.
 
-        The key includes every driver setting, because any of them may select another server or table layout.
+        Every driver setting is included, because any of them may select another server or change how tables are stored.
         """
         database = make_database(self.database, self.job.config)
         if database.capabilities.needs_tikv:
@@ -200,7 +202,8 @@ class SweepCase:
 
     @cached_property
     def table_selecting_settings(self) -> list[str]:
-        """The driver settings that may select a different table or table layout."""
+        """The driver settings that may change which table is used or how it is stored, such as the host or the storage
+        engine."""
         if not self.server_identity:
             return []
         names = tuple(entry.name.rstrip("*") for entry in driver_properties(self.database))

@@ -123,10 +123,10 @@ class SweepTables:
             self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
 
     async def _resolve_name_collisions(self, case: SweepCase, config: Config) -> None:
-        """Handle tables that another variant has already loaded under the names that this variant needs.
+        """Reuse or drop the tables that another sweep variant has loaded under the table names that this variant needs.
 
-        The tables are reused if their data and layout match, and dropped otherwise. The server is queried for them,
-        because different addresses can lead to the same database, as with a proxy.
+        They are reused if both variants need the same records and storage settings. The server is queried even if the
+        variants have different addresses, because a proxy can lead to the same database.
         """
         own = self._state.tables.get(self.table_key[case])
         if own is not None and own.state == "ready":

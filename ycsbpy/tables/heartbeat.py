@@ -64,8 +64,8 @@ class TableWriter:
     records: dict[str, str] = field(default_factory=dict)
     """The properties that define the command's record format; empty if unknown."""
     numbers: bool = False
-    """Whether the command inserts new records or deletes the oldest ones. Two such commands on one table would use the
-    same record numbers."""
+    """Whether the command consumes record numbers in sequence, by inserting new records or deleting the oldest ones.
+    Two such commands on one table would collide on the same records."""
     shard: int = 0
     group: str = ""
     """An identifier that all shards of one run share."""
@@ -215,8 +215,8 @@ class Heartbeat:
     async def check_and_renew(self) -> None:
         """Check that the table's metadata is intact, and renew the heartbeat.
 
-        If the table has many metadata entries, as with many shards, only every few calls check, to limit the server's
-        load.
+        The check reads all metadata entries. If there are many, it is skipped on some calls, to limit the load on the
+        server.
         """
         async with self._lock:
             self._beats += 1
@@ -266,10 +266,11 @@ class Heartbeat:
         return True
 
     async def _recover_after_failover(self) -> bool:
-        """Rewrite the metadata that a failover has lost during a load, because ``--resume`` needs it. Return whether
-        anything was restored.
+        """Rewrite the metadata that the database lost in a failover during a load, because ``--resume`` needs it.
+        Return whether anything was restored.
 
-        Only a load that checks for lost records at its end may recover in this way.
+        The failover may have lost records too. So nothing is restored unless the load will search for lost records when
+        it ends.
         """
         table, load = self._table, self._table.failover_watch
         if (
@@ -302,8 +303,11 @@ class Heartbeat:
                 )
 
     def _detect_lost_metadata(self) -> None:
-        """React to lost metadata. Stop the command if its heartbeat or the manifest is gone. If the heartbeat has
-        reverted to an older value, stop a load, but only warn in other commands."""
+        """Check whether the database has lost the table's metadata, which suggests that it has lost records too.
+
+        - If this command's heartbeat or the manifest is gone, stop the command.
+        - If the heartbeat has reverted to an older value, stop a load; other commands only get a warning.
+        """
         table, has_manifest = self._table, self._has_matching_manifest()
         is_gone = self.name not in table.metadata and (DROP_IN_PROGRESS_KEY in table.metadata or not table.is_evictable)
         if is_gone or (self._had_manifest and not has_manifest):

@@ -30,7 +30,7 @@ class LoadStatus(Enum):
     NOT_LOADED = auto()
     """No load is recorded. The table may still have records, for example from go-ycsb."""
     NOT_OWNED = auto()
-    """A table in ``tables=`` exists, but is not proven to have been created by the scenario."""
+    """One of the tables that the scenario declares already exists, but someone else may have created it."""
     DATA_LOST = auto()
     """Tables, rows or checkpoints that a load wrote have disappeared."""
     INCOMPLETE = auto()
@@ -44,8 +44,8 @@ class TableState(NamedTuple):
     reason: str = ""
     """An explanation for the user. Empty if the table is complete or not loaded."""
     unwritten_records: range = range(0)
-    """The record numbers that an incomplete load has not reached. Empty if a run cannot use the partly loaded data at
-    all, as after a multi-step load."""
+    """The record numbers that an interrupted load has not written yet. This is filled in only if a run could use the
+    records loaded so far, which is not so for a load with several steps."""
     ownership: TableOwnership | None = None
     """Which of a scenario's tables it has created itself, and which are someone else's. ``None`` unless the scenario
     declares ``tables=``."""
@@ -137,9 +137,10 @@ async def _detect_lost_tables(
 
 
 async def _detect_lost_records(table: Table, config: LoadConfig, ownership: TableOwnership) -> TableState | None:
-    """Return a state that describes the loss if rows of a completed load are gone, or else ``None``.
+    """Check whether rows have disappeared since a scenario's load completed. Return a state that describes the loss, or
+    ``None``.
 
-    Empty tables are no loss if the scenario has a ``before_run`` hook that writes, because the hook may refill them.
+    Empty tables are accepted if the scenario has a ``before_run`` hook that may refill them.
     """
     scenario, created, log = config.scenario, ownership.created_objects, await table.read_batch_log()
     was_filled = not (created.load_wrote_no_rows or created.lacks_object_list)  # earlier releases did not record this
@@ -159,8 +160,11 @@ async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Tabl
 
 
 def _written_records(table: Table, config: LoadConfig) -> range:
-    """Return the range of record numbers that a completed load has written. Checkpoints count the ``after_load`` hook
-    as one extra record, which is excluded here."""
+    """Return the range of record numbers that a completed load has written.
+
+    A checkpoint can end one number higher, to show that the ``after_load`` hook has run. That number is not a record,
+    and is excluded.
+    """
     parts = [part for part in read_checkpoints(table, config).values() if part is not None]
     first = min((part.first for part in parts), default=0)
     return range(first, min(first_unwritten_record(parts, first), config.load_step_ranges()[-1].record_numbers.stop))

@@ -40,11 +40,14 @@ _INTACT_TABLE_CHECK_TIMEOUT_S = 5.0
 
 @dataclass(slots=True)
 class Dropped:
-    """The result of ``drop``.
+    """The result of dropping a table with ``drop``.
 
-    ``kept`` counts the keys that share the table's prefix but seem to belong to someone else, and ``example`` is the
-    first of them. ``is_whole`` means that the table was dropped in one step, without counting keys. ``was_described``
-    means that it had a manifest. ``remarks`` list what else was kept.
+    - ``deleted``: the number of deleted keys.
+    - ``kept``: the number of keys that share the table's prefix, but were kept because they seem to be someone else's.
+    - ``example``: the first of the kept keys.
+    - ``was_described``: whether the table had a manifest.
+    - ``is_whole``: whether the table was dropped in one step, without counting keys.
+    - ``remarks``: messages about what else was kept.
     """
 
     table: str
@@ -79,10 +82,9 @@ class Dropped:
 
 
 class _StopDropScan(Exception):  # noqa: N818  not an error
-    """Aborts the key scan that checks whether a failed drop has left the table intact.
+    """Raised to end the driver's key scan early, when the scan only checks whether a failed drop has deleted anything.
 
-    The check rereads the first batch of keys that the drop tried to delete. ``count`` is how many of these keys still
-    exist.
+    ``count`` is the number of keys that still exist, out of the first batch that the drop tried to delete.
     """
 
     def __init__(self, count: int) -> None:
@@ -151,10 +153,10 @@ class TableDropper:
         return self.result
 
     async def _skips_drop_marker(self) -> bool:
-        """Return whether a table without metadata should be dropped without first storing a "drop in progress" marker.
+        """Return whether the table is empty or can be dropped in one step.
 
-        That is so if the table is empty or can be dropped in one step. A needless marker could do harm, by writing a
-        raw key to a transactional TiKV cluster, or by modifying an application's database.
+        Such a drop cannot be left half done, so it needs no "drop in progress" marker in the database. Writing a
+        needless marker could modify an application's database, or put a raw key into a transactional TiKV cluster.
         """
         return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
 
@@ -242,8 +244,8 @@ class TableDropper:
     async def choose(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
-        """Return the ``keys`` that belong to the table and must be deleted. ``rows`` fetches values for doubtful
-        keys."""
+        """Select the keys to delete from a batch of scanned ``keys``. If a key alone does not show whether it is
+        benchmark data, its value is fetched with ``rows`` and inspected."""
         if self._is_counting_only:
             first = self._first_batch
             found = [
@@ -292,10 +294,11 @@ class TableDropper:
         return self._deletes_any_key and b":" not in key[len(self.start) :]
 
     def _record_belongs_to_table(self, key: bytes, row: Row | None) -> bool:
-        """Return whether a key-value pair belongs to the table being dropped.
+        """Return whether a key-value pair belongs to the table being dropped, judging by its value.
 
-        A value in YCSB's row format does, unless the key seems to be from a table with a longer name (``a:b`` when
-        dropping ``a``). Any other value is deleted only from a table that holds nothing but a scenario's keys.
+        - A YCSB row belongs to it, unless the key seems to be from another table with the same prefix (``a:b`` when
+          dropping ``a``).
+        - Any other value belongs to it only if a scenario is known to have written all keys of the table.
         """
         if not self._recognizer.is_benchmark_record(key, row):
             return self._deletes_any_key

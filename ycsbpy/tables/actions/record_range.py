@@ -82,10 +82,11 @@ def _format_unacknowledged_inserts(gaps: RecordGaps) -> str:
 
 
 async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges) -> range:
-    """Return the record range for a workload after earlier runs have deleted the oldest records.
+    """Return the range of record numbers that a run should use, given that earlier runs have deleted the oldest
+    records.
 
-    The range starts at the first record that is not recorded as deleted. If that record is missing anyway, it stays in
-    the range, so that the loss is noticed.
+    Only deletes recorded in the metadata are skipped. Records that are missing for another reason stay in the range, so
+    that data loss is noticed.
     """
     wanted = initial_record_range(workload)
     start = deleted.first_undeleted_record(wanted.start)
@@ -96,10 +97,10 @@ async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWork
 async def _records_to_delete(
     driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges, config: Config
 ) -> range:
-    """Return the record range for a run that deletes. It normally starts at the oldest existing record.
+    """Return the range of record numbers for a run that deletes the oldest records first.
 
-    The range starts earlier if the preceding records are missing only because their inserts were not acknowledged. The
-    run then records them as deleted too.
+    The range starts at the oldest existing record. If only unacknowledged inserts precede that record, the range
+    includes their numbers too, so that they end up recorded as deleted.
     """
     wanted, has_range = initial_record_range(workload), _has_explicit_range(config)
     start = deleted.first_undeleted_record(wanted.start)
@@ -161,11 +162,12 @@ async def adapt_to_remaining_records(
 
 @dataclass(frozen=True, slots=True)
 class ExpectedRecords:
-    """The records that a verification must find.
+    """The records that ``ycsbpy verify data`` must find in a table.
 
-    ``record_range_configs`` has one configuration for each record range, and ``unacknowledged_inserts`` are the
-    unacknowledged inserts to skip. ``in_doubt_message`` reports the skipped records to the user. ``suggests_data_loss``
-    means that more records are missing than a killed run is likely to have deleted.
+    - ``record_range_configs``: one configuration for each range of records to read.
+    - ``in_doubt_message``: a message about the records that are skipped because they may or may not exist.
+    - ``suggests_data_loss``: whether more records are missing than a killed run is likely to have deleted.
+    - ``unacknowledged_inserts``: the record ranges to skip because their inserts were never acknowledged.
     """
 
     record_range_configs: Sequence[Config]

@@ -160,10 +160,11 @@ async def _are_all_records_missing(
 
 
 async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, config: Config, start: int) -> int:
-    """Return the record at which a load resumes, given a checkpoint at ``start``.
+    """Return the record number at which to resume a load, moving back from the checkpoint ``start`` if that is needed
+    to rewrite records lost in a failover.
 
-    This is usually ``start``, because the resumed job repairs earlier lost records separately. Where no separate repair
-    would happen, an earlier record is returned.
+    Usually ``start`` is returned, because a resumed load has its own step that finds and rewrites lost records. That
+    step cannot help if records cannot be looked up, if strict data checking is on, or if nothing is left to load.
     """
     this_part, workload = ShardLoadRange.from_config(config), make_workload(config, 0)
     margin = loss_search_margin(RunSettings.from_config(config, "load"))
@@ -192,8 +193,11 @@ async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, co
 
 
 def _align_to_batch_round(part: ShardLoadRange, record: int) -> int:
-    """Round a record number down to where the first shard's batch begins. Shards take batches round-robin, so a load
-    that resumes there assigns each record to the same shard as before."""
+    """Round a record number down to a multiple of batch size × process count, counted from the load's first record.
+
+    The loading processes take batches round-robin. A load that resumes at such a number gives each record to the same
+    process as before.
+    """
     return max(part.first, record - (record - part.first) % (part.batch * part.shards))
 
 

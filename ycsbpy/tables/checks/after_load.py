@@ -126,7 +126,8 @@ class PostLoadCheck:
         await checkpointer.store_confirmed_losses(self._lost_records.ranges)
 
     async def _retry_if_load_complete(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
-        """Await ``call``, retrying after an outage only if the load has written all its records."""
+        """Await ``call`` and return its result. If all of the load's inserts succeeded, retry the call after a database
+        outage; otherwise try only once."""
         return await (retry_after_outage(call, self._table, self._job.config, notify) if self._is_complete else call())
 
     async def _check_batch_log(self, records: AcknowledgedRecords, notify: Callable[[str], None]) -> None:

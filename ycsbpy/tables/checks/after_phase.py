@@ -84,10 +84,10 @@ def _count_affected_records(summary: Summary, kind: OpKind) -> int:
 
 
 def _misses_from_failed_inserts(workload: CoreWorkload) -> int:
-    """Count the not-found results that are harmless, because this run failed to insert the record in question.
+    """Count the not-found results that are expected because this run's insert of the record had failed.
 
-    Deletes go through all record numbers, including failed inserts. Other operations pick a failed insert only if
-    hardly any other record is left.
+    Most come from deletes, which visit every record number in order. Other operations avoid such records unless hardly
+    any others are left.
     """
     results = insert_tracker(workload)
     results.fetch_insert_results()

@@ -66,10 +66,10 @@ async def check_expected_records_exist(
 
 
 async def lacks_all_records(job: JobView, driver: Driver | SyncDriver, records: range) -> bool:
-    """Return whether a sample finds none of the records that should have been loaded.
+    """Return whether the table seems never to have been loaded, because none of a few sampled ``records`` exists.
 
-    Only runs that insert are checked. Their reads find the newly inserted records, which would hide that the table was
-    never loaded.
+    The sample is read only for workloads that insert; for others the result is false. Such workloads can read back
+    their own new records, which would hide the missing load.
     """
     if job.expects_all_records and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
@@ -155,7 +155,11 @@ async def _check_lost_records(
 
 
 async def check_load_complete(driver: Driver | SyncDriver, config: Config) -> None:
-    """Raise ``DataIntegrityError`` if the table is lost or incomplete, and the errors of ``check_not_dropped``."""
+    """Check that the table is fully loaded.
+
+    Raises ``DataIntegrityError`` if its load is unfinished or its data were lost, ``UsageError`` if it is being
+    dropped, and ``RunError`` if a drop was interrupted.
+    """
     if (table := open_table(driver, config)) is None:
         return
     await table.refresh_metadata()
@@ -170,7 +174,8 @@ async def check_load_complete(driver: Driver | SyncDriver, config: Config) -> No
 
 
 async def _report_unloaded_table(job: JobView, report: ReportProblem, table: Table) -> None:
-    """Reject or warn about a table with no recorded load. Reads of absent keys would make the run look fast."""
+    """Report that the table has no recorded load: as an error if it is empty, and otherwise as a warning. A run on an
+    unloaded table would look misleadingly fast."""
     is_empty = await table.is_empty()
     text = lifecycle_for(job.workload).not_loaded_text(table, is_empty=is_empty)
     _report_or_raise(
@@ -199,9 +204,11 @@ async def _check_key_hashing_matches(
 
 
 def _report_or_raise(job: JobView, report: ReportProblem, problem: Problem, *, is_fatal: bool) -> None:
-    """Raise ``RunError`` if the problem is fatal, and otherwise report it.
+    """Raise ``RunError`` for a problem with the table's data if ``is_fatal`` is set, and otherwise pass the problem to
+    ``report``.
 
-    No problem is fatal for an insert-only run, or for a verification, which goes on to count the missing records.
+    Two kinds of job always just report it: insert-only runs, which need no existing data, and verifications, which go
+    on to count the missing records.
     """
     reads = set(job.workload.operation_names(Phase.RUN)) - {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}
     if is_fatal and reads and not job.needs_existing_data:

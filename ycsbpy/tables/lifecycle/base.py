@@ -41,18 +41,20 @@ class DataLifecycle:
     runs_custom_ddl = False
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
     lacks_record_lookup = False
-    """Whether it is impossible to verify a load by reading its records back, as for a scenario, whose keys are unknown.
+    """Whether ycsbpy cannot compute a record's key from its number. True for scenarios, which choose their own keys.
 
-    Such a load counts as complete only if all its batches are logged as committed, or if no failover occurred.
+    Such a load cannot be verified by reading records back. It counts as complete only if the database recorded every
+    batch as committed, or if no failover occurred.
     """
     multi_step_load: ScenarioLoad | None = None
-    """The scenario's load, if it has steps that all workers must complete in order."""
+    """The scenario's load workload if it consists of sequential steps, such as one per table; otherwise ``None``. All
+    workers must finish a step before the next begins."""
 
     # -- plan
 
     def add_workload_details(self, intent: JobIntent) -> JobIntent:
-        """Return ``intent``, the job description that a driver validates, with details such as a scenario's tables
-        added."""
+        """Add workload-specific details, such as a scenario's table names, to the job description ``intent``, and
+        return the result. Drivers use that description to check whether they support the job."""
         return intent
 
     def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
@@ -169,8 +171,8 @@ class DataLifecycle:
         return None
 
     def drops_recorded_objects(self, table: Table) -> bool:
-        """Return whether a drop deletes the database objects that the metadata lists as created by the load. Otherwise
-        it deletes the keys of a single table."""
+        """Return whether ``ycsbpy drop`` removes the tables and other schema objects that a scenario created (true), or
+        the data of a single benchmark table (false)."""
         return False
 
     async def drop_prompt(self, table: Table) -> str:

@@ -1,4 +1,5 @@
-"""The data lifecycle of a scenario, whose data are either keys in one table or tables that it creates itself."""
+"""Creates, loads, resumes and drops a scenario's data, which are either key-value pairs in one table or tables created
+by the scenario itself."""
 
 from __future__ import annotations
 
@@ -181,7 +182,8 @@ class ScenarioLifecycle(DataLifecycle):
             table.manifest.check_same_schema(job.config, except_for=implied)
 
     async def _read_owned_table_state(self, table: Table, config: Config) -> TableState:
-        """Return the table's load state. Raises ``UsageError`` if a declared table belongs to someone else."""
+        """Return whether and how far the scenario's tables are loaded. Raises ``UsageError`` if one of them exists but
+        was not created by this scenario."""
         catalog, state = _scenario_catalog(table), await read_table_state(table, config)
         if catalog is not None and state.ownership is not None and state.ownership.unowned_tables:
             consequence = "so nothing is loaded; use another database, or run without a load"
@@ -319,8 +321,8 @@ class ScenarioLifecycle(DataLifecycle):
         self._workload._before_run_results.update(results)  # noqa: SLF001  ours
 
     async def _check_before_run_may_write(self, table: Table, name: str) -> None:
-        """Raise ``UsageError`` instead of letting the ``before_run`` hook ``name`` write to tables that the scenario
-        has not created."""
+        """Raise ``UsageError`` if one of the scenario's tables was created by someone else, because the ``before_run``
+        hook called ``name`` might modify it."""
         catalog, ownership = _scenario_catalog(table), (await read_table_state(table, self._config)).ownership
         if catalog is not None and ownership is not None and ownership.unowned_tables:
             reason = await catalog.inventory.explain_unowned_tables(ownership)
@@ -393,8 +395,8 @@ class ScenarioLifecycle(DataLifecycle):
     async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
         """Call the scenario's ``before_drop`` hooks, delete its data, and return messages for the user.
 
-        Where the scenario can have its own tables, both steps are delegated to ``ScenarioCatalog``, which checks their
-        ownership.
+        On databases where scenarios create tables, ``ScenarioCatalog`` does this work, and drops only tables that this
+        scenario created.
         """
         lines: list[str] = []
 
@@ -410,10 +412,10 @@ class ScenarioLifecycle(DataLifecycle):
         return lines
 
     async def _has_written_table(self, table: Table) -> bool:
-        """Return whether the table's data come from this scenario, so that its ``before_drop`` hooks may run.
+        """Return whether this scenario wrote the table's data. Its ``before_drop`` cleanup hooks run only in that case.
 
-        Normally the manifest shows this. A scenario without a load stores no manifest; if it has a ``before_drop``
-        hook, any data in the table count as its own.
+        The manifest names the workload that loaded the table. A scenario without a load phase has no manifest, so if it
+        has a cleanup hook, it is assumed to have written whatever the table holds.
         """
         if table.manifest is not None:
             return table.manifest.matches_workload(self._config)
@@ -421,10 +423,9 @@ class ScenarioLifecycle(DataLifecycle):
 
 
 async def _record_table_loss(table: Table) -> None:
-    """Mark a table as damaged if it has lost its metadata but still has records.
+    """Mark a table as damaged if the database has lost its metadata but still has some of its records.
 
-    To do so, restore only the manifest. Later commands treat a manifest without a load checkpoint as a sign of data
-    loss.
+    The manifest is written again, but the load checkpoint is not. Later commands report that combination as data loss.
     """
     await table.refresh_metadata()
     if not table.metadata.keys() & {MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY} and not await table.is_empty():

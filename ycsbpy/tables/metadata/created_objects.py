@@ -41,7 +41,8 @@ class CreatedObjects:
     ``after_load`` hooks have created."""
     schema_state: SchemaCreationState = SchemaCreationState.NOT_CREATED
     lacks_object_list: bool = False
-    """Whether ``objects`` is unknown, because releases before 0.6.0 recorded only ``tables``."""
+    """Whether this metadata entry comes from a release before 0.6.0, which recorded only the created tables, and not
+    views, indexes or other objects."""
     load_wrote_no_rows: bool = False
     """Whether the last load wrote no rows, so that empty tables do not indicate data loss."""
     sent_ddl_checksums: frozenset[str] | None = frozenset()
@@ -50,10 +51,10 @@ class CreatedObjects:
     colliding_user_tables: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
     hook_checksums: Mapping[str, str] | None = field(default_factory=dict)
-    """Checksums of the source code of the ``schema`` and ``after_load`` hooks, to detect edits after the load.
+    """Checksums of the ``schema`` and ``after_load`` hooks' source code, by hook name, to detect edits after the load.
 
-    ``None`` if a release before 0.7.0 wrote this list, which may then wrongly include the user's objects
-    (``scenarios/legacy.py``).
+    ``None`` in metadata from a release before 0.7.0. Such metadata may wrongly list the user's objects as created by
+    the scenario (``scenarios/legacy.py``).
     """
     tables_to_create: Sequence[str] = ()
     """The names of the tables that the schema is about to create."""

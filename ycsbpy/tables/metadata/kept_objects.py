@@ -1,8 +1,8 @@
-"""Records the database objects that dropping a scenario leaves in place, because its load is not proven to have created
-them. The drop lists them for the user.
+"""Stores the list of database objects that ``ycsbpy drop`` must leave in place and report, because it is not certain
+that the scenario's load created them.
 
-The list is stored under the scenario's name, apart from the table's metadata. It therefore survives a drop, and is
-found even if the ``table`` property changes, as in a sweep.
+The list is keyed by the scenario's name, not by a table name. It therefore survives a drop, and is still found if the
+``table`` property changes, as in a sweep.
 """
 
 from __future__ import annotations
@@ -37,8 +37,12 @@ class KeepOnDropReason(Enum):
     INTERRUPTED = "which an interrupted load may have created"
 
     def hook_may_replace_object(self, hook: SchemaHook) -> bool:
-        """Return whether the scenario's own ``hook`` may drop, truncate or replace an object, although ycsbpy itself
-        does not drop the object for this reason."""
+        """Return whether the scenario's ``hook`` may drop, truncate or replace an object that ``ycsbpy drop`` keeps for
+        this reason.
+
+        For example, ``ycsbpy drop`` keeps a table that ``before_run`` created, but the next ``before_run`` call may
+        recreate it.
+        """
         if self is KeepOnDropReason.DOUBTFUL:
             return hook is SchemaHook.BEFORE_RUN
         return self in (KeepOnDropReason.BEFORE_RUN, KeepOnDropReason.UNLISTED)

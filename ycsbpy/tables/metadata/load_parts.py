@@ -22,11 +22,13 @@ CHECKPOINT_PREFIX = "load-"
 
 
 class ShardLoadRange(NamedTuple):
-    """The range of records that one process (shard) of a load has to write, and its progress.
+    """The records that one process (shard) of a load has to write, and its progress. The field names are the JSON keys
+    of a checkpoint.
 
-    The records from ``first`` up to ``end`` are dealt out round-robin to ``shards`` processes, ``batch`` records at a
-    time. This process has the index ``shard``, and has written all its records below ``next``. The field names are the
-    JSON keys of a checkpoint.
+    - ``first``, ``end``: the load's range of record numbers, excluding ``end``.
+    - ``next``: this process has written all its records below this number.
+    - ``shard``, ``shards``: the index of this process, and the number of processes.
+    - ``batch``: the batch size. The processes take batches round-robin.
     """
 
     first: int

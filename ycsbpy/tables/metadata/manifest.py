@@ -135,10 +135,13 @@ def _fingerprint_secret_property(config: Config, name: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Manifest:
-    """The record count and record format that a load stores in the database.
+    """The record count and record format that a load stores in the database, for later commands to read.
 
-    ``total_records`` includes records left by earlier, larger loads. ``load_properties`` holds the properties that a
-    resumed load must keep. Manifests of early releases lack ``workload`` and all later fields.
+    - ``properties``: the settings that determine the keys and rows, such as ``fieldcount``.
+    - ``total_records``: the record count, including records left by earlier, larger loads.
+    - ``load_properties``: further settings that a resumed load must reuse, such as the TTL.
+
+    Early releases did not store ``workload`` or the fields declared after it.
     """
 
     properties: Mapping[str, str]
@@ -225,13 +228,15 @@ class Manifest:
 
     @property
     def record_properties(self) -> dict[str, str]:
-        """The properties that determine the loaded records, without those that affect only the table definitions. A
-        checkpoint belongs to a load only if these properties match."""
+        """The properties that determine the contents of the loaded records, used to match checkpoints to a load.
+        Parameters that affect only the DDL are excluded."""
         return {name: text for name, text in self.properties.items() if name not in (self.schema_parameters or ())}
 
     def unrecorded_schema_parameters(self, config: Config) -> list[str]:
-        """Return the names of the scenario parameters that affect the table definitions, if this manifest is too old to
-        store their values. Otherwise return an empty list."""
+        """Return the names of the scenario's DDL parameters whose values at load time are unknown.
+
+        Only manifests from old releases lack these values. For newer manifests, the list is empty.
+        """
         return _schema_parameter_names(config) if self.schema_parameters is None else []
 
     def check_same_schema(self, config: Config, except_for: Collection[str] = ()) -> None:
@@ -303,10 +308,11 @@ class Manifest:
         ]
 
     def missing_secrets(self, config: Config) -> list[str]:
-        """Return the names of the secret properties that the user must supply again to resume the load.
+        """Return the names of the secret properties that the user must pass again to resume the load, because their
+        values are never stored.
 
-        A manifest from an earlier release does not show whether a secret had its default value, so every secret is then
-        required.
+        These are the secrets whose values during the load differed from the defaults. Old manifests do not record which
+        those were, so all secrets are then required.
         """
         unknown = [
             name

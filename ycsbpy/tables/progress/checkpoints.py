@@ -53,10 +53,11 @@ _WRITE_TIMEOUT_S = 3.0
 def read_checkpoints(
     table: Table, config: Config, loaded_with: Mapping[str, str] | None = None
 ) -> dict[str, ShardLoadRange | None]:
-    """Return the table's load checkpoints by their metadata keys.
+    """Return the table's load checkpoints, as a mapping from metadata key to record range and progress.
 
-    A checkpoint maps to ``None`` if its load used another record format than ``config``. A version 1 checkpoint must
-    also match in record range, shard and batch size. Raises ``NotSupportedError`` for a newer format version.
+    The value is ``None`` if the checkpoint is from a load with another record format than ``config``. For checkpoints
+    in the old version 1 format, it is also ``None`` if the record range, shard or batch size differs. Raises
+    ``NotSupportedError`` for a newer format version.
     """
     entries = {name: text for name, text in table.metadata.items() if name.startswith(CHECKPOINT_PREFIX)}
     return {name: _parse_checkpoint(config, name, text, loaded_with) for name, text in entries.items()}
@@ -324,9 +325,10 @@ class Checkpointer(NullObserver):
 
 
 def _first_written_record(parts: list[ShardLoadRange], end: int) -> int:
-    """Return the lowest record number from which the checkpoints show everything up to ``end`` as loaded.
+    """Return the start of the contiguous range of already loaded records that ends at ``end``, according to the
+    checkpoints in ``parts``.
 
-    One shard's checkpoint is enough evidence, even if other shards lag behind.
+    A range counts as loaded as soon as one of the loading processes has reached ``end``.
     """
     return min(
         [end, *(part.first for part in parts if part.next >= end or first_unwritten_record(parts, part.first) >= end)]

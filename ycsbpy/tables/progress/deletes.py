@@ -89,10 +89,11 @@ class DeletedRanges:
 
 
 class _UnfinishedDeletes(NamedTuple):
-    """The last recorded delete progress of a run that was killed or is still running.
+    """The last saved progress of a run that deletes records in order, and that was killed or is still running.
 
-    All records below ``next_record_to_delete`` are deleted. ``max_likely_deletes`` estimates how many more the run can
-    have deleted since. Up to ``max_in_flight`` deletes ran concurrently, and may have completed in any order.
+    - ``next_record_to_delete``: all records below this number are deleted.
+    - ``max_in_flight``: the maximum number of concurrent deletes, which may complete in any order.
+    - ``max_likely_deletes``: an upper estimate of the deletes since the progress was saved.
     """
 
     next_record_to_delete: int

@@ -1,11 +1,10 @@
-"""Tracks unacknowledged inserts in the table's metadata, so that later commands do not report them as lost.
+"""Tracks unacknowledged inserts in the table's metadata, so that later commands do not report their records as lost.
 
-Their record ranges are called *gaps*. The records in a gap are *in doubt*: they may or may not exist. All other records
-must exist.
+A record whose insert was not acknowledged may or may not exist: it is *in doubt*. A range of such records is a *gap*.
 
-Each shard of a run updates its own metadata entry once a second. The entry also records where the shard's pending
-inserts begin. If the run is killed, or the shard inserts fewer records than the others, the pending inserts are in
-doubt too. The next run that inserts takes over the entries. A run that leaves nothing in doubt deletes its entry.
+Once a second, each process of a run stores its gaps and its first unfinished insert. Its records from that insert on
+are in doubt too, because the process may be killed, or may stop earlier than the others. A process that ends with
+nothing in doubt deletes its metadata entry. Otherwise the next run that inserts merges the entry into its own.
 """
 
 from __future__ import annotations
@@ -46,11 +45,13 @@ _PROGRESS_INTERVAL_S = 5.0
 
 
 class _PendingInserts(NamedTuple):
-    """The point from which a shard's inserts have unknown results. The field names are stored as JSON keys.
+    """The first unfinished insert of one benchmark process. Its records from here on may or may not exist. The field
+    names are stored as JSON keys.
 
-    ``insert`` is the sequence number of the first unfinished insert, and ``record`` is its record number.
-    ``may_be_sent`` is false if the shard ended before sending that insert. ``numbering`` holds the settings that map
-    inserts to record numbers.
+    - ``insert``: the insert's sequence number.
+    - ``record``: the number of the record that it writes.
+    - ``may_be_sent``: false if the process ended before sending the insert.
+    - ``numbering``: the settings that map sequence numbers to record numbers.
     """
 
     insert: int
@@ -60,8 +61,12 @@ class _PendingInserts(NamedTuple):
 
 
 class _ShardInsertState(NamedTuple):
-    """One shard's metadata entry about unacknowledged inserts. ``end_of_acknowledged_records`` is one past the last
-    acknowledged record."""
+    """The stored insert progress of one process (shard) of a run.
+
+    - ``unacknowledged_ranges``: the records whose inserts failed or got no response.
+    - ``end_of_acknowledged_records``: the highest acknowledged record number, plus one.
+    - ``pending``: the first unfinished insert, if any.
+    """
 
     shard: int
     unacknowledged_ranges: RecordGaps
@@ -136,8 +141,8 @@ def _read_shard_states(table: Table) -> list[_ShardInsertState]:
 def _collect_unacknowledged_ranges(
     entries: Iterable[_ShardInsertState], workload: CoreWorkload, end: int
 ) -> RecordGaps:
-    """Combine the shards' stored states into the record ranges below ``end`` whose inserts failed or were still
-    pending."""
+    """Return the ranges of record numbers below ``end`` whose inserts failed or never finished, combined over all
+    processes of earlier runs."""
     gaps: list[RecordGap] = []
     for entry in entries:
         gaps += entry.unacknowledged_ranges
@@ -151,7 +156,8 @@ def _collect_unacknowledged_ranges(
 
 
 def _pending_insert_ranges(pending: _PendingInserts, workload: CoreWorkload, end: int) -> list[range]:
-    """Return the records that a shard's pending inserts would have written, computed from the shard's seed."""
+    """Return the ranges of record numbers that one process's unfinished inserts would have written. With several
+    processes, the ranges are recomputed from the run's random seed."""
     if pending.numbering.shards == 1:
         return [range(pending.record, end)]
     no_records: dict[str, Any] = {"recordcount": 0, "insertstart": 0, "insertcount": 0}
@@ -163,10 +169,11 @@ def _pending_insert_ranges(pending: _PendingInserts, workload: CoreWorkload, end
 
 
 async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:
-    """Return the highest record number that the metadata shows as inserted by runs, plus one.
+    """Return the end (exclusive) of the record numbers that runs have inserted after the ``loaded`` initial records,
+    according to the metadata.
 
-    ``loaded`` is the number of records that the load wrote. Return 0 if runs have added none. Also return 0 if the
-    added records no longer exist, as after another tool has reloaded the table.
+    Return 0 if runs have inserted nothing, or if their records no longer exist, as after another tool has reloaded the
+    table.
     """
     end = max((entry.end_of_acknowledged_records for entry in _read_shard_states(table)), default=0)
     if end > loaded and await sample_missing_fraction(driver, workload, range(loaded, end)) != 1:
@@ -198,11 +205,12 @@ async def resolve_unacknowledged_inserts(
     max_reads: int = MAX_COUNT,
     notify: Callable[[str], None] = lambda _: None,
 ) -> RecordGaps:
-    """Return the ranges within ``records`` that must be skipped, because their inserts were not acknowledged.
+    """Return the ranges within ``records`` that may be absent because their inserts were never acknowledged. Callers
+    skip these ranges.
 
-    Some stored ranges are approximate, and also cover acknowledged records. Their records are read, and only the
-    missing ones are skipped. No more records are skipped than a range has unacknowledged inserts, so that real data
-    loss is still reported.
+    The metadata describes some ranges only approximately, as in "at most 3 of these 100 records are missing". Such a
+    range is read to find the missing records. In this example at most 3 are returned, so that a fourth is still
+    reported as data loss.
     """
     known = insert_tracker(workload).possibly_missing_records().clip_to_range(records)
     all_reads = min(max_reads, known.record_count - known.fully_unacknowledged().record_count)

@@ -20,8 +20,8 @@ __all__ = ["FailoverWatch"]
 
 _STALL_THRESHOLD_NS = 500_000_000
 _ROLLBACK_DETECTION_WINDOWS = 4
-"""The number of measurement intervals that may pass before a lost metadata write is noticed. The records written in
-that time then count as possibly lost too."""
+"""The maximum number of reporting intervals between a failover and its detection through rolled-back metadata. On
+detection, the records written during this many past intervals count as possibly lost."""
 
 
 class FailoverWatch:
@@ -70,10 +70,11 @@ class FailoverWatch:
         )
 
     def explains_missing_metadata(self) -> bool:
-        """Return whether the table's metadata can only have disappeared through a failover.
+        """Return whether missing table metadata can be blamed on a failover, rather than on another command dropping
+        the table.
 
-        That requires a lost server, and that this process was never paused for long. During a pause, another command
-        could have considered this process dead and dropped the table.
+        This is so if a server connection was lost, and this process never stalled long enough for its heartbeat to
+        expire. No other command drops a table that has a live heartbeat.
         """
         return self.server_loss_count > 0 and not self._has_process_stalled()
 
@@ -99,6 +100,6 @@ class FailoverWatch:
 
 
 def _tracks_each_insert(workload: Workload) -> TypeGuard[CoreWorkload]:
-    """Return whether the workload records the outcome of each insert of a load. Other workloads report only how many
-    inserts succeeded before the first failed or pending one."""
+    """Return whether the workload can list exactly which inserts of a load have failed, as the core workload can. Other
+    workloads only count the successful inserts up to the first failed or pending one."""
     return isinstance(workload, CoreWorkload) and type(workload).loaded_operations is CoreWorkload.loaded_operations

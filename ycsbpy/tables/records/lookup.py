@@ -56,9 +56,10 @@ about 60 million records ahead."""
 
 
 async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
-    """Return the first free record number from ``start`` on. Raises ``ClusterError`` if a read fails.
+    """Return the first record number from ``start`` on that is not in the table. Raises ``ClusterError`` if a read
+    fails.
 
-    If the database returns a record for every key, as the null test cluster does, return ``start``.
+    A stub server for tests may return a record for every key. In that case, return ``start``.
     """
     if await _record_exists(driver, workload, MAX_COUNT):  # no run inserts this record
         return start

@@ -44,8 +44,8 @@ _PROBES_BEFORE_FAILURE, _PROBES_PER_STALL, _MAX_PROBED_GAPS = 64, 192, 64
 - the number of ranges of failed inserts to check.
 """
 _SPOT_CHECK_LOOKBACK_FACTORS = [round(2 ** (step / 4)) for step in range(4, 64)]
-"""How far before a suspected failover to spot-check for lost records. Each factor is multiplied by
-``loss_search_margin`` to give a distance in records."""
+"""The exponentially growing distances at which records written before a suspected failover are sampled for data loss.
+The unit is ``loss_search_margin``, which is at least 4,096 records."""
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
@@ -189,11 +189,14 @@ class LostRecordSearch:
         return sorted(indexes)
 
     async def _scan_for_missing_records(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
-        """Read records from the index ``start`` on, and add the missing ones to ``lost``. Return the index where the
-        scan stopped.
+        """Read consecutive records, and add the missing ones to ``self.lost``. Return the index at which the scan
+        stopped.
 
-        ``direction`` is 1 for upward or -1 for downward. After ``at_least`` records, the scan stops at a long enough
-        series of existing records. It never passes ``limit``.
+        - ``start``: the index at which to begin.
+        - ``direction``: 1 to scan upward, or -1 to scan downward.
+        - ``limit``: the index that the scan never passes.
+        - ``at_least``: the minimum number of records to read. After that, a long series of existing records ends the
+          scan.
         """
         max_distance = (limit - start) * direction
         distance, wanted = 0, at_least + self._margin

@@ -12,8 +12,8 @@ if TYPE_CHECKING:
 __all__ = ["BenchmarkDataRecognizer"]
 
 _MIN_HASHED_KEY = 10**12
-"""The lowest number in a key that counts as a YCSB hash rather than an application's id. Ids count up from 1, and
-almost no hash is this small."""
+"""The threshold for recognising hashed YCSB keys, such as ``user6284781860667377211``. Almost all hashes are above it,
+while an application's sequential ids, as in ``user42``, are below it."""
 
 
 class BenchmarkDataRecognizer:

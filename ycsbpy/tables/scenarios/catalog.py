@@ -18,9 +18,9 @@ __all__ = ["KeyValueScenarioCatalog", "ScenarioCatalog"]
 
 
 class ScenarioCatalog(Catalog):
-    """Manages all of a scenario's tables as a unit, through the interface for a single YCSB table.
+    """An adapter that lets commands written for one YCSB table check and drop all of a scenario's tables together.
 
-    Their shared metadata is stored under the name in the ``table`` property.
+    The tables share one set of metadata, stored under the name in the ``table`` property.
     """
 
     _ycsbpy_drops_whole = True
@@ -62,10 +62,10 @@ class KeyValueScenarioCatalog(ScenarioCatalog):
     which is created on first use."""
 
     async def is_empty(self, table: str) -> bool:
-        """Return whether the scenario's key-value table is empty.
+        """Return whether the table behind the scenario's ``get`` and ``put`` calls is empty.
 
-        If that table does not exist, the scenario may have written to other tables. It then counts as empty only if no
-        load has stored a manifest.
+        If that table does not exist, return whether no load is recorded, because a load may have written to other
+        tables.
         """
         if await self.table_manager.has_key_table(table):
             return await self._catalog.is_empty(table)

@@ -1,8 +1,7 @@
-"""Drops what a scenario owns, and lists what is deleted and what stays.
+"""Drops the tables and other database objects that a scenario has created, and reports what is deleted and what stays.
 
-A table that has rows is deleted only on request: by ``drop``, by ``dropdata=true``, or by the sweep that loaded it.
-``ScenarioDropper._delete_owned_objects`` enforces that rule, and every deletion of ``tables=`` and other objects goes
-through it.
+A table that has rows is deleted only on request: by ``ycsbpy drop``, by ``dropdata=true``, or by the sweep that loaded
+it. ``ScenarioDropper._delete_owned_objects`` enforces this rule for all declared tables and schema objects.
 """
 
 from __future__ import annotations
@@ -105,18 +104,19 @@ class ScenarioDropper:
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
 
     async def record_remaining_objects(self) -> None:
-        """Store the list of the scenario's objects that the drop did not delete, so that the scenario still owns them.
-        Call this after the old metadata has been deleted."""
+        """Record which of the objects created by the scenario have survived the drop, so that a later drop may still
+        delete them. Call this after the old metadata has been deleted."""
         if self._remaining_objects != CreatedObjects():
             await self._inventory.write_created_objects(self._remaining_objects)
 
     async def drop_empty_tables(
         self, ownership: TableOwnership, notify: Callable[[str], None]
     ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
-        """Drop the empty tables of an earlier load, before the schema is recreated.
+        """Drop the empty tables of an earlier load, so that the schema can be created again. Raises ``UsageError`` if a
+        table has rows.
 
-        Return what remains: the objects that the scenario still owns, and those that it must not delete. Raises
-        ``UsageError`` if a table has rows.
+        Return the surviving objects as a pair: those that the scenario created, and those that were kept because they
+        may be the user's.
         """
         ownership, kept = await self._plan_drop(ownership)
         if (
@@ -154,8 +154,11 @@ class ScenarioDropper:
         return ownership
 
     async def _plan_drop(self, ownership: TableOwnership) -> tuple[TableOwnership, ObjectsKeptOnDrop]:
-        """Decide what a drop deletes. Return ``ownership`` updated to list the objects to delete, and the objects to
-        leave in place with their reasons."""
+        """Decide which database objects to drop. Return a pair:
+
+        - a copy of ``ownership`` that lists the objects to drop;
+        - the objects to leave in place, each with the reason.
+        """
         created, kept = await self._inventory.verify_objects(ownership)
         if created.lacks_object_list and (created.is_schema_ready or ownership.owned_tables):
             kept = await find_unrecorded_objects(self._table_manager, self._inventory.scenario) | kept
@@ -198,7 +201,8 @@ class ScenarioDropper:
         return CreatedObjects(tables, tuple(await manager.verified_objects(ownership.created_objects.objects))), kept
 
     async def _drop_still_owned_objects(self, ownership: TableOwnership, notify: Callable[[str], None]) -> None:
-        """Drop the objects that the scenario still owns after ``before_drop``, which may have renamed tables."""
+        """Drop the scenario's tables and objects that remain after its ``before_drop`` hook has run. Tables that the
+        hook has renamed or replaced are left alone."""
         manager, lasting = self._table_manager, self._table_manager.stable_identity
         present = await manager.fetch_table_identities(ownership.owned_tables)
         tables = [name for name in present if lasting(present[name]) == lasting(ownership.existing_tables[name])]
@@ -219,10 +223,10 @@ class ScenarioDropper:
         )
 
     def _should_call_before_drop(self, ownership: TableOwnership) -> bool:
-        """Return whether to call the scenario's ``before_drop`` hook.
+        """Return whether the scenario has a ``before_drop`` cleanup hook that is safe to call.
 
-        If creating the schema failed, a table that the hook drops may be a user's table of the same name. The hook then
-        runs only if its statements can be checked against the list of the scenario's objects.
+        The hook is safe if the scenario's schema was created successfully. Otherwise a table that the hook drops could
+        be a user's table with the same name, so the hook is called only if ycsbpy can block such statements.
         """
         if not self._has_before_drop:
             return False
@@ -264,10 +268,9 @@ class ScenarioDropper:
     async def _describe_missing_objects(
         self, ownership: TableOwnership, existing: Iterable[DatabaseObject]
     ) -> list[str]:
-        """Describe the objects that the load created but that no longer exist.
+        """Return descriptions of the objects that the load created but that no longer exist.
 
-        On Redis, a "table" is a key prefix. It is never reported, because an empty prefix cannot be distinguished from
-        a missing one.
+        Redis key prefixes, which serve as tables, are never listed, because a missing prefix looks like an empty one.
         """
         present = {
             *ownership.existing_tables,

@@ -27,9 +27,9 @@ async def mark_tables_may_be_emptied(table: Table) -> None:
 
 
 async def update_emptied_marker(table: Table) -> None:
-    """After a run, delete the metadata entry that allows the tables to be empty, if they still have rows.
+    """Remove the "this run may empty the tables" marker from the metadata if the tables still have rows after the run.
 
-    Raises ``ClusterError`` or ``TimeoutError``.
+    Without the marker, later commands report empty tables as data loss. Raises ``ClusterError`` or ``TimeoutError``.
     """
     if EMPTIED_BY_RUN_KEY not in table.written_metadata or table.is_lost:
         return

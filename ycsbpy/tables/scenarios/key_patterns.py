@@ -88,10 +88,10 @@ def _common_prefix_regex(keys: Collection[bytes]) -> bytes | None:
 
 
 def _binary_layout_pattern(keys: Collection[bytes]) -> bytes:
-    """Return a regular expression for binary keys with the same layout as the sample ``keys``.
+    """Return a regular expression that matches binary keys shaped like the sample ``keys``.
 
-    It matches their length, and any type letters or symbols at fixed offsets, such as an ``I`` or ``D`` after an inode
-    number.
+    A key must have the samples' length. Where all samples have one of a few letters or symbols at some offset, such as
+    a record type ``I`` or ``D``, the key must have one of them too.
     """
     expression = b""
     for column in zip(*keys, strict=False):  # as far as the shortest key goes

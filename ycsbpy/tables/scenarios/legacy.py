@@ -1,7 +1,8 @@
-"""Decides which database objects a scenario owns if an earlier release, with less exact metadata, has loaded it.
+"""Works out which database objects a scenario created, if it was loaded by an old release that did not record this
+reliably.
 
-The decision uses the SQL statements in the scenario's source code. To be safe, a statement can only exclude an object
-from a drop, and never add one.
+The evidence is the SQL in the scenario's source code. For safety, that evidence is used only to keep objects, and never
+to drop additional ones.
 """
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
@@ -28,9 +29,10 @@ _VERSIONS_WITHOUT_OBJECT_LIST = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
 
 def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
-    """Return a substitute for the list of created database objects, for a load that did not store one.
+    """Build a placeholder ``CreatedObjects`` for a scenario that was loaded without recording which database objects it
+    created.
 
-    Before version 0.6.0, only scenarios with ``tables=`` stored the list.
+    Before version 0.6.0, only scenarios that declared ``tables=`` recorded them.
     """
     stored = json.loads(manifest)
     is_old = str(stored.get("version")).startswith(_VERSIONS_WITHOUT_OBJECT_LIST)
@@ -42,12 +44,13 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
 async def split_legacy_objects(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
 ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
-    """Correct a list of created objects from before version 0.7.0, which may include objects that the load did not
-    create.
+    """Split the objects that a release before 0.7.0 recorded as created by a load into those that are safe to drop and
+    those to keep.
 
-    Return the objects that the scenario owns, and those that a drop must leave in place. Whatever a ``before_run`` hook
-    may have created or renamed is left in place. So is any table that the load's statements do not create, because it
-    may come from a hook that has since been removed.
+    Those releases also recorded objects that the load did not create. An object is kept if:
+
+    - a ``before_run`` hook may have created or renamed it; or
+    - it is a table that the load's SQL does not create, so it may come from a hook that has since been removed.
     """
     created_objects = replace(created_objects, hook_checksums={})
     if not (created_objects.objects or scenario._before_run_hooks_that_write):

@@ -34,14 +34,16 @@ __all__ = ["ScenarioObjectInventory", "TableOwnership", "format_object_names", "
 
 @dataclass(frozen=True, slots=True)
 class TableOwnership:
-    """Which of a scenario's tables it has created itself, which belong to someone else, and which are missing."""
+    """Classifies the tables that a scenario needs as created by the scenario (owned), created by someone else, or
+    missing."""
 
     created_objects: CreatedObjects
-    """The objects that the metadata lists as created by the scenario, minus any that an earlier release listed
-    wrongly."""
+    """The tables and other database objects that the scenario has created, according to the metadata. Wrong entries
+    written by old releases are filtered out."""
     objects_in_metadata: CreatedObjects | None
     wrongly_claimed_objects: ObjectsKeptOnDrop
-    """The objects that an earlier release recorded as the scenario's, but which the scenario does not own."""
+    """The objects that an old release recorded as created by the scenario's load, but that may have another origin. A
+    drop leaves them in place."""
     has_manifest: bool
     """Whether a manifest exists, which means that a load got past creating the schema."""
     existing_tables: Mapping[str, str]
@@ -161,8 +163,11 @@ class ScenarioObjectInventory:
         return TableOwnership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
 
     async def verify_objects(self, state: TableOwnership) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
-        """Check which of the objects listed in the metadata still exist. Return the objects that the scenario still
-        owns, and those that a drop must leave in place, such as an index that someone has replaced."""
+        """Compare the stored list of the scenario's database objects with the database. Return a pair:
+
+        - the objects that the scenario created and that still exist;
+        - the objects that a drop must leave in place, such as an index that someone has since replaced.
+        """
         manager = self.table_manager
         if not manager.has_non_table_objects:
             return state.created_objects, {}
@@ -240,7 +245,7 @@ class ScenarioObjectInventory:
     # -- messages
 
     async def explain_unowned_tables(self, state: TableOwnership) -> str:
-        """Return a message that explains why some existing tables do not count as the scenario's."""
+        """Return a message that explains why ycsbpy cannot confirm that this scenario created its existing tables."""
         names = self.format_table_names(state.unowned_tables)
         if state.created_objects.schema_state is SchemaCreationState.IN_PROGRESS:
             return f"a load has ended during its schema, and it is not known whether it has created {names}"
@@ -254,7 +259,8 @@ class ScenarioObjectInventory:
         return reason
 
     async def ownership_error(self, state: TableOwnership, consequence: str) -> UsageError:
-        """Build the error for tables that the scenario does not own, including how to delete them."""
+        """Build the error for tables that have the scenario's table names but were created by someone else. The message
+        explains how to delete them."""
         _, kept = await self.verify_objects(state)
         if interrupted := [str(each) for each, reason in kept.items() if reason is KeepOnDropReason.INTERRUPTED]:
             consequence += f"; an interrupted load may also have left {printable(', '.join(interrupted), 4000)}"
@@ -268,8 +274,8 @@ class ScenarioObjectInventory:
         return UsageError(f"{await self.explain_unowned_tables(state)}, {consequence}; if nobody needs the data, {way}")
 
     async def _find_owner_of_unowned_tables(self, state: TableOwnership) -> str:
-        """Find out whether a load with another ``--table`` value has created all of ``state.unowned_tables``. Return
-        that value, or an empty string."""
+        """Return the ``--table`` value of another ycsbpy load that created the tables whose names this scenario needs.
+        Return an empty string if no single load created them all."""
         foreign = {name: state.existing_tables[name] for name in state.unowned_tables}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
             for other, text in (

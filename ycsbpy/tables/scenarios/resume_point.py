@@ -93,8 +93,10 @@ async def scenario_resume_point(
 
 
 async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None:
-    """Raise ``UsageError`` if the tables were emptied since their load. Their batches are still logged as committed, so
-    a new load would skip them."""
+    """Raise ``UsageError`` if someone has emptied the scenario's tables since they were loaded.
+
+    The metadata still lists the records as loaded, so another load would skip them and leave the tables empty.
+    """
     log = await table.read_batch_log()
     if log is None or not log.loaded_ranges or not config.scenario._loads_records:  # noqa: SLF001  hidden from users
         return

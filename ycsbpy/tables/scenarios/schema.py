@@ -58,10 +58,10 @@ async def _can_reuse_existing_tables(tables: ScenarioCatalog, state: TableOwners
 
 
 def _must_drop_old_objects(inventory: ScenarioObjectInventory, state: TableOwnership) -> bool:
-    """Return whether an earlier load's objects must be dropped before the schema is created.
+    """Return whether the tables and objects of an earlier load must be dropped before the schema is created again.
 
-    That is always so for a scenario with ``tables=``. For other scenarios, it is so only if the earlier load did not
-    finish creating its schema.
+    This is true if the scenario declares its tables with ``tables=``, or if the earlier load left its schema half
+    created.
     """
     return bool(inventory.table_names) or (state.has_metadata and not state.created_objects.is_schema_ready)
 
@@ -144,10 +144,10 @@ async def guard_schema_changes(
 async def _colliding_tables_in_source(
     inventory: ScenarioObjectInventory, state: TableOwnership, created_objects: CreatedObjects, kept: ObjectsKeptOnDrop
 ) -> set[str]:
-    """Return the user's tables whose names collide with ``CREATE`` statements in the scenario's ``schema`` hook.
+    """Return the user's existing tables that the scenario's ``schema`` hook would try to create.
 
-    A load records such collisions, but its list is outdated once the hook is edited. So this function reads the hook's
-    source code.
+    The hook's source code is searched for ``CREATE`` statements. This is needed if the hook was edited after the load,
+    which makes the name collisions recorded by the load outdated.
     """
     created = (
         await inventory.table_manager.find_defined_objects(collect_literals(inventory.scenario.schema_steps.values()))
@@ -243,11 +243,11 @@ class _SchemaHookCall:
         await asyncio.shield(self._record_created_objects(has_failed=False))
 
     async def check_load_spares_user_tables(self) -> None:
-        """Raise ``UsageError`` if the load would write to a user's table whose name collides with one of the scenario's
-        tables.
+        """Raise ``UsageError`` if the load would write to a user's table that has the same name as a table which the
+        scenario tried to create.
 
-        The check needs the stored list of the scenario's objects, and is skipped without it. A user's table could then
-        not be distinguished from the table of an earlier load.
+        The check is skipped if no metadata records what earlier loads created, because their tables would be mistaken
+        for the user's.
         """
         if (
             self._permissions.colliding_tables
@@ -259,10 +259,11 @@ class _SchemaHookCall:
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _store_stable_identities(self) -> None:
-        """Before a hook runs, store ids for the scenario's objects that stay valid if the hook rebuilds a table.
+        """Before a hook runs, store identifiers for the scenario's tables that ``ALTER`` and ``TRUNCATE`` do not
+        change.
 
-        A rebuild changes a table's exact id. If the command were killed before storing the new id, the scenario would
-        otherwise no longer own the table.
+        ycsbpy drops a table only if it matches its stored identifier, and a table rebuild can change the full
+        identifier. Without this step, a command killed during the hook could leave tables that ycsbpy refuses to drop.
         """
         before, lasting = self._ownership_before, self._table_manager.stable_identity
         await self._inventory.kept_object_store.write(self._kept_objects)

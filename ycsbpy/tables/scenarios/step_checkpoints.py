@@ -59,10 +59,11 @@ class MultiStepLoadCheckpointer(Checkpointer):
         await self._write_with_timeout()
 
     async def rewind_to_lost_batches(self) -> int:
-        """Rewind the checkpoint to the first batch that is not logged as committed, and return the number of lost
-        records.
+        """Move the checkpoint back to the first batch that the database acknowledged but then lost, and return the
+        number of lost records.
 
-        Call this after all records were acknowledged.
+        A batch is lost if it is absent from the database's log of committed batches. Call this after all inserts were
+        acknowledged.
         """
         log = await self._table.read_batch_log() if self.has_batch_log else None
         missing = [] if log is None else log.unloaded_ranges(range(self._end_of_records))
@@ -107,9 +108,10 @@ def check_load_steps_unchanged(table: Table, config: LoadConfig) -> None:
 
 
 def describe_added_load_steps(table: Table, config: LoadConfig, parts: list[ShardLoadRange]) -> str:
-    """Return a message if the scenario now loads more than it did when the table was loaded, or an empty string.
+    """Return a message if the scenario was edited to load more data than the table has; otherwise an empty string.
 
-    A new load step, more records or a new ``after_load`` hook count. Renamed and removed steps do not.
+    This detects a new load step, a higher record count and a new ``after_load`` hook. It ignores renamed and removed
+    steps.
     """
     assert table.manifest is not None
     as_loaded = config.with_value("recordcount", table.manifest.properties["recordcount"], "")

@@ -23,8 +23,8 @@ class ActionKind(Enum):
     """A ``CREATE … IF NOT EXISTS``. Its success does not prove that the object is new."""
     REPLACES = "replaces"
     RENAMES_TO = "renames an object to"
-    """The statement renames an object to this name. A rename is parsed into two actions, and the first has the old
-    name."""
+    """The statement gives an object a new name. ``RENAME TABLE a TO b`` is parsed as two actions: ``ALTERS`` for ``a``,
+    and ``RENAMES_TO`` for ``b``."""
     DROPS = "drops"
     EMPTIES = "empties"
     DELETES = "deletes from"

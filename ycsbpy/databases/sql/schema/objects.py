@@ -50,8 +50,8 @@ class SessionState(NamedTuple):
     search_path: tuple[str, ...]
     """The schema search path for unqualified names."""
     nonstandard_escape_quotes: str
-    """The quote characters whose backslash escaping the session's settings have changed. For example, MySQL's
-    ``NO_BACKSLASH_ESCAPES`` affects single and double quotes."""
+    """The kinds of quote (``'`` or ``"``) inside which this session does not treat backslashes in the default way. For
+    example, MySQL's ``NO_BACKSLASH_ESCAPES`` affects both kinds."""
 
 
 class DependentObject(NamedTuple):
@@ -62,8 +62,8 @@ class DependentObject(NamedTuple):
 
 
 class SchemaObjects(ABC):
-    """Lists and drops schema objects through the system catalog of one SQL dialect. Object families are defined in
-    ``actions.py``."""
+    """Lists and drops tables, views, functions and other schema objects. Each SQL dialect has a subclass that queries
+    its system catalog."""
 
     listable_object_families: frozenset[str]
     """The types of object that ``find`` can list, such as ``table`` and ``function``. A type is removed when the server
@@ -124,8 +124,8 @@ class SchemaObjects(ABC):
         string if there is none."""
 
     def stable_identity(self, identity: str) -> str:
-        """Return the part of a table's identity that survives ``ALTER`` and ``TRUNCATE``. The identity is a string that
-        distinguishes the table from others that had the same name."""
+        """Reduce a table's identity string to the part that ``ALTER`` and ``TRUNCATE`` do not change. An identity
+        string distinguishes a table from earlier tables with the same name."""
         return identity
 
     @abstractmethod
@@ -133,7 +133,8 @@ class SchemaObjects(ABC):
         """Return the source code of a function or procedure; empty if the server hides it."""
 
     async def refetch(self, objects: Collection[DatabaseObject]) -> dict[tuple[str, str], DatabaseObject]:
-        """Fetch the objects that currently have the names of ``objects``, keyed by ``object_key``."""
+        """Look up ``objects`` again by name in the system catalog. Return those that exist now, keyed by kind and
+        qualified name."""
         found = await self.find_by_names(objects)
         keys = set(map(object_key, objects))
         return {object_key(each): each for each in found if object_key(each) in keys}

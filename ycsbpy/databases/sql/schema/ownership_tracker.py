@@ -28,13 +28,16 @@ __all__ = ["ObjectReference", "Owner", "OwnershipTracker", "object_references"]
 
 
 class Owner(IntEnum):
-    """Whether a database object belongs to the user or to the scenario. In case of doubt, the lower value is assumed,
-    which protects the user's objects."""
+    """Who a database object belongs to: the user, or the benchmark scenario that created it.
+
+    The members are ordered from most to least protected. If several owners are possible, the most protected one is
+    assumed.
+    """
 
     USER = auto()
     USER_REPLACEABLE = auto()
-    """The object is the user's, but the scenario's statements may replace it
-    (``HookPermissions.replaceable_objects``)."""
+    """``ycsbpy drop`` leaves the object in place like one of the user's, but the scenario's own SQL may drop or replace
+    it. An example is a table created by a ``before_run`` hook."""
     CURRENT_HOOK = auto()
     """The running hook has created the object."""
     SCENARIO = auto()
@@ -124,11 +127,13 @@ class OwnershipTracker:
         return bool(owners - {None, Owner.USER})
 
     def record_actions(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
-        """Update the objects' owners after a statement has created, renamed or dropped objects.
+        """Update who owns each object (the user or the scenario) after a statement has created, renamed or dropped
+        objects.
 
-        If ``is_certain`` is false, any of the statement's actions may have happened, in any order. The caller must have
-        passed the references to ``fetch_referenced_objects`` before the statement ran, except for a ``CREATE`` that
-        certainly succeeded.
+        Pass ``is_certain=False`` if it is unknown which of the statement's actions took effect, or in which order.
+
+        Call ``fetch_referenced_objects`` before the statement runs, so that objects which already existed are known. A
+        ``CREATE`` that certainly succeeded does not need that call.
         """
         changed = [self._owner_of_name(each) for each in references if each.action.action_kind is ActionKind.ALTERS]
         for position, reference in enumerate(references):
@@ -157,8 +162,8 @@ class OwnershipTracker:
         return Owner.USER in self._known_owners(reference)
 
     def _owner_by_metadata_and_history(self, reference: ObjectReference) -> Owner | None:
-        """Return the owner of the referenced object according to the scenario's metadata and the statements sent so
-        far. Objects that were merely found on the server are ignored."""
+        """Return who owns the named object, judging only by the stored list of objects that the scenario created and by
+        the DDL sent so far. Return ``None`` if neither shows an owner."""
         at_start = min(self._known_owners(reference) - {Owner.USER}, default=None)
         return self._owner_by_history(reference.as_stub_object(), at_start)
 

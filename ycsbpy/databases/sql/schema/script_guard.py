@@ -149,11 +149,14 @@ class ScriptGuard(SchemaGuard):
         self._ownership_tracker.assign_owner(self._owned_before, Owner.SCENARIO)
 
     def _needs_catalog_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
-        """Return whether to check the catalog for an object before a statement runs, to learn whether the object
-        already existed.
+        """Return whether the system catalog must be queried before a statement runs, to learn whether its target
+        already exists.
 
-        A plain ``CREATE`` usually needs no check, because its success proves that the object is new. The exceptions are
-        scripts, ambiguous names, and tables that a resumed ``after_load`` hook may create again.
+        A plain ``CREATE`` usually needs no query, because its success proves that the object is new. It does need one:
+
+        - in a multi-statement script;
+        - if the object's name is ambiguous;
+        - for a table in an ``after_load`` hook, which runs again when a load is resumed.
         """
         action = reference.action
         if action.action_kind is ActionKind.WRITES:
@@ -200,9 +203,11 @@ class ScriptGuard(SchemaGuard):
         return ""
 
     async def _find_hidden_rename(self, statement: AnalyzedStatement) -> str:
-        """Return a rejection reason if a ``CALL`` may rename a table undetectably; otherwise an empty string.
+        """Return an error message if the statement calls a stored procedure that contains a ``RENAME``; otherwise an
+        empty string.
 
-        Without internal table ids, a table that a procedure has renamed looks like a new scenario table.
+        The check applies only if the server hides its internal table ids. A user's table that was renamed would then
+        look newly created, and ycsbpy would later drop it as the scenario's.
         """
         permissions, objects = self.permissions, self._objects
         may_claim = permissions.hook.runs_during_load or not set(permissions.declared_tables) <= set(
@@ -295,9 +300,11 @@ class ScriptGuard(SchemaGuard):
             await self.permissions.save_planned_objects(planned)
 
     def _find_access_outside_database(self, statement: AnalyzedStatement, *, is_strict: bool) -> str:
-        """Return a rejection reason if a statement drops or leaves the URL's database; otherwise an empty string.
+        """Return an error message if a statement drops the benchmark's database or switches to another one; otherwise
+        an empty string.
 
-        A single statement may name another database. A script may do so only if ``tables=`` names that database too.
+        With ``is_strict``, as for scripts, changing an object in another database is an error too, unless the scenario
+        declares a table there.
         """
         home = self._fold_case(self._session_state.database)
         for action in statement.actions:
@@ -320,11 +327,11 @@ class ScriptGuard(SchemaGuard):
     async def _find_data_loss(
         self, statement: AnalyzedStatement, found: Sequence[DatabaseObject], *, is_strict: bool
     ) -> str:
-        """Return a rejection reason if a statement may destroy data that the scenario does not own; otherwise an empty
+        """Return an error message if a statement may destroy data that the scenario did not create; otherwise an empty
         string.
 
-        Without ``is_strict``, it may delete some rows of a table, and drop objects that ycsbpy cannot list, such as
-        roles.
+        ``is_strict`` also rejects ``DELETE … WHERE`` on such data, and ``DROP`` of objects whose creator cannot be
+        determined, such as roles.
         """
         is_trusted = self.permissions.may_remove_user_objects
         if statement.has_destructive_dynamic_sql and not is_trusted:
@@ -360,7 +367,8 @@ class ScriptGuard(SchemaGuard):
     async def _is_routine_unchanged(
         self, action: ObjectAction, statement: AnalyzedStatement, target: DatabaseObject
     ) -> bool:
-        """Return whether ``CREATE OR REPLACE`` leaves a routine's code unchanged. The routine then keeps its owner."""
+        """Return whether a ``CREATE OR REPLACE`` statement has the same body as the existing function or procedure, and
+        is therefore harmless."""
         if action.action_kind is not ActionKind.REPLACES or action.object_family != "function":
             return False
         syntax = self._objects.dialect.syntax
@@ -390,11 +398,15 @@ class ScriptGuard(SchemaGuard):
         )
 
     async def _should_send_in_before_drop(self, statement: AnalyzedStatement, found: Sequence[DatabaseObject]) -> bool:
-        """Return whether to send a statement of the scenario's ``before_drop`` hook.
+        """Return whether to execute or skip a statement of the scenario's cleanup hook, ``before_drop``.
 
-        A ``DROP`` or ``TRUNCATE`` of the scenario's objects is skipped, because ycsbpy drops them afterwards, all or
-        none. A statement that would destroy the user's data is skipped too. Others, such as a rename that preserves
-        rows, are sent.
+        Two kinds of statement are skipped:
+
+        - a ``DROP`` or ``TRUNCATE`` of objects that the scenario created, because ycsbpy drops them all together
+          afterwards;
+        - any statement that would destroy the user's data.
+
+        Others are executed, such as a rename that preserves rows.
         """
         permissions = self.permissions
         removals = object_references(statement, DESTRUCTIVE_ACTIONS)
@@ -451,10 +463,10 @@ class ScriptGuard(SchemaGuard):
         )
 
     def record_failure(self, statement: AnalyzedStatement, *, is_certain: bool, is_script: bool) -> None:
-        """Update the objects' owners after a statement has failed.
+        """Record that a statement has failed, and which objects it may have created nevertheless.
 
-        ``is_certain`` means that the statement had no effect. Otherwise, assume that it created the objects that it
-        names and that did not exist before.
+        ``is_certain`` means that the statement is known to have had no effect. Otherwise, as after a timeout, any new
+        object that the statement names counts as created by the scenario.
         """
         if is_certain and not statement.runs_procedural_code:
             self.permissions.ddl_checksums.discard(_checksum(statement))
@@ -516,10 +528,11 @@ class ScriptGuard(SchemaGuard):
         return OwnedObjects(list(tables), [*owned, *new], kept)
 
     def _is_scenario_table(self, table: DatabaseObject, *, has_failed: bool) -> bool:
-        """Return whether a table that the scenario declares was created by the scenario, rather than by the user.
+        """Return whether the scenario, rather than the user, created this table.
 
-        A stored routine can create a table that no statement names. So a table of unknown origin counts as the
-        scenario's, unless a failed ``CREATE`` or a possible rename suggests that it existed before.
+        If no statement was seen to create the table, a stored procedure that the scenario called may have done so. The
+        table then counts as the scenario's, unless a failed ``CREATE`` or a possible rename suggests that it existed
+        before.
         """
         ownership = self._ownership_tracker
         if self._may_be_replaced_by_routine(table):

@@ -1,5 +1,5 @@
-"""The session for hooks that may change the schema. Its ``sql`` also accepts whole scripts, and sends only the
-statements that ``script_guard.py`` allows."""
+"""The SQL session for scenario hooks that run DDL. It accepts multi-statement scripts, and rejects statements that
+could destroy the user's data (``script_guard.py``)."""
 # ruff: noqa: SLF001  a script has a session of its own
 
 from __future__ import annotations
@@ -119,9 +119,11 @@ class ScriptSession(SqlSession):
             raise StatementError(outcome, name, detail, is_script_error=error.is_script_error) from None
 
     def _wrap_for_pooler(self, statements: Sequence[ScriptStatement]) -> Sequence[ScriptStatement]:
-        """Behind a pooler, wrap a script that changes settings in one transaction, which resets them at its end.
+        """Wrap a script that has ``SET`` statements in one transaction, if the connection goes through a pooler such as
+        PgBouncer.
 
-        A pooler reuses server connections, and may give each transaction a different one.
+        A pooler may give each transaction a different server connection, which would lose the settings. The transaction
+        resets the settings at its end, because other clients reuse the connection.
         """
         if not self.sessions.dialect.has_pooler or not any(
             _SET_STATEMENT_PATTERN.match(step.text) for step in statements

@@ -79,9 +79,10 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
 
 
 def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
-    """Return the renames among ``actions``, each with the object's new name.
+    """Return the actions that give objects new names, provided that at least one of them may rename an object of the
+    user's.
 
-    The list is empty if only objects that the same statements created are renamed, because none can then be the user's.
+    Return an empty list if the statements rename only objects that they created themselves.
     """
     created = set()
     for action, following in pairwise(actions):
