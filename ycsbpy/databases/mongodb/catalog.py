@@ -81,7 +81,8 @@ class MongoCatalog(Catalog):
             return False
 
     async def check_access(self, table: str) -> None:
-        """Raise ``UsageError`` unless the workload can read the table with its own read preference."""
+        """Raise ``UsageError`` if the user may not read the table. The test read uses the workload's read
+        preference."""
         try:
             await self.run_in_session(
                 partial(self._databases.database_of(table).workload_handle[table].find_one, {}, ["_id"])
@@ -99,7 +100,10 @@ class MongoCatalog(Catalog):
         )
 
     def keep_layout_on_drop(self, table: str) -> None:
-        """Make ``drop`` preserve the table's shards, indexes and options, because a load follows (``dropdata``)."""
+        """Make a later ``drop`` of this table preserve the collection's sharding, indexes and options.
+
+        Used when the table is dropped only to be loaded again (the ``dropdata`` property).
+        """
         self._tables_to_reload.add(table)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:

@@ -301,7 +301,10 @@ def _client_options(config: Config) -> dict[str, Any]:
 
 
 def _login_options(config: Config) -> dict[str, str]:
-    """Return the PyMongo login options from the properties, which complete or replace the URL's credentials."""
+    """Return PyMongo's login options for the properties ``mongodb.username`` and ``mongodb.password``.
+
+    Together, the two override the credentials in the URL. A password alone applies to the URL's user name.
+    """
     user, password, credentials = config.text(_USER_PROPERTY), config.text(_PASSWORD_PROPERTY), url_credentials(config)
     if user and password:
         return {"username": user, "password": password, "authSource": config.text("mongodb.authdb")}

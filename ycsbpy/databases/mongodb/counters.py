@@ -47,9 +47,10 @@ _COUNTER_BY_STATUS_FIELD: CounterMapping = {
 async def read_mongodb_stats(
     run_command: RunAdminCommand, address: str, concern: Document, database: str, layout: str
 ) -> ServerReading:
-    """Read the server's settings and counters.
+    """Read the MongoDB server's settings and ``serverStatus`` counters.
 
-    ``concern`` is the job's write concern. ``database`` and ``layout`` describe the job's table.
+    ``concern`` is the job's write concern, and ``database`` contains the job's collection. ``layout`` is text for the
+    report that describes the collection's options, indexes and sharding.
     """
     hello, status = await run_command({"isMaster": 1}), _flatten_document(await run_command({"serverStatus": 1}))
     cache = {"WiredTiger's cache": format_byte_size(status.get("wiredTiger.cache.maximum bytes configured"))}

@@ -76,7 +76,11 @@ class DatabaseLocator:
         self._by_table: dict[str, TableDatabase] = {}
 
     async def find_tables_in_admin_db(self) -> None:
-        """Find the tables in the ``admin`` database, including those for which a killed load left only metadata."""
+        """Find and remember the tables in the ``admin`` database, so that ``database_of`` can locate them.
+
+        A table counts if it has a collection or ycsbpy metadata there. A killed load may have written only the
+        metadata.
+        """
         listing = await self._run_admin_command({"listCollections": 1, "nameOnly": True, "authorizedCollections": True})
         names = {collection["name"] for collection in first_cursor_batch(listing)}
         if METADATA_COLLECTION in names:

@@ -33,10 +33,12 @@ example, ``validationLevel`` refines ``validator``."""
 
 @dataclass(frozen=True, slots=True)
 class CollectionLayout:
-    """A collection's options, indexes and sharding. Shown in reports, and in the warning about what a drop loses.
+    """A MongoDB collection's options, indexes and sharding.
 
-    ``indexes`` names all indexes except the one on ``_id``. ``sharding_description`` describes the sharding, and is
-    empty unless the server is a router (mongos).
+    Shown in reports, and in the warning that dropping the collection discards these settings.
+
+    - ``indexes``: the names of the secondary indexes.
+    - ``sharding_description``: text for the user. Empty unless the server is a router (mongos).
     """
 
     options: Document = field(default_factory=dict)
@@ -46,7 +48,8 @@ class CollectionLayout:
 
     @property
     def is_default(self) -> bool:
-        """Whether the collection has the default layout, so that dropping and reloading it loses nothing."""
+        """Whether the collection has no custom options, secondary indexes or custom sharding, which a drop would
+        discard."""
         return not self.options and not self.indexes and self.has_default_sharding
 
     @property
@@ -75,8 +78,10 @@ class _ShardPlacement(NamedTuple):
 
 
 async def read_collection_layout(run_command: RunCommand, database: str, table: str) -> CollectionLayout:
-    """Read a collection's layout, as far as the user's privileges allow. A missing collection has the default
-    layout."""
+    """Read a collection's options, indexes and sharding, as far as the user's privileges allow.
+
+    Return an empty ``CollectionLayout`` if the collection does not exist.
+    """
     listed = await run_command(database, {"listCollections": 1, "filter": {"name": table}})
     collections = first_cursor_batch(listed)
     if listed and not collections:

@@ -149,7 +149,10 @@ class _MongoSession(Session):
         return self._flush_and_execute(command)
 
     def merge_inserts(self) -> None:
-        """Start buffering plain inserts until ``send_merged`` is called or another command is sent."""
+        """Start buffering ``insert`` commands, so that several can be sent as one.
+
+        The buffer is flushed by ``send_merged``, and before any command that cannot be buffered.
+        """
         self._insert_buffer = InsertBuffer(self._sessions.database.codec_options)
 
     async def send_merged(self) -> None:
@@ -435,8 +438,8 @@ async def _as_awaitable(response: Document) -> Document:
 def _document_ids(insert: Command) -> list[object]:
     """Return the ``_id`` of each document in an ``insert`` command, or an empty list if any document lacks one.
 
-    A resumed load uses the IDs to skip existing documents. Inserts without ``_id`` are rejected before they can be
-    resent.
+    A resumed load uses the IDs to skip documents that it has already inserted. It never repeats an insert that lacks
+    them.
     """
     try:
         return [document["_id"] for document in insert.document["documents"]]

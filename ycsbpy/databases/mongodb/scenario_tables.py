@@ -59,10 +59,12 @@ class MongoTables(ScenarioTableManager):
         }
 
     async def tables_with_same_identity(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
-        """Return the collections that the scenario is known to have created: their current identity (UUID) matches the
-        one in the metadata.
+        """Return the names of the collections that have not been replaced since the scenario created them.
 
-        An empty recorded identity matches any view or time series, because version 0.4.0 recorded none for them.
+        ``recorded`` maps each name to the UUID that was saved at creation, and ``present`` to the current UUID.
+
+        Version 0.4.0 saved an empty string for views and time series, so an empty string matches any view or time
+        series.
         """
         return [
             name
@@ -81,10 +83,10 @@ class MongoTables(ScenarioTableManager):
         return self._database.name
 
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
-        """Create any of the named collections that are missing, and return the UUID (identity) of each.
+        """Create any of the named collections that are missing, and return the UUID of each.
 
-        The UUIDs are stored to prove later that the scenario created these collections. MongoDB's implicit creation at
-        the first insert would come too late for that.
+        The caller saves the UUIDs, to distinguish the scenario's collections from later ones with the same names. The
+        UUIDs are needed before the first insert, so MongoDB's implicit creation is not enough.
         """
         present = await self.fetch_table_identities(names)
         for name in names:

@@ -90,9 +90,9 @@ def _standalone_waits_for_sync(hello: Document, concern: Document) -> bool | Non
 
 
 def _majority_durability(setup: Setup, concern: Document, config: Document) -> Setup:
-    """Return ``setup`` completed for ``w=majority``: whether a write waits for a disk sync, and how many members must
-    acknowledge it.
+    """Return a copy of ``setup`` with the durability of a ``w=majority`` write filled in.
 
+    The durability consists of whether the write waits for a disk sync, and how many members must acknowledge it.
     ``journal=false`` has no effect if the replica set has ``writeConcernMajorityJournalDefault`` enabled.
     """
     if not config:

@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 __all__ = ["HashLayout", "parse_hash_reply"]
 
 _EXISTENCE_CHECKS_AFTER_MISS = 1000
-"""How many updates check that their record exists before writing, after an update has found a record missing.
+"""The number of subsequent updates that first check whether their key exists, once an update has hit a missing key.
 
-Without the check, ``HSET`` would create the missing record, and readers could see it before it is deleted again.
+Without the check, ``HSET`` would create the missing record, and readers could see it until the driver deletes it.
 """
 _STRAY_RECORD_CLEANUP_WAIT_S = 0.2
 """How long to wait for another client to delete a stray record.
@@ -129,12 +129,13 @@ class HashLayout(RecordLayout):
         return list(map(parse_count_reply, await self._router.send_all(LOST_WRITE_OUTCOME, commands)))
 
     async def _undo_updates_of_missing_records(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
-        """Delete the stray records that ``HSET`` created by updating missing keys. Return a result for each
-        unsuccessful update.
+        """Undo updates that accidentally created a record, as ``HSET`` does for a missing key.
 
-        ``added`` has the fields that this client created. Only those are deleted, so a stray record disappears once all
-        its writers have done the same. A record that still exists afterwards is a real one, and the fields are written
-        again.
+        ``added`` maps each key to the fields that this client created. Only these fields are deleted. Concurrent
+        clients do the same, so an accidental record ends up empty and disappears. If the record remains, the update was
+        valid, and its fields are written again.
+
+        Return the result of each update that failed or found no record, by key.
         """
         unsuccessful: dict[bytes, Result] = {}
         for _ in range(_MAX_UNDO_ATTEMPTS):
@@ -158,12 +159,13 @@ class HashLayout(RecordLayout):
         return unsuccessful
 
     async def _find_missing_records(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
-        """Return ``NOT_FOUND_RESULT`` for each key without a record, and an error result for each key that could not be
-        checked.
+        """Check which keys have no record, and map each of them to ``NOT_FOUND_RESULT``. A failed check maps to its
+        error.
 
-        Another client's update of a missing key briefly creates a stray record. So a record that lacks fields, or was
-        missing a moment ago, is polled for a short time to see whether it disappears. If a record stays incomplete, the
-        table evidently has partial records, and later calls skip the polling.
+        A key can exist only briefly: another client's ``HSET`` creates it by accident, and that client then deletes it.
+        So a record that lacks fields, or was missing a moment ago, is polled for a short time to see whether it
+        disappears. If an incomplete record persists, such records are normal for this table, and later calls skip the
+        polling.
         """
         unsuccessful: dict[bytes, Result] = {}
         deadline = monotonic() + _STRAY_RECORD_CLEANUP_WAIT_S

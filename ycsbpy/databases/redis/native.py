@@ -69,9 +69,11 @@ class RedisAdapter(ServerAdapter):
     def _unsupported_batch_reason(self, rows: Sequence[Operation]) -> str:
         """Return the reason why the native engine cannot send this batch, or an empty string if it can.
 
-        Only batches that update the same key twice are restricted. The engine keeps such updates in order only in the
-        two cases that built-in workloads generate: they write the same fields, or each writes a single field of a
-        multi-field record.
+        The engine must keep repeated updates of one key in order. It can do so only in the two cases that built-in
+        workloads generate:
+
+        - All updates of the key write the same fields.
+        - Each update writes one field of a record that has several.
         """
         if rows[0].kind not in (OpKind.UPDATE, OpKind.READ_MODIFY_WRITE):
             return ""

@@ -19,9 +19,10 @@ __all__ = ["RenameCheck"]
 
 
 class RenameCheck:
-    """Rejects a ``RENAME`` that would move a user's existing key into one of the scenario's table prefixes.
+    """Keeps a scenario from renaming a user's existing Redis key to a name that a later drop would delete.
 
-    One instance checks one scenario function. The function may rename keys that it has written itself.
+    A drop deletes all keys with the prefixes that the scenario declares as its ``tables``. One instance checks the
+    commands of one scenario function, which may rename keys that it has written itself.
     """
 
     def __init__(self, rights: HookPermissions) -> None:

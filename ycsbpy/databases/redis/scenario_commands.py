@@ -90,8 +90,11 @@ class CommandInfo:
 
     @property
     def is_identified_by_name(self) -> bool:
-        """Whether the command's validation can be cached by its first word. False if later arguments matter too, as in
-        ``CONFIG GET`` or ``XREAD BLOCK``."""
+        """Whether the first word alone identifies the command, so that this ``CommandInfo`` can be cached under that
+        word.
+
+        False if later arguments matter too, as in ``CONFIG GET`` or ``XREAD BLOCK``.
+        """
         return " " not in self.name and self.name not in (*_COMMANDS_WITH_SUBCOMMANDS, *_STREAM_READ_COMMANDS)
 
     def is_key_found(self, reply: object) -> bool:

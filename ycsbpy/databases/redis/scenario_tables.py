@@ -77,7 +77,10 @@ class RedisPrefixTables(ScenarioTableManager):
         return partial(is_idempotent, await self._catalog.fetch_command_table())
 
     async def _scan_key_pages(self, name: str) -> AsyncGenerator[list[bytes]]:
-        """Yield pages of the keys with a prefix. Skips ycsbpy's metadata, which a prefix such as ``y`` would match."""
+        """Yield pages of the keys that start with ``name``.
+
+        ycsbpy's metadata keys (``ycsbpy.tables/…``) are skipped, even if a short prefix such as ``y`` matches them.
+        """
         prefix = name.encode(errors="surrogateescape")
         if prefix.startswith(_METADATA_PREFIX):
             raise UsageError(f"tables= cannot name {printable(name)}, because ycsbpy keeps its metadata there")

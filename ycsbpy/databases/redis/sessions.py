@@ -71,7 +71,8 @@ class _CommandType:
     info: CommandInfo
     stats: StatementCounter
     writes_per_call: int
-    """The amount that each call adds to the session's count of possible writes: 1 for a write command, otherwise 0."""
+    """1 if the command may write, otherwise 0. A session sums these values to track whether it may have changed
+    data."""
     reads_key: bool
     """Whether replies are counted as key hits or misses. False for scripts."""
 

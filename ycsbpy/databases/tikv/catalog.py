@@ -177,11 +177,10 @@ class TikvCatalog(Catalog):
 
 
 async def _check_raw_or_txn_matches(table: str, tikv: TikvSettings, prefix: bytes) -> None:
-    """Raise ``PropertyError`` if the table was written through the other TiKV API (raw or transactional) than
-    ``tikv.type``.
+    """Raise ``PropertyError`` if the table has raw data but ``tikv.type`` is ``txn``, or the reverse.
 
-    The check scans the table through that other API. A failed scan is ignored, because not every cluster allows both
-    APIs.
+    The check scans the table through the TiKV API that is not configured. A failed scan is ignored, because not every
+    cluster allows both APIs.
     """
     other, is_there = "raw" if tikv.type == "txn" else "txn", False
     with suppress(CallFailed, ClusterError, PropertyError):
@@ -223,11 +222,11 @@ def _metadata_text(row: Row | None) -> str:
 
 
 def _row_if_ycsb_encoded(value: bytes, first_field: str) -> Row | None:
-    """Check whether a stored value looks like a benchmark record, so that a drop may delete it.
+    """Return a placeholder row if ``value`` is in ycsbpy's row encoding, otherwise ``None``.
 
-    Return a one-field placeholder row if ``value`` is in ycsbpy's row encoding, otherwise ``None``. Field names cannot
-    be checked, because the columns have no names. An empty row gives ``None``: its encoding is one zero byte, which
-    could also be an application's value.
+    A drop uses this to distinguish benchmark records from an application's data. The encoding stores no field names, so
+    the placeholder has the single field ``first_field``. An empty row gives ``None``: its encoding is one zero byte,
+    which could also be an application's value.
     """
     try:
         _ROW_CODEC.decode(value)

@@ -33,10 +33,13 @@ __all__ = ["reclaim_space"]
 _ROCKSDB_DATA_KEY_PREFIX = b"z"
 """The prefix of all data in a store's RocksDB."""
 _MIN_COMPACTION_BYTES = 10_000_000
-"""The minimum table size that justifies a compaction, which also flushes the stores' memtables."""
+"""The minimum size of a dropped table for which its key range is compacted. Smaller tables are not worth the cost,
+which includes flushing the stores' memtables."""
 _TOMBSTONE_COST_BYTES = 1000
-"""The minimum size that each deleted key counts for when deciding whether to compact. Tombstones slow down scans even
-if the deleted values were small."""
+"""The minimum size assumed per deleted key when deciding whether a dropped table is large enough to compact.
+
+Many small records also justify a compaction, because their tombstones slow down scans.
+"""
 _NOTIFY_AFTER_S = 1.0
 _SIGNIFICANT_SPACE_FRACTION = 0.1
 _STORE_REPORT_WAIT_S, _DISK_MEASURE_INTERVAL_S = 12, 60

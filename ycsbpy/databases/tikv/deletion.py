@@ -51,10 +51,10 @@ _UNENCODED_PREFIX_BYTES = 8
 
 @dataclass(slots=True)
 class DeletionStats:
-    """The statistics of deleting a key range: the counts of keys and Regions, and the stores that have replicas of the
-    range.
+    """A summary of deleting a key range in TiKV, used to compact the range afterwards.
 
-    The range's bounds are in PD's key encoding. The stores are given as a map from ID to address.
+    - ``start_key``, ``end_key``: the range's bounds, in PD's key encoding.
+    - ``store_addresses``: the address of each store that has replicas of the range, by store ID.
     """
 
     start_key: bytes
@@ -137,7 +137,10 @@ class KeyDeleter(ABC):
             stats.store_addresses |= region.addresses
 
     def is_non_table_key(self, key: bytes) -> bool:
-        """Return whether a scanned key belongs to no table: an MVCC key in a raw scan, or one of TiDB's keys."""
+        """Return whether a key is foreign data that only happens to start with a table's prefix.
+
+        Such keys are TiDB's keys, and transactional (MVCC) keys that show up in a raw scan.
+        """
         return False
 
     @abstractmethod

@@ -34,8 +34,11 @@ __all__ = ["DiskSpaceMonitor", "check_free_space", "watch_disks"]
 
 DISK_POLL_INTERVAL_S = 1.0
 _SMALL_LOAD_FRACTION = 0.1
-"""A load counts as small if it needs less than this fraction of the usable disk space. A small load is allowed even on
-an almost full disk, where it may use half of the usable space."""
+"""The fraction of a store's usable disk space below which a data load counts as small.
+
+The free-space check is relaxed for a small load, so that it can run on an almost full disk. It may use half of the
+usable space.
+"""
 _DISK_USAGE_FORECAST_S = 12
 """How many seconds ahead a load's disk usage is predicted. This must cover the ten seconds until a store next reports
 its free space to PD."""

@@ -68,8 +68,8 @@ class Failure(NamedTuple):
 
 
 LOST_RESPONSE_FAILURE = Failure("lost", ApplyGuarantee.MAYBE_APPLIED, "the result of an earlier attempt is unknown")
-"""A placeholder failure for earlier attempts of a retried request. Their results are unknown, so a write may have been
-applied."""
+"""The failure that is assumed for an attempt whose result is unknown, as when a client library retried silently. A
+write may have been applied."""
 
 PD_UNREACHABLE_FAILURE = Failure("pd_unreachable", ApplyGuarantee.NOT_APPLIED)
 """The failure of a request that was not sent, because PD did not respond to the Region or store lookup."""

@@ -2,11 +2,10 @@
 
 V1 and V1TTL use keys unchanged. (V1TTL stores also keep a time to live with each value, but accept the requests of V1.)
 V2 adds a prefix: the letter ``r`` for raw or ``x`` for transactional data, and the keyspace's number in three bytes.
-Requests to stores contain these keys directly. PD and the Region descriptions of stores use the memcomparable encoding
-of them, for transactional data also in V1.
+For example, the raw key ``k`` in keyspace 1 becomes ``r``, the bytes 0, 0 and 1, and ``k``.
 
->>> KeyCodec(2, 1).key(b"k")
-b'r\\x00\\x00\\x01k'
+Requests to stores contain these keys directly. Region boundaries, in PD and in the stores, are also
+memcomparable-encoded if the API is V2 or the data is transactional.
 """
 
 from __future__ import annotations

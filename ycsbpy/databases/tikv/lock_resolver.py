@@ -28,16 +28,16 @@ class LockState(IntEnum):
     REMOVED = 0
     """The lock was removed by a commit or rollback. Retry immediately."""
     IGNORED = 1
-    """The read must ignore the locking transaction's changes. Never returned for writes.
+    """The lock's transaction is invisible to the blocked read, which can ignore the lock. Never returned for writes.
 
-    That transaction was rolled back, committed after ``start_ts``, or had its ``min_commit_ts`` pushed past
-    ``start_ts``. Retry immediately with the transaction in ``Context.resolved_locks``.
+    The transaction was rolled back, or its commit timestamp is or will be after the reader's ``start_ts``. Retry
+    immediately with the transaction in ``Context.resolved_locks``.
     """
     COMMITTED = 2
-    """The read must see the locking transaction's changes, committed at or before ``start_ts``. Never returned for
-    writes.
+    """The lock's transaction committed at or before the reader's ``start_ts``, so the blocked read must see its
+    changes.
 
-    Retry immediately with the transaction in ``Context.committed_locks``.
+    Retry immediately with the transaction in ``Context.committed_locks``. Never returned for writes.
     """
     ALIVE = 3
     """The locking transaction is still running. Retry after ``pause_ms``."""

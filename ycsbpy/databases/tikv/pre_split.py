@@ -84,9 +84,10 @@ def _regions_of_keys(directory: PdDirectory, keys: Sequence[bytes]) -> Iterator[
 
 
 def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, boundaries: Sequence[bytes]) -> int:
-    """Split under-replicated Regions with PD operators, and return the number of boundaries that now exist.
+    """Split Regions at the keys in ``boundaries`` with PD's ``split-region`` operator. Return how many of the keys now
+    start a Region.
 
-    ``SplitRegions`` would wait a minute for the missing replicas, and then give up.
+    Used for Regions that lack replicas, where PD's ``SplitRegions`` call would wait a minute and then give up.
     """
     deadline, requested = time.monotonic() + _OPERATOR_TIMEOUT_S, set[int]()
     while True:

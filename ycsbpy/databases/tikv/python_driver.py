@@ -59,8 +59,7 @@ def new_calls(
 
 
 async def check_table(settings: TikvSettings, table: str, client: PdClient | None = None) -> None:
-    """Raise ``PropertyError`` if the table was written through the other TiKV API (raw or transactional) than
-    ``tikv.type``.
+    """Raise ``PropertyError`` if the table has raw data but ``tikv.type`` is ``txn``, or the reverse.
 
     ``client`` is an optional PD connection to reuse, and is not closed.
     """

@@ -87,10 +87,11 @@ class KeysSpanRegionsError(Exception):
 
 
 class StoreRpc(Generic[ResponseT]):
-    """One RPC to a TiKV store, with the failures of its attempts.
+    """One RPC to a TiKV store, and the errors of the attempts to send it.
 
-    ``request`` builds the message, to which each attempt adds the Region context. ``last_key`` is the last key of a
-    multi-key request. A ``write`` is not retried if it may have been applied.
+    - ``request``: a function that builds the message. Each attempt adds the current Region context.
+    - ``write``: whether the RPC writes. A write is not retried if it may have been applied.
+    - ``last_key``: the last key of a multi-key request.
     """
 
     def __init__(

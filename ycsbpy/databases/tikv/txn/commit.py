@@ -94,9 +94,11 @@ class Committer:
     """Runs TiKV's commit protocol (prewrite and commit) for one transaction.
 
     ``writes`` maps each key to its value, or to ``None`` for a deletion. A pessimistic transaction must already have
-    locked all its keys, and also passes ``for_update_ts``, the ``locked`` keys, and the first locked key as
-    ``primary``. Keys that are locked but not written are prewritten too, to detect whether a store has lost their
-    locks.
+    locked all its keys, and also passes:
+
+    - ``for_update_ts``: the timestamp of its pessimistic locks.
+    - ``primary``: the first key that it locked.
+    - ``locked``: all locked keys. Even unchanged ones are prewritten, to detect whether a store has lost their locks.
     """
 
     def __init__(

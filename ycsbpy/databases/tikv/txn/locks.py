@@ -40,9 +40,10 @@ _BACKGROUND_TIMEOUT_S = 20.0
 class _TxnStatus(NamedTuple):
     """The status of a transaction that owns a lock: running, committed or rolled back.
 
-    The transaction is running if ``ttl_left_ms`` is nonzero, committed if ``commit_ts`` is nonzero, and otherwise
-    rolled back. ``is_min_commit_ts_pushed`` means that it can only commit after the blocked reader's timestamp. For an
-    async commit, the status also lists all of the transaction's keys.
+    - ``commit_ts``: nonzero if the transaction is committed.
+    - ``ttl_left_ms``: nonzero if the transaction is running. If both fields are 0, it was rolled back.
+    - ``is_min_commit_ts_pushed``: whether the transaction can only commit after the blocked reader's timestamp.
+    - ``async_commit_keys``: all of the transaction's keys, if it uses async commit.
     """
 
     commit_ts: int = 0
@@ -196,10 +197,11 @@ class LockManager:
         ttl_left_ms: int = 0,
         is_pessimistic: bool = False,
     ) -> _TxnStatus:
-        """Check a transaction's status at its primary key, ending the transaction if its lock has expired at ``now``.
+        """Fetch a transaction's status from its primary key. If its lock has expired at ``now``, the transaction is
+        ended.
 
-        If the primary key was never locked, ``roll_back_if_missing`` rolls the transaction back. Otherwise it counts as
-        running, because the lock may still arrive.
+        If the primary key has not been locked yet, the transaction counts as running, because its lock request may
+        still arrive. With ``roll_back_if_missing``, the transaction is rolled back instead.
         """
         for is_forced in (False, True):
 
