@@ -193,7 +193,7 @@ async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, co
 
 
 def _align_to_batch_round(part: ShardLoadRange, record: int) -> int:
-    """Round a record number down to a multiple of batch size × process count, counted from the load's first record.
+    """Round a record number down to a multiple of ``batch size * process count``, counted from the load's first record.
 
     The loading processes take batches round-robin. A load that resumes at such a number gives each record to the same
     process as before.
