@@ -74,18 +74,19 @@ class _StatementsWithLegacyNames(dict[str, StatementCounts]):
 class CallCounts:
     """Totals of the database calls made by one scenario operation, over all its executions and outcomes.
 
-    ``calls`` counts the calls on ``db``, including retries. Each key that a scan returns counts as found, and an empty
-    scan counts as one absent key. Bytes include keys and values; written bytes count once they are acknowledged or
-    committed. ``repeated_transactions`` counts retries after a conflict. ``lost_swaps`` counts the compare-and-swap
-    calls (``swaps``) that found another value.
-
-    ``own_ns`` is the time outside database calls, in the scenario's code or asleep. ``own_in_transactions_ns`` is the
-    part of that time between the calls of a transaction. ``paused_ns`` is the backoff time between a conflict and the
-    retry.
-
-    ``events`` has the counters of ``db.count``. ``statements`` has the calls of ``db.sql`` and ``db.command`` by their
-    text; each returned row counts as a key. ``key_calls`` has the key-value calls, by names such as ``db.get``.
-    ``expected`` counts the errors that ``expect=`` names, and each deliberate ``rollback``.
+    - ``calls``: the number of calls on ``db``, including retries.
+    - ``keys_found``, ``keys_absent``: the keys that reads found or missed. Each key or row that a scan or statement
+      returns counts as found. An empty scan counts as one absent key.
+    - ``bytes_read``, ``bytes_written``: the size of keys and values. Writes count once acknowledged or committed.
+    - ``repeated_transactions``: the number of retries after a conflict.
+    - ``swaps``, ``lost_swaps``: all compare-and-swap calls, and those that found an unexpected value.
+    - ``own_ns``: the time outside database calls, in the scenario's code or asleep.
+    - ``own_in_transactions_ns``: the part of ``own_ns`` between the calls of a transaction.
+    - ``paused_ns``: the backoff time between conflicts and their retries.
+    - ``events``: the custom counters that the scenario increments with ``db.count``.
+    - ``statements``: the statistics of ``db.sql`` and ``db.command`` calls, by statement text.
+    - ``key_calls``: the statistics of key-value calls, by names such as ``db.get``.
+    - ``expected``: the counts of errors allowed with ``expect=``, and of deliberate rollbacks (key ``rollback``).
     """
 
     calls: int = 0
@@ -137,24 +138,29 @@ def first_attempts(counts: CallCounts) -> int:
 
 
 def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
-    """Return the timing of each database call of an operation, omitting entries that overlap in time.
+    """Return the count and latency of each statement or key-value call that an operation made.
 
-    If the operation made key-value calls, only those are returned, because on an SQL server they are also recorded as
-    statements. ``BEGIN`` and similar statements are omitted, because they may be sent and timed together with the next
-    statement.
+    Two rules keep time from being counted twice:
+
+    - If there are key-value calls, statements are omitted. On an SQL server, each such call is also recorded as
+      statements.
+    - ``BEGIN`` and similar statements are omitted. They may be sent and timed together with the next statement.
     """
     named = counts.key_calls or counts.statements
     return {text: each for text, each in named.items() if each.count and not text.startswith(BEGINNINGS)}
 
 
 def missing_share(calls: Mapping[str, CallCounts]) -> float:
-    """Return the fraction of a phase's statements that the scenario counted as ``missing rows``."""
+    """Return the fraction of statements that should have found a row but did not.
+
+    The scenario reports each such statement by incrementing its ``missing rows`` counter.
+    """
     missing = sum(counts.events.get(_MISSING_ROWS_EVENT, 0) for counts in calls.values())
     return missing / max(1, missing, sum(counts.calls for counts in calls.values()))
 
 
 def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
-    """Return a warning if so many statements found no row that the phase did not measure the intended work."""
+    """Return a warning if over 1 % of the statements unexpectedly found no row, which is less work for the server."""
     if (share := missing_share(calls)) <= _MAX_MISSING_FRACTION:
         return None
     return make_problem(

@@ -34,9 +34,10 @@ class Limit(Enum):
 class CapacityPoint:
     """The measurements of a capacity search at one ``rate``, in operations per second.
 
-    ``percentiles_ns`` has response times by percentile. ``met`` is whether all SLOs were met. ``late`` is the fraction
-    of operations that missed the SLO which limits the capacity. If an SLO was missed and the percentiles do not show
-    why, ``reason`` explains it.
+    - ``met``: whether all SLOs were met.
+    - ``late``: the fraction of operations that violated the SLO which limits the capacity.
+    - ``percentiles_ns``: the response times by percentile.
+    - ``reason``: why an SLO was missed, if the percentiles do not show it.
     """
 
     rate: float
@@ -49,15 +50,17 @@ class CapacityPoint:
 
 @dataclass(frozen=True, slots=True)
 class Capacity:
-    """The result of a capacity search.
+    """The result of a search for the highest throughput that meets the SLOs.
 
-    ``rate`` is the highest rate that meets the SLOs, in operations per second; 0 if none does. ``low`` and ``high``
-    bound its 95 % interval; ``high`` is ``None`` if no tested rate was too high. ``held`` is whether the last sustained
-    test of the rate met the SLOs. If ``stalls`` is not 0, that many seconds with stalls decided the result, and the
-    interval is unreliable.
-
-    ``objective`` is the SLO that limits the rate. ``points`` are sorted by rate, and have the latencies of the
-    operations of ``kind``. ``client_rate`` is the rate that the client reached, if the client was the bottleneck.
+    - ``rate``: that throughput, in operations per second; 0 if no rate meets the SLOs.
+    - ``low``, ``high``: its 95 % confidence interval. ``high`` is ``None`` if no tested rate was too high.
+    - ``objective``: the SLO that limits the rate.
+    - ``points``: the measurements at each tested rate, in ascending order.
+    - ``kind``: the operation type whose latencies are in ``points``.
+    - ``held``: whether the final, longer confirmation test met the SLOs.
+    - ``stalls``: normally 0. If occasional stalls limited the rate, the number of seconds with a stall. The interval is
+      then unreliable.
+    - ``client_rate``: the rate that the client reached, if the client was the bottleneck.
     """
 
     rate: float

@@ -86,10 +86,10 @@ class ErrorLog:
 
 
 class Collector:
-    """Drains latency recorders into time windows and phase totals.
+    """Collects the latencies from the clients' recorders into a time series and into totals for the phase.
 
-    Window times are relative to ``origin_ns``, the start of the phase. ``series_inside_read_modify_writes`` records the
-    reads and updates inside read-modify-writes, which are kept separately.
+    Times are relative to ``origin_ns``, the start of the phase. ``inner`` is a separate recorder for the read and the
+    update inside each read-modify-write.
     """
 
     def __init__(
@@ -295,7 +295,7 @@ def _distribute_waits_of_dropped_operations(
 def make_window(
     start_ns: int, end_ns: int, series: Mapping[str, Series], stores: Mapping[int, StoreWindow] | None = None
 ) -> Window:
-    """Create a time window by reducing full-resolution histograms to coarse ones."""
+    """Build one entry of a phase's time series. Its histograms get a lower resolution, to save space."""
     coarse = {
         name: WindowSeries(part.service.coarse(), None if part.response is None else part.response.coarse())
         for name, part in series.items()

@@ -48,9 +48,12 @@ class Accounting:
 
 @dataclass(frozen=True, slots=True)
 class Attempts:
-    """Counts requests, including retries. An operation can need several requests, for example a read-modify-write, or a
-    scan of several Regions. ``failed`` counts failed attempts by error. An operation that succeeds after two failed
-    attempts counts twice in ``failed``, and still as ``ok``.
+    """The number of requests sent to the database, including retries.
+
+    An operation can need several requests, for example a read-modify-write, or a scan of several Regions.
+
+    ``failed`` counts the failed requests by error name. An operation that succeeds on its third attempt adds two to
+    ``failed``, but is still a successful operation.
     """
 
     requests: int
@@ -92,7 +95,8 @@ class ClientLoad:
 
     @property
     def is_limit(self) -> bool:
-        """Whether the client or its machine limited the run: the busiest thread had no time left."""
+        """Whether the client was the bottleneck: its busiest thread used or waited for a CPU at least 90 % of the
+        time."""
         return self.cpu + self.waiting >= CLIENT_BOUND_UTILIZATION
 
     def merged(self, other: ClientLoad) -> ClientLoad:
@@ -146,8 +150,11 @@ class Series:
         return self.service.total
 
     def latencies(self, *, service: bool = False) -> LatencyCounts:
-        """Return the response times if the run had a target rate and ``service`` is false; otherwise the service
-        times."""
+        """Return the latency histogram to report.
+
+        With a target rate, latencies are measured from each operation's scheduled start (response time). Without one,
+        or with ``service=True``, they are measured from sending (service time).
+        """
         return self.service if self.response is None or service else self.response
 
     def __add__(self, other: Series) -> Series:

@@ -26,7 +26,7 @@ RULES_THAT_BLAME_A_CALL = (
     *("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips"),
     *(SLOW_NETWORK_RULE, UNEXPLAINED_TIME_RULE),
 )
-"""The diagnosis rules that blame a specific statement, command or key-value call."""
+"""The names of the bottleneck detection rules whose findings point to one statement, command or key-value call."""
 
 MIN_DIAGNOSED_DURATION_S = 0.95
 """The minimum duration of a phase for which bottlenecks are diagnosed, in seconds."""
@@ -169,11 +169,13 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class DominantCall:
-    """The statement, command or key-value call that a diagnosis singles out as taking the most time.
+    """The statement, command or key-value call that took the most time, according to the bottleneck diagnosis.
 
-    ``operation`` makes the call ``per_operation`` times, from the source locations in ``places``. ``share`` is the
-    call's fraction of that operation's service time. If the call was chosen by server-side timing, ``server_share`` is
-    its fraction of the server's time.
+    - ``operation``: the name of the operation that makes the call.
+    - ``places``: the call's source locations in the scenario.
+    - ``share``: the call's fraction of the operation's service time.
+    - ``per_operation``: how many times one operation makes the call.
+    - ``server_share``: the call's fraction of the server's time, if the server's statistics identified the call.
     """
 
     operation: str
@@ -186,11 +188,14 @@ class DominantCall:
 
 @dataclass(frozen=True, slots=True)
 class KeyMap:
-    """A heat map of requests by key range and time, estimated from ``samples`` sampled requests.
+    """A heat map of requests by key range and time, estimated from a sample of the requests.
 
-    ``first_keys`` has the lowest key seen in each range. ``rates`` has one column per period, with the requests per
-    second to each range; the periods end at ``ends_s``. ``hot_keys`` has the most frequent keys, each with its fraction
-    of the requests. ``hot_regions`` has the busiest Regions as (Region id, leader store id, fraction).
+    - ``samples``: the number of sampled requests.
+    - ``first_keys``: the lowest key seen in each key range.
+    - ``ends_s``: the end time of each period.
+    - ``rates``: the requests per second, indexed by ``[period][key range]``.
+    - ``hot_keys``: the most frequent keys, as (key, fraction of requests).
+    - ``hot_regions``: the busiest Regions, as (Region id, leader store id, fraction of requests).
     """
 
     samples: int

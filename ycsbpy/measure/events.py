@@ -11,11 +11,17 @@ __all__ = ["ClusterEvent"]
 class ClusterEvent:
     """A change in the cluster, at a time in nanoseconds since 1970.
 
-    ``kind`` is ``split``, ``merge``, ``leader`` (a Region has a new leader), ``peer`` (a replica was added or removed),
-    ``store`` (PD reports that a store joined, left, or changed its state), ``lost`` and ``back`` (a store does not
-    answer the clients, or answers again), ``replicas`` (replicas are missing or complete again), ``pd`` (PD does not
-    answer, or answers again), ``ddl`` (a schema change in TiDB runs or has ended), or ``fault`` (``ycsbpy chaos``
-    caused it). ``store_id`` and ``region_id`` are 0 if the event concerns several.
+    ``store_id`` and ``region_id`` are 0 if the event concerns several stores or Regions. ``kind`` is one of:
+
+    - ``split``, ``merge``: Regions were split or merged.
+    - ``leader``: a Region has a new leader.
+    - ``peer``: a replica was added or removed.
+    - ``store``: PD reports that a store joined, left, or changed its state.
+    - ``lost``, ``back``: a store stopped or resumed responding to the clients.
+    - ``replicas``: replicas are missing, or complete again.
+    - ``pd``: PD stopped or resumed responding.
+    - ``ddl``: a schema change in TiDB is running or has ended.
+    - ``fault``: ``ycsbpy chaos`` injected a fault.
     """
 
     wall_ns: int

@@ -35,7 +35,7 @@ class LoadStepSize(NamedTuple):
 
 
 def operations_to_records(steps: Sequence[LoadStepSize], operations: int) -> int:
-    """Return the number of records that the first ``operations`` operations of a load write."""
+    """Return the number of records in the first ``operations`` batches of a data load."""
     records = 0
     for step in steps:
         records += min(step.records, operations * step.batch_size)
@@ -44,7 +44,7 @@ def operations_to_records(steps: Sequence[LoadStepSize], operations: int) -> int
 
 
 def records_to_operations(steps: Sequence[LoadStepSize], records: int) -> int:
-    """Return the number of operations needed to write the first ``records`` records of a load."""
+    """Return the number of batches needed to write the first ``records`` records of a data load."""
     operations = 0
     for step in steps:
         operations += min(step.batch_count, -(-records // step.batch_size))
@@ -62,10 +62,10 @@ def mean_batch_sizes(records_by_kind: Mapping[str, int], series: Mapping[str, La
 
 
 class RecordDeltaCounter:
-    """Turns a load's running record totals into the number of records written per time window.
+    """Computes how many records a data load wrote in each time window, from its cumulative record counts.
 
-    Multiplying batches by the batch size would be inexact: a load step's last batch is short, and a resumed load skips
-    existing records.
+    Multiplying batches by the batch size would be inexact: some batches are not full, and a resumed load skips existing
+    records.
     """
 
     def __init__(self) -> None:
@@ -79,9 +79,10 @@ class RecordDeltaCounter:
 
 
 def mean_planned_batch_size(series: Mapping[str, LatencySeries], steps: Sequence[LoadStepSize], batch: int) -> float:
-    """Return the load steps' mean configured batch size, weighted by their successful batches in ``series``.
+    """Return the average configured size of the batches that a data load has written.
 
-    If no batch succeeded, return the default size ``batch``.
+    Each step of the load has its own batch size, and ``series`` has each step's number of successful batches. If no
+    batch succeeded, return ``batch``.
     """
     sizes = {step.name: step.batch_size for step in steps}
     batches = {name: series[name].service.total for name in sizes if name in series}

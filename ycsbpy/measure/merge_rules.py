@@ -67,9 +67,10 @@ def merge_fields(left: _DataclassT, right: _DataclassT) -> _DataclassT:
 
 
 def counter_delta(now: Any, earlier: Any) -> Any:
-    """Subtract an earlier snapshot's integer counters, recursing into mappings and dataclasses.
+    """Return ``now - earlier`` for two snapshots of integer counters, which may be nested in mappings and dataclasses.
 
-    Other values and ``max_ns`` fields are unchanged. Zero entries are removed from mappings.
+    Non-integer values and ``max_ns`` fields are copied from ``now``. Mapping entries with a difference of 0 are
+    omitted.
     """
     if isinstance(now, Mapping):
         gains = {key: counter_delta(value, earlier.get(key)) if earlier else value for key, value in now.items()}

@@ -103,11 +103,12 @@ class SloMissCount(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Objective:
-    """A service level objective (SLO). ``str`` formats it in the syntax that ``parse`` reads.
+    """A service level objective (SLO), such as ``READ.p99 < 5ms``. ``str`` formats it in the syntax of ``parse``.
 
-    ``kind`` is the kind of operation, or ``TOTAL`` for all. ``figure`` is the metric: a percentile such as ``p99.9``,
-    or ``max``, ``mean``, ``errors`` or ``rate``. ``limit`` is in nanoseconds for latencies and in percent for errors.
-    For the rate, it is in operations per second, or in percent of the target with ``of_target``.
+    - ``figure``: the metric: a percentile such as ``p99.9``, or ``max``, ``mean``, ``errors`` or ``rate``.
+    - ``limit``: the threshold, in nanoseconds for latencies, percent for errors, and operations per second for rates.
+    - ``kind``: the operation type, or ``TOTAL`` for all.
+    - ``of_target``: whether a rate's ``limit`` is instead a percentage of the target rate.
     """
 
     figure: str
@@ -167,10 +168,11 @@ class Objective:
         return round(1 - float(self.figure[1:]) / 100, 12) if self.figure.startswith("p") else None
 
     def late(self, series: Mapping[str, LatencySeries], *, with_failed: bool = True) -> SloMissCount:
-        """Count the operations that miss the SLO, for example in one window.
+        """Return the number of operations that violated the SLO, and the total number of operations.
 
-        Failed operations and unknown outcomes count as misses; for a latency SLO, only if ``with_failed`` is set.
-        Raises ``ValueError`` if ``allowed`` is ``None``.
+        For an error SLO, failed operations and unknown outcomes are violations. For a latency SLO, slow operations are
+        violations, and ``with_failed`` adds the failed and unknown ones. Raises ``ValueError`` for an SLO on the mean
+        or the rate.
         """
         if self.allowed is None:
             raise ValueError(f"{self}: cannot be evaluated from counts of operations")

@@ -17,11 +17,13 @@ __all__ = ["Glance", "HeadlineMetric", "ResultColumn", "downsample_max", "headli
 
 @dataclass(frozen=True, slots=True)
 class Glance:
-    """The key metrics of one kind of operation, or of all operations together.
+    """The throughput, latencies and error counts of one operation type, or of all operations together.
 
-    ``count`` and ``rate`` cover successful operations. Response times include dropped operations. ``failed`` includes
-    unknown outcomes. ``p99_over_time_ns`` has the p99 of each window, or ``None`` for a window without latencies; it is
-    empty unless requested.
+    Response times include the waits of operations that were scheduled but never started.
+
+    - ``count``, ``rate``: the successful operations, in total and per second.
+    - ``failed``: the operations that failed or have an unknown outcome.
+    - ``p99_over_time_ns``: the p99 of each time window (``None`` if it has no latencies); empty unless requested.
     """
 
     name: str
@@ -86,9 +88,10 @@ class Glance:
 
 
 class HeadlineMetric(NamedTuple):
-    """A formatted headline metric: a ``value`` with its prefix and suffix, and its ``width`` in aligned lines.
+    """One formatted metric in a result's summary line, such as ``p99 4.1 ms``.
 
-    ``style_name`` selects the style: ``bad``, ``warn``, ``plain`` or ``main``.
+    ``width`` is the width to which ``value`` is padded in log lines. ``style_name`` selects the text style: ``bad``,
+    ``warn``, ``plain`` or ``main``.
     """
 
     prefix: str

@@ -55,9 +55,8 @@ def _merge_engine_names(left: str, right: str) -> str:
 def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
     """Limit each statement's maximum latency to the maximum latency of the operation that sent it.
 
-    Statistics for a part of a phase are computed by subtracting two snapshots, which does not work for maxima. A
-    statement's maximum may therefore date from before that part. The operation's latencies in ``series`` cover only
-    that part, so they give an upper bound.
+    This is needed when the beginning of a phase is removed from its statistics. Counts can be subtracted, but a maximum
+    cannot, so it may stem from the removed period. ``series`` has the operation's latencies without that period.
     """
     max_ns = max((one.service.max_ns for name, one in series.items() if operation_name_of(name) == kind), default=0)
     statements, key_calls = (

@@ -34,11 +34,13 @@ def _merge_lost_stores(left: tuple[LostStore, ...], right: tuple[LostStore, ...]
 class Progress:
     """A snapshot of a running phase's progress.
 
-    ``begun``, ``ended`` and ``planned`` count operations, each with up to ``batch`` records; ``planned`` is ``None`` if
-    there is no limit. ``target`` is the target rate in records at the middle of the latest window, and ``objectives``
-    has the SLO verdicts for that window.
+    - ``begun``, ``ended``: the numbers of started and finished operations.
+    - ``planned``: the total number of operations; ``None`` if there is no limit.
+    - ``batch``: the maximum number of records per operation.
+    - ``target``: the target rate in records per second, at the middle of the latest time window.
+    - ``objectives``: whether each SLO was met in the latest time window.
 
-    When the progress of several workers is merged, fields without a merge rule come from the first worker.
+    When several workers' snapshots are merged, fields that declare no merge function keep the first worker's value.
     """
 
     phase: Phase

@@ -38,13 +38,17 @@ _MAX_THROUGHPUT_DROP_DELAY_NS = 5 * NS_PER_SECOND
 
 @dataclass(frozen=True, slots=True)
 class Recovery:
-    """The impact of a fault on a phase, and the time to recover. Times are in nanoseconds.
+    """The impact of a fault on a phase, and the time to recover. Rates are successful operations per second.
 
-    ``first_error_ns`` and ``worst_ns`` count from the start of the phase, and the other times from the first error.
-    Rates are successful operations per second. ``back_ns`` is when the rate returned to 95 % of ``rate_before``, and
-    ``replicas_ns`` when all replicas were complete again; ``None`` means that this did not happen during the phase, or
-    is not known. ``replicas_missing`` is true if PD still reported missing replicas at the end. ``worst_rate`` is the
-    lowest rate of the whole phase. ``worst_ns`` is its time, if that was outside the first dip.
+    - ``first_error_ns``: the time from the start of the phase to the first error.
+    - ``back_ns``: the time from the first error until the rate returned to 95 % of ``rate_before``.
+    - ``replicas_ns``: the time from the first error until all replicas were restored.
+    - ``replicas_missing``: whether PD still reported missing replicas at the end.
+    - ``worst_rate``: the lowest rate of the whole phase.
+    - ``worst_ns``: the time from the start of the phase to ``worst_rate``; ``None`` if that rate occurred between the
+      first error and the recovery.
+
+    ``back_ns`` and ``replicas_ns`` are ``None`` if the recovery was not observed during the phase.
     """
 
     first_error_ns: int
@@ -94,16 +98,17 @@ def measure_recovery(
     *,
     is_steady: bool = True,
 ) -> Recovery | None:
-    """Measure how the throughput recovered from a phase's first fault. Return ``None`` if no fault time is known.
+    """Measure how the throughput recovered from a phase's first fault. Return ``None`` if no fault is found.
 
-    ``started_wall_ns`` is the start of the phase. Cluster events after the end of the phase are ignored.
+    A fault shows as a failed operation or an unreachable store.
 
-    A fault is detected by a failed operation or a lost store. ``conflicts`` counts the failures that are not faults:
-    transaction conflicts and script errors. The time series does not record why an operation failed, so if
-    ``conflicts`` is not 0, only a lost store counts.
-
-    ``is_steady`` means that the target rate is constant. Otherwise, later drops in throughput may be intended, and are
-    ignored.
+    - ``started_wall_ns``: the start of the phase.
+    - ``events``: the cluster events. Those after the end of the phase are ignored.
+    - ``conflicts``: the number of operations that failed through transaction conflicts or bugs in the scenario.
+      ``windows`` cannot distinguish these from faults, so if there are any, only an unreachable store counts as a
+      fault.
+    - ``is_steady``: whether the target rate is constant. If not, later drops in throughput may be intended, and are
+      ignored.
     """
     if not windows:
         return None

@@ -37,7 +37,10 @@ __all__ = [
 ]
 
 RARE_OPERATION_FRACTION = 0.1
-"""A run is aborted if operations that always fail with script errors make up at least this fraction of the run."""
+"""The threshold for aborting a run because of bugs in the user's scenario.
+
+The run is aborted if the operation types that always fail make up at least this fraction of all operations.
+"""
 _STATEMENT_SEPARATOR = "; the statement: "
 _MAX_LINE_CHARS = 300
 _MAX_STATEMENTS_SHOWN = 3
@@ -94,9 +97,11 @@ class ScriptError(RunError):
 def always_failing_operations(
     by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount], *, is_load: bool
 ) -> list[str]:
-    """Return the operations or load steps that never succeeded, and hit a script error in over half of their tries.
+    """Return the names of the operations that keep failing because of a bug in the user's scenario.
 
-    Outside a load, the list is empty if they make up less than ``RARE_OPERATION_FRACTION`` of all operations.
+    An operation qualifies if it never succeeded, and a bug caused over half of its failures. Except in a data load,
+    rare failures are tolerated: the list is empty if these operations make up less than ``RARE_OPERATION_FRACTION`` of
+    the run.
     """
     error_counts: Counter[str] = Counter()
     for error in errors:
@@ -108,7 +113,7 @@ def always_failing_operations(
 
 
 def script_error_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:
-    """Return a problem for each named operation's most frequent script error, without duplicates."""
+    """Build a ``Problem`` for the most frequent scenario bug in each named operation. Equal messages appear once."""
     problems: dict[str, Problem] = {}
     for name in names:
         error = next((one for one in summary.errors if one.kind == name and one.is_mistake), None)
@@ -150,7 +155,11 @@ def _auto_increment_hint(errors: Iterable[ErrorCount], *, is_load: bool) -> str:
 
 
 def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> list[str]:
-    """Return the statements that failed at an error's source line, most frequent first; none for a Python exception."""
+    """Return the statements that may have caused an error, the one with the most failures first.
+
+    Statements sent from the source line in the error's message are preferred. For a Python exception, the list is
+    empty.
+    """
     if error.kind not in calls or is_raised_error(error.error):
         return []
     statements, location = calls[error.kind].statements, _source_location(error.example)
@@ -160,7 +169,7 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
 
 
 def _source_location(message: str) -> str:
-    """Return the ``file:line`` prefix of a script error's message. Without a prefix, the result is other text.
+    """Extract ``file:line`` from an error message of the form ``file:line: text``. The form is not validated.
 
     Reports have no separate field for the location, so it must be parsed from the message. Parse it only here.
     """

@@ -26,13 +26,14 @@ TIDB_STORAGE_ENGINE_SETTING = "store"
 class Setup:
     """A database's write durability, and its main settings that affect performance.
 
-    ``syncs`` is whether a write waits for a disk sync; ``None`` if unknown. A write is acknowledged when ``copies`` of
-    the ``replicas`` have it; both include the leader, and are 0 if unknown. With ``only_leader_syncs``, the other
-    copies have received the write, but need not have synced it.
-
-    ``write_settings`` has the server and client settings that determine durability, and ``settings`` the others.
-    ``layout`` describes the table's shards, partitions, indexes or engine in one line. It is empty for a table as
-    ycsbpy creates it, and ``None`` in reports of releases that did not record it.
+    - ``syncs``: whether a write waits for a disk sync; ``None`` if unknown.
+    - ``replicas``: the number of replicas, including the leader; 0 if unknown.
+    - ``copies``: how many of the replicas must have a write before it is acknowledged; 0 if unknown.
+    - ``only_leader_syncs``: whether followers may acknowledge a write before they have synced it.
+    - ``write_settings``: the server and client settings that determine durability.
+    - ``settings``: the other settings.
+    - ``layout``: one line on the table's shards, partitions, indexes or engine. Empty for ycsbpy's default table, and
+      ``None`` in old reports.
     """
 
     syncs: bool | None = None
@@ -96,19 +97,22 @@ class PoorlyCachedStatement:
 
 @dataclass(frozen=True, slots=True)
 class ServerCounters:
-    """The growth of the servers' counters during a phase, caused by any of their clients.
+    """Server-side statistics for one benchmark phase. The counters include the work of other clients.
 
-    The counters cover ``servers`` servers and ``seconds`` seconds, and may include up to ``lag_s`` seconds of earlier
-    work. ``growth`` uses the names in ``databases/common/watcher.py``, and omits counters that the database lacks.
-
-    ``requests_per_record`` has the maximum number of requests that the driver sends for a read, an update and so on.
-    ``cache_setting`` names the setting for the cache size. ``probes`` has the liveness checks sent during stalls.
-    ``replaced`` has the addresses where a different server responded at the end, as after an election. ``waits`` has
-    samples of the benchmark's sessions, if the database provides them. ``round_trip_s`` is the latency of a trivial
-    query; 0 if not measured. ``record_bytes`` is the record size of a built-in workload.
-
-    On TiDB, ``regions`` is set if the user has given PD's address. ``why_uncacheable`` has TiDB's reasons for not
-    caching plans, by normalised statement; the diagnosis derives ``low_plan_cache`` from these and ``growth``.
+    - ``seconds``, ``servers``: the duration and the number of servers that the counters cover.
+    - ``growth``: the increase of each counter that the database has, named as in ``databases/common/watcher.py``.
+    - ``lag_s``: how many seconds of earlier work the counters may include.
+    - ``requests_per_record``: the maximum number of requests that the driver sends for a read, an update and so on.
+    - ``cache_setting``: the name of the server's cache size setting.
+    - ``probes``: the liveness checks sent during stalls.
+    - ``replaced``: the addresses where a different server responded at the end, as after an election.
+    - ``waits``: the sampled activity of the benchmark's sessions, if the database provides it.
+    - ``round_trip_s``: the latency of a trivial query; 0 if not measured.
+    - ``record_bytes``: the record size of a built-in workload.
+    - ``regions``: TiDB's Region counts per store, if the user gave PD's address.
+    - ``why_uncacheable``: TiDB's reasons for not caching plans, by normalised statement.
+    - ``low_plan_cache``: the statements that often miss TiDB's plan cache, derived from ``why_uncacheable`` and
+      ``growth``.
     """
 
     seconds: float = 0.0

@@ -1,6 +1,6 @@
-"""Counts the records that a resumed load skips because an earlier load committed them.
+"""Counts the records that a resumed data load skips because they were committed before the interruption.
 
-These records do not count as loaded. A load with a target rate still waits as long as if it wrote them.
+Skipped records are not reported as loaded. Rate limiting, however, treats them like written records.
 """
 
 from __future__ import annotations
@@ -19,5 +19,5 @@ SKIPPED_RECORDS_EVENT = "records that were there already"
 
 
 def skipped_records(calls: Mapping[str, CallCounts], steps: Iterable[str]) -> int:
-    """Return the number of records that these load steps skipped."""
+    """Return how many records a resumed data load skipped in these steps, because they already existed."""
     return sum(calls[step].events.get(SKIPPED_RECORDS_EVENT, 0) for step in steps if step in calls)

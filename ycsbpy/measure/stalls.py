@@ -28,7 +28,11 @@ __all__ = ["has_outage", "stall_warning", "total_stall_ns"]
 
 _MIN_STALL_NS = 0.9 * NS_PER_SECOND
 _CLIENT_PAUSE_THRESHOLD_NS = 1.5 * NS_PER_SECOND
-"""If a one-second measurement window lasts this long, the client process was paused, so it is not a server stall."""
+"""The threshold for detecting that the client process was paused.
+
+Measurements are collected once a second. A gap this long between two collections is blamed on the client, and not
+reported as a server stall.
+"""
 _MIN_STALL_TO_LATENCY_RATIO = 10
 """A period without responses is a stall only if it lasts this many times the minimum latency of the waiting operations.
 A shorter period can be normal latency."""
@@ -46,7 +50,7 @@ class _ServerState(Enum):
 
 
 class _Stall(NamedTuple):
-    """A period of whole windows in which no operation got a response. Times count from the start of the phase."""
+    """A period in which no operation got a response. Times count from the phase's start, in whole time windows."""
 
     start_ns: int
     end_ns: int
@@ -189,10 +193,10 @@ def _has_slow_scenario_code(summary: Summary, operation: str) -> bool:
 
 
 def _find_periods_without_responses(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
-    """Yield each period without a response, with the total and the longest time that operations waited in it.
+    """Yield (period, total latency, maximum latency) for each period in which no operation got a response.
 
-    The waits include operations that ended in the next time window. Long waits indicate a stall. Short waits mean that
-    the clients were idle, or that operations failed immediately.
+    The latencies are those of the operations that ended in the period, or in the time window after it. High latencies
+    indicate a stall. Low ones mean that the clients were idle, or that operations failed immediately.
     """
     start_ns, end_ns, waited_ns, max_wait_ns = None, 0, 0, 0
     index = index_windows(windows)

@@ -43,8 +43,11 @@ def report_elapsed_time(notify: Callable[[str], None], prefix: str, first_pause_
 async def run_concurrently(
     calls: Sequence[Callable[[], Awaitable[object]]], limit: int, notify: Callable[[str], None], title: str
 ) -> None:
-    """Make up to ``limit`` calls at a time, and report how many are done. After an error, no further call starts, but
-    the running calls finish, because each may have hours of work behind it. Then the first error is raised."""
+    """Run long async calls, such as index builds, up to ``limit`` at a time. Report the progress through ``notify``.
+
+    After an error, no further call starts. Running calls may finish, because cancelling them could waste hours of work.
+    Then the first error is raised.
+    """
     waiting, errors = iter(calls), list[Exception]()
     done, reported_s = 0, time.monotonic()
 

@@ -23,14 +23,19 @@ __all__ = [
 ]
 
 _LOCATION_SETTING_PATTERN = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
-"""Matches a store's addresses, paths and labels, which differ between any two clusters."""
+"""Matches the names of TiKV settings for addresses, paths and labels.
+
+Comparisons skip these settings, because they differ between any two clusters.
+"""
 
 
 class StorePoint(NamedTuple):
-    """A store's metrics for the period between two scrapes.
+    """A TiKV store's metrics for the period between two scrapes.
 
-    The fields are the period's midpoint in seconds since the phase began, the CPU cores in use, the mean Raft log sync
-    time, and the bytes pending compaction at the end.
+    - ``second``: the period's midpoint, in seconds since the phase began.
+    - ``cpu``: the number of CPU cores in use.
+    - ``sync_ns``: the mean time to sync the Raft log.
+    - ``debt_bytes``: the bytes pending compaction at the end.
     """
 
     second: float
@@ -43,9 +48,12 @@ class StorePoint(NamedTuple):
 class Store:
     """A TiKV store's version, configuration and metrics during a phase.
 
-    ``config`` has dotted names, and no secrets. ``cores`` is 0 if unknown. ``figures`` has the growth of each metric in
-    the ``seconds`` after ``begin_s``, for all clients, under the names in ``diagnosis/store_metrics.py``. ``problem``
-    is the reason why the store could not be queried, if any.
+    - ``cores``: the number of CPU cores; 0 if unknown.
+    - ``config``: the settings by dotted name, without secrets.
+    - ``begin_s``, ``seconds``: the start and length of the measured period.
+    - ``figures``: the increase of each metric in that period, including the work of other clients.
+      ``diagnosis/store_metrics.py`` defines the names.
+    - ``problem``: the reason why the store could not be queried, if any.
     """
 
     id: int

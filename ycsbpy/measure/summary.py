@@ -124,10 +124,11 @@ def _mean_latency_ns(counts: LatencyCounts) -> float:
 
 
 def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Mapping[str, Series]:
-    """Return a phase's series with read-modify-writes counted as in YCSB and go-ycsb.
+    """Add the read and the update inside each read-modify-write to the ``READ`` and ``UPDATE`` latencies.
 
-    ``inner`` has the reads and updates inside read-modify-writes, which are added to the other reads and updates. The
-    read-modify-writes themselves form one series, whatever their outcome, and are not in the total.
+    This is how YCSB and go-ycsb report them. ``series`` has the latencies of whole operations, and ``inner`` those of
+    the nested reads and updates. In the result, ``READ_MODIFY_WRITE`` covers all outcomes, and is excluded from
+    ``TOTAL``.
     """
     if not inner:
         return series
@@ -152,10 +153,12 @@ def error_text(error: ErrorCount) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Interval:
-    """The latencies of one reporting interval (``window``), and the totals since the phase began (``total``).
+    """The latencies for one periodic status report. Times are in nanoseconds since the phase began.
 
-    Times are in nanoseconds since the phase began. ``window_inner`` and ``total_inner`` have the reads and updates
-    inside read-modify-writes. If the target rate changes during the run, ``target`` is its average in the interval.
+    - ``window``: the latencies in this reporting interval.
+    - ``total``: the latencies since the phase began.
+    - ``window_inner``, ``total_inner``: the same for the reads and updates inside read-modify-writes.
+    - ``target``: the interval's average target rate, if the target changes during the run.
     """
 
     start_ns: int
@@ -188,23 +191,24 @@ class Summary:
     Check ``problems``, which lists the worst problem first, before you use metrics such as ``throughput`` and
     ``p99()``.
 
-    ``elapsed_ns`` runs from the start of the phase to the end of its last operation. ``cpu_ns`` is this process's CPU
-    time during the phase. ``stopped_by`` is empty if the phase completed. Otherwise, it is ``time limit`` (the duration
-    has passed), ``interrupt``, ``no progress``, ``missing records``, ``a mistake in the scenario`` (a programming
-    error) or ``a missed objective`` (an SLO).
-
-    ``objectives`` has a verdict for each SLO. ``windows`` is the time series, and ``stores`` has the addresses of the
-    leader stores that appear in it, if the driver knows them. ``recovery`` is set if something failed. If several
-    processes shared the phase, ``load_generators`` has an entry for each. The native engine provides ``attempts`` and
-    ``client_load``. Retried inserts also provide ``attempts``.
-
-    With ``batch`` above 1, each operation is a batch of that many records, and the last batch has ``short_batch``
-    fewer. ``inner`` has the reads and updates inside read-modify-writes, which are not in ``series`` (see
-    ``with_inner``).
-
-    If the target rate changed, ``target`` is its average, and ``targets`` has pairs of seconds since the start and
-    operations per second, between which the rate changed linearly. ``scheduled_ns`` is the time span in which the
-    operations were due, or 0 if they were due exactly at the target rate.
+    - ``elapsed_ns``: the time from the start of the phase to the end of its last operation.
+    - ``cpu_ns``: this process's CPU time during the phase.
+    - ``stopped_by``: empty if the phase completed. Otherwise ``time limit`` (the duration has passed), ``interrupt``,
+      ``no progress``, ``missing records``, ``a mistake in the scenario`` (a programming error) or ``a missed
+      objective`` (an SLO).
+    - ``objectives``: a verdict for each SLO.
+    - ``windows``: the time series.
+    - ``stores``: the addresses of the leader stores in the time series, if the driver provides them.
+    - ``recovery``: how the throughput recovered, if something failed.
+    - ``load_generators``: an entry for each process, if several shared the phase.
+    - ``attempts``: request counts including retries, from the native engine or from retried inserts.
+    - ``client_load``: the CPU utilisation of the native engine's busiest thread.
+    - ``batch``: the number of records per operation. The last batch has ``short_batch`` fewer.
+    - ``inner``: the reads and updates inside read-modify-writes, which are not in ``series`` (see ``with_inner``).
+    - ``target``: the target rate, or its average if it changed.
+    - ``targets``: the schedule of a changing target rate, as (seconds since the start, operations per second). The rate
+      changed linearly between these points.
+    - ``scheduled_ns``: the time span in which the operations were due; 0 if they were due exactly at the target rate.
     """
 
     phase: str
@@ -311,10 +315,10 @@ class Summary:
 
     @property
     def _records_short_of_full_batches(self) -> int:
-        """The amount to subtract from ``batches * batch size`` to get the number of scheduled records.
+        """The unused capacity of all partly filled batches, in records.
 
-        Some batches are not full. Records that a resumed load skipped still count as scheduled, so unlike in
-        ``short_batch``, they are not part of this amount.
+        For example, 250 records in batches of 100 leave 50. Records that a resumed load skipped count as filling their
+        batch, because they were scheduled too.
         """
         return self.short_batch - skipped_records(self.calls, self.records_by_kind)
 
@@ -350,9 +354,10 @@ class Summary:
 
     @property
     def last_service_ns(self) -> int:
-        """The longest service time in the phase's last two time windows.
+        """The highest service time (from sending to response) in the phase's last two time windows.
 
-        A phase waits for its last operations, so it can overrun its schedule by this much without having fallen behind.
+        A phase waits for its last operations to finish. It can therefore end this much later than scheduled, even if it
+        kept up with the target rate.
         """
         last = (part.service.max_ns for window in self.windows[-2:] for part in window.series.values())
         return max(last, default=0)

@@ -100,11 +100,13 @@ class Wait:
 
 @dataclass(frozen=True, slots=True)
 class Waits:
-    """The aggregated session samples of a phase. ``sessions`` is the maximum number of sessions in one sample.
+    """Statistics on what the benchmark's database sessions were doing, from periodic samples during a phase.
 
-    ``holders`` counts, by activity, the sessions found at the head of a lock queue. ``over_time`` has the mean number
-    of sessions in each activity, for the periods centred on ``times_s``. ``foreign_session`` names the last lock holder
-    that did not belong to the benchmark.
+    - ``sessions``: the maximum number of sessions in one sample.
+    - ``holders``: how often a session at the head of a lock queue was found in each activity.
+    - ``over_time``: for each activity, the mean number of sessions in each period.
+    - ``times_s``: the midpoints of those periods.
+    - ``foreign_session``: the last lock holder that did not belong to the benchmark.
     """
 
     samples: int = 0
@@ -120,9 +122,9 @@ class Waits:
         return sum(wait.seconds for wait in self.waits if wait.activity in activities)
 
     def lock_holder_fraction(self, part: str) -> float:
-        """Return the fraction of sampled lock holders that were spending time in the latency component ``part``.
+        """Return the fraction of sampled lock-holding sessions whose activity was in the category ``part``.
 
-        For example, ``log`` gives the fraction that held their lock while they waited for the log.
+        For example, ``part="log"`` gives the fraction that held a lock while they waited for the transaction log.
         """
         found = sum(
             count for activity, count in self.holders.items() if LATENCY_COMPONENT_BY_ACTIVITY.get(activity) == part

@@ -27,7 +27,7 @@ __all__ = ["StoreWindow", "Window", "WindowLog", "WindowSeries", "added", "merge
 
 _DISPLAYED_PERCENTILES = (50.0, 95.0, 99.0, 99.9)
 _FLUSH_THRESHOLD_BYTES = 1 << 20
-"""Windows are buffered up to this many bytes, so short runs need no temporary file."""
+"""The size at which a phase's buffered time series is written to a temporary file. Short runs never reach it."""
 _MAX_BUFFER_BYTES = 256 << 20
 """The memory limit for a phase's time series if its temporary file cannot be written. It suffices for about a day."""
 
@@ -47,8 +47,11 @@ class WindowSeries:
         return self.service.total
 
     def latencies(self, *, service: bool = False) -> CoarseCounts:
-        """Return the response times if the run had a target rate and ``service`` is false; otherwise the service
-        times."""
+        """Return the latency histogram to report.
+
+        With a target rate, latencies are measured from each operation's scheduled start (response time). Without one,
+        or with ``service=True``, they are measured from sending (service time).
+        """
         return self.service if self.response is None or service else self.response
 
     def __add__(self, other: WindowSeries) -> WindowSeries:

@@ -35,12 +35,14 @@ _SIGNIFICANT_DIGITS = 3
 
 @dataclass(frozen=True, slots=True)
 class ChartLine:
-    """One data series in a chart. ``points`` are (position, value) pairs in ascending order; ``None`` is a gap.
+    """One data series in a chart.
 
-    ``colour`` is a number, or the name of a CSS class. Use the same colour for the same subject in every chart.
-    ``legend_value`` is the summary value that the legend shows until the reader points at a position; for a stepped
-    line, it defaults to the last value. ``error_bars`` has each point's lower and upper bound. ``is_point_hollow``
-    selects the points that are drawn as circles instead of dots.
+    - ``points``: (x, y) pairs in ascending order of x. A y of ``None`` is a gap.
+    - ``colour``: a palette index or a CSS class. Use the same colour for the same subject in every chart.
+    - ``legend_value``: the value in the legend while the pointer is not over the chart. For a stepped line, it defaults
+      to the last value.
+    - ``error_bars``: each point's lower and upper bound.
+    - ``is_point_hollow``: whether each point is drawn as a circle instead of a dot.
     """
 
     name: str
@@ -75,13 +77,15 @@ class ReferenceLine:
 
 @dataclass(frozen=True, slots=True)
 class Panel:
-    """Lines with a common axis of values.
+    """One plot within a chart, whose lines share a y axis.
 
-    ``unit`` is ``count``, ``us`` for latencies in microseconds, ``change`` for differences in percent, or ``factor``.
-    With ``stepped``, a value holds until the next one, as for counts. ``log`` makes the axis logarithmic. With
-    ``dots``, each point is drawn; with ``bars``, as a bar. The bars at one position share ``BARS_WIDTH``.
-    ``filled`` fills the area below the first line. With ``unordered``, the points of a line are joined in any order of
-    their positions. With ``stacked``, each line is an area on top of those before it; all must have the same positions.
+    - ``unit``: ``count``, ``us`` (microseconds), ``change`` (percent) or ``factor``.
+    - ``stepped``: hold each value until the next one, as for counts.
+    - ``log``: use a logarithmic y axis.
+    - ``dots``, ``bars``: draw each point as a dot or as a bar. The bars at one x value share ``BARS_WIDTH``.
+    - ``filled``: fill the area below the first line.
+    - ``unordered``: allow lines whose points are not sorted by x.
+    - ``stacked``: draw the lines as stacked areas. All must have the same x values.
     """
 
     title: str

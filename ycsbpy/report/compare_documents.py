@@ -65,13 +65,15 @@ _MAX_DIFFERENCES_SHOWN = 12
 class Comparison:
     """The result of comparing old and new runs, with a row for each metric.
 
-    ``old`` and ``new`` are file names. ``warnings``, shown first, list failed old runs and differing settings.
-    ``notes`` name the statement whose time changed most, and explain how to get more conclusive results.
+    ``failed`` and ``behind`` count as regressions regardless of the metrics.
 
-    Two fields count against the new runs regardless of their metrics: ``failed`` has the worst problem of each failed
-    run, and ``behind`` has the runs that missed a target rate which the old runs reached.
-
-    ``labels`` has the labels of both sides, or empty strings. With ``is_service``, latencies are service times.
+    - ``old``, ``new``: the file names of the reports.
+    - ``warnings``: messages on failed old runs and differing settings, which are shown first.
+    - ``notes``: the statement whose time changed most, and advice for more conclusive results.
+    - ``failed``: the worst problem of each new run that failed.
+    - ``behind``: a problem for each new run that missed a target rate which the old runs reached.
+    - ``labels``: the user's labels for the old and the new runs, or empty strings.
+    - ``is_service``: whether latencies are measured from sending, rather than from the scheduled start.
     """
 
     old: tuple[str, ...]

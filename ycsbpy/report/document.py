@@ -78,16 +78,18 @@ _REPORTED_PACKAGES = ("hdrhistogram", "uvloop", "grpcio", "tikv-client", "protob
 class Document:
     """The complete result of one command, as stored in a JSON report.
 
-    ``config`` has the properties that differ from their defaults, as text; ``everything`` has all properties.
-    ``cluster`` describes the measured cluster; its ``kind`` is ``given``, ``playground``, ``local`` or ``embedded``.
-    ``phases`` are in the order in which they ran, and ``events`` has the cluster events during them.
-
-    ``warnings`` has messages about the settings and about limits of the results. ``problems`` has the problems that
-    belong to no phase, such as a file that could not be written. ``proofs`` has a sentence for each check that passed
-    after the run. ``unchecked`` explains how to run a workload's checks, if they were skipped. ``private`` is set if
-    the document came from a file that other users cannot read.
-
     Secrets and escape sequences are removed from all text when a document is created.
+
+    - ``config``: the properties that differ from their defaults, as text.
+    - ``everything``: all properties.
+    - ``cluster``: the measured cluster. Its ``kind`` is ``given``, ``playground``, ``local`` or ``embedded``.
+    - ``phases``: the result of each phase, in the order in which they ran.
+    - ``events``: the cluster events during the phases.
+    - ``warnings``: messages about the settings and about limits of the results.
+    - ``problems``: the problems outside the phases, such as a file that could not be written.
+    - ``proofs``: a sentence for each check that passed after the run.
+    - ``unchecked``: how to run the workload's checks, if they were skipped.
+    - ``private``: whether the document came from a file that other users cannot read.
     """
 
     command: str
@@ -203,8 +205,7 @@ def environment(secret: Collection[str] = ()) -> dict[str, Any]:
 
 @cache
 def _installed_package_versions() -> dict[str, str]:
-    """Return the installed versions of ycsbpy and its libraries. Cached, because the lookup takes as long as a small
-    benchmark load."""
+    """Return the installed versions of ycsbpy and its libraries. The result is cached, because the lookup is slow."""
     versions = {"ycsbpy": __version__}
     for name in _REPORTED_PACKAGES:
         try:

@@ -46,9 +46,10 @@ class SavedElsewhereError(RunError):
 class AtomicFile:
     """Replaces a file atomically. Write to ``path``, then call ``commit`` or ``discard``. Raises ``OSError``.
 
-    ``path`` is normally a temporary file. It is the target itself if that cannot be replaced, such as a pipe. A
-    ``growing`` file without earlier content is also written directly, so that other programs can follow it during a
-    run.
+    ``path`` is normally a temporary file. It is the destination itself in these cases:
+
+    - The destination cannot be replaced, such as a pipe.
+    - ``growing`` is set, and the destination is new or empty. Other programs can then follow the file during a run.
     """
 
     def __init__(self, path: str, *, private: bool = False, growing: bool = False) -> None:

@@ -138,9 +138,10 @@ class NamedDocument:
 
     @cached_property
     def time_segments(self) -> Sequence[Window]:
-        """The run's time series, merged into up to 20 equal periods, whose variation gives the standard errors.
+        """The run's time series, merged into up to 20 periods of equal length.
 
-        Empty if the report has no per-second histograms.
+        Standard errors are estimated from the variation between these periods. Empty if the report has no per-second
+        histograms.
         """
         windows, segments = self.measured_phase.windows, []
         if not self.has_window_histograms:

@@ -41,7 +41,10 @@ def html(summary: Summary) -> str:
 
 
 def _render_html_table(rows: Iterable[Sequence[str]], numeric_columns: Container[int] = ()) -> str:
-    """Render a table from HTML cells. If ``numeric_columns`` lists any numeric columns, the first row is the header."""
+    """Render rows of HTML cells as a table.
+
+    If ``numeric_columns`` is given, those columns are right-aligned, and the first row becomes the header.
+    """
     lines = []
     for number, row in enumerate(rows):
         tag = "th" if numeric_columns and number == 0 else "td"

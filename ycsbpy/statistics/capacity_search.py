@@ -40,7 +40,7 @@ _DEFAULT_TIME_BUDGET_S = 180
 """The default time budget of a capacity search, in seconds. Nearly all searches end within it."""
 _REFINE_STEP_S, _CONFIRM_STEP_S, _REFINE_BUDGET_S = 10, 30, 115
 _RATE_DOUBLING_TIMEOUT_S = 2 * _DEFAULT_TIME_BUDGET_S
-"""The time limit for doubling the rate until an SLO is missed, with which a capacity search begins.
+"""The time limit for the first stage of a capacity search, which doubles the rate until an SLO is missed.
 
 The limit is generous, because a slow cluster needs long to complete enough operations at each rate.
 """
@@ -83,12 +83,14 @@ class SearchEndReason(Enum):
 
 @dataclass(frozen=True, slots=True)
 class SearchResult:
-    """The highest ``rate`` that meets the SLOs, with its 95 % interval from ``low`` to ``high``.
+    """The result of a search for the highest rate that meets the SLOs.
 
-    ``rate`` is 0 if no rate met the SLOs, and ``high`` is infinite if no rate missed them. If the search was stopped
-    early, ``low`` can be the highest rate that met the SLOs, and ``high`` the lowest that missed them.
-    ``limiting_slo_index`` is the index of the limiting SLO. If rare stalls decided the result, ``stalled_seconds`` is
-    the number of seconds that had them, and the interval is unreliable.
+    - ``rate``: that rate; 0 if no rate met the SLOs.
+    - ``low``, ``high``: its 95 % confidence interval. ``high`` is infinite if no rate missed the SLOs. After an early
+      stop, they may simply be the highest rate that passed and the lowest that failed.
+    - ``limiting_slo_index``: the index of the SLO that prevents a higher rate.
+    - ``stalled_seconds``: normally 0. If occasional stalls limited the rate, the number of seconds with a stall. The
+      interval is then unreliable.
     """
 
     rate: float
@@ -102,9 +104,11 @@ class SearchResult:
 class CapacitySearch:
     """Chooses the rates to test in a search for the highest rate that meets the SLOs.
 
-    ``allowed_fractions`` has each SLO's allowed fraction of late operations. The search ends when the interval is
-    within ``tolerance`` on each side, or after about ``seconds``. More time also makes the steps longer, which helps
-    with clusters that are slow or stall. No step exceeds ``max_rate``.
+    - ``allowed_fractions``: for each SLO, the fraction of operations that may exceed its limit (0.01 for a p99).
+    - ``tolerance``: the relative precision at which the search ends (0.03 is ±3 %).
+    - ``seconds``: the approximate time budget. With more time, each rate is also tested for longer, which helps with
+      clusters that are slow or stall.
+    - ``max_rate``: the highest rate to test.
     """
 
     def __init__(
@@ -247,8 +251,10 @@ class CapacitySearch:
             yield step
 
     def _estimate_capacity(self) -> tuple[int, CapacityQuantiles]:
-        """Estimate the capacity under each missed SLO. Return the SLO's index and the estimate for the lowest
-        capacity."""
+        """Return the index of the SLO that limits the rate most, and the estimated highest rate that meets this SLO.
+
+        Only SLOs that some tested rate has violated are considered.
+        """
         missed = [index for index, estimator in enumerate(self._estimators) if estimator.lowest_missed_rate < math.inf]
         estimates = [(index, self._estimators[index].estimate()) for index in missed]
         return min(estimates, key=lambda estimate: estimate[1].median)
@@ -301,9 +307,10 @@ class CapacitySearch:
         return len(self._slo_misses_near_rate(0, rate))
 
     def _count_seconds_with_most_misses(self, slo_index: int, rate: float) -> int:
-        """Return the smallest number of seconds that contain 80 % of the SLO misses at about this rate.
+        """Measure how concentrated in time the SLO violations near ``rate`` are.
 
-        A small number suggests occasional stalls rather than saturation.
+        Return how many of the worst seconds together contain 80 % of the violations. A small number suggests occasional
+        stalls rather than saturation.
         """
         late = sorted(self._slo_misses_near_rate(slo_index, rate), reverse=True)
         return sum(before < 0.8 * sum(late) for before in accumulate(late, initial=0))

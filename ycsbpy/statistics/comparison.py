@@ -71,9 +71,11 @@ _MIN_STANDARD_ERROR = 0.003
 """The lower limit for a metric's relative standard error."""
 
 _STEADY_RUN_STDDEV, _STEADY_TAIL_STDDEV, MAX_RUN_STDDEV = 0.02, 0.1, 0.3
-"""The assumed relative standard deviations between repeated runs.
+"""The assumed relative standard deviations between repeated runs (0.02 is 2 %).
 
-In order: for the throughput and median of a steady run, for its tail percentiles, and the upper limit for any metric.
+- ``_STEADY_RUN_STDDEV``: for throughput and median latency, if they are stable within a run.
+- ``_STEADY_TAIL_STDDEV``: the same for higher percentiles, such as p99.
+- ``MAX_RUN_STDDEV``: the upper limit for any metric.
 """
 _POWER_Z_SCORE = NormalDist().inv_cdf(0.8)
 """The z-score for a statistical power of 80 %."""
@@ -104,10 +106,11 @@ class RunTimeSeries:
 
 
 class Estimate(NamedTuple):
-    """One run's estimate of a metric, in natural logarithms.
+    """A metric measured in one run, with its uncertainty. All numbers are on a natural log scale.
 
-    ``error`` is the standard error, which is infinite if the run has too few operations. ``spread`` is the expected
-    standard deviation between runs. With ``at_least``, the value is only a lower bound.
+    - ``error``: the standard error; infinite if the run has too few operations.
+    - ``spread``: the expected standard deviation between repeated runs.
+    - ``at_least``: whether ``value`` is only a lower bound.
     """
 
     value: float
@@ -374,9 +377,9 @@ class _RunGroupMean(NamedTuple):
     def standard_error_of_difference(self, other: _RunGroupMean) -> float:
         """Return the standard error of ``self.mean - other.mean``, for testing whether this group's mean is higher.
 
-        The runs in ``other`` are assumed to vary at least as much as this group's, as they would if both builds were
-        equal. Their own variance can be too small for this test: a percentile's error measures only how much lower the
-        true value could be, not how much higher.
+        The variance per run of ``other`` is raised to at least this group's, as the null hypothesis of equal builds
+        implies. This guards against an underestimate: a percentile's standard error is measured only downwards, but
+        this test depends on how much higher ``other.mean`` could be.
         """
         alike = self.variance * self.run_count / other.run_count
         return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_STDDEV**2 / other.run_count)))
@@ -402,9 +405,10 @@ def _fit_candidate_stddevs(run_groups: Sequence[Sequence[Estimate]]) -> dict[flo
 def _posterior_fits(
     run_groups: Sequence[Sequence[Estimate]], shared: PooledNoise | None = None
 ) -> tuple[list[list[_RunGroupMean]], list[float]]:
-    """Fit each group of runs at every candidate standard deviation. Return the fits and their posterior weights.
+    """Estimate each group's mean for every candidate value of the unknown run-to-run standard deviation.
 
-    The prior falls steeply above ``MAX_RUN_STDDEV``.
+    Return the estimates, and the posterior probability of each candidate. Candidates above ``MAX_RUN_STDDEV`` are
+    strongly penalised.
     """
     fits, prior = _fit_candidate_stddevs(run_groups), (shared or PooledNoise([run_groups])).noise_prior_for(run_groups)
     weights = normalize_log_weights(

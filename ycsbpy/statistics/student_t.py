@@ -10,8 +10,7 @@ __all__ = ["critical_value"]
 
 @cache
 def critical_value(level: float, degrees_of_freedom: int) -> float:
-    """Return the two-sided critical value of Student's t for a significance ``level`` and degrees of
-    ``degrees_of_freedom``."""
+    """Return the two-sided critical value of Student's t distribution at the significance ``level``."""
     low, high = 0.0, math.pi / 2
     for _ in range(60):
         angle = (low + high) / 2
@@ -20,7 +19,7 @@ def critical_value(level: float, degrees_of_freedom: int) -> float:
 
 
 def _central_probability(angle: float, degrees_of_freedom: int) -> float:
-    """Return the probability that ``|t| < sqrt(freedom) * tan(angle)``, for integer degrees of freedom."""
+    """Return the probability that ``|t| < sqrt(degrees_of_freedom) * tan(angle)`` under Student's t distribution."""
     cosine, odd = math.cos(angle), degrees_of_freedom % 2
     term = total = cosine if odd else 1.0
     for step in range(2 + odd, degrees_of_freedom, 2):

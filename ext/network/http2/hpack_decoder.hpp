@@ -253,9 +253,9 @@ class Decoder {
         return _arena.get();
     }
 
-    /// Empty the buffer for decoded strings if the header list has exceeded `list_limit`, since its fields are
-    /// discarded anyway. The next field then always fits: the buffer has `list_limit` bytes each for the earlier
-    /// fields, the next name and the next value.
+    /// Reset the buffer for decoded strings once the headers exceed `list_limit`, so that decoding can continue.
+    /// Oversized headers are discarded, so their strings are not needed. The buffer holds three times `list_limit`:
+    /// enough for the fields so far, plus one more name and one more value.
     void reuse_arena_if_over_limit() noexcept {
         if (_list_size > _list_limit) {
             _arena_used = 0;

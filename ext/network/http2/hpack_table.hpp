@@ -73,8 +73,8 @@ class DynamicTable {
         }
     }
 
-    /// Make space for an entry with strings of `bytes` bytes. Afterwards, at least half of the memory is free, so that
-    /// entries rarely move.
+    /// Make space for a new entry whose name and value total `bytes` bytes. When the storage is compacted, at least
+    /// half of it is left free, so that compaction is rare.
     void ensure_capacity(std::size_t bytes) {
         if (_strings.size() + bytes <= _strings.capacity() && _entries.size() != _entries.capacity()) [[likely]] {
             return;

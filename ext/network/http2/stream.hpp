@@ -169,7 +169,8 @@ class StreamTable {
         _buckets[bucket] = {id, slot};
     }
 
-    /// Remove an id and move later entries back to close the gap, so that no tombstones are needed.
+    /// Remove a stream id from the open-addressing hash table. Later entries move back to close the gap, so that no
+    /// tombstones are needed.
     void erase_id(std::uint32_t id) noexcept {
         const std::size_t mask = _buckets.size() - 1;
         std::size_t gap = home_bucket(id);

@@ -42,8 +42,11 @@ _MAX_INTERVAL_RATIO = 100
 class ComparisonRow:
     """The change of one metric between old and new runs. Latencies are in nanoseconds.
 
-    ``kind`` is the kind of operation, and ``rank`` the percentile. For a rate, ``kind`` is ``TOTAL`` or ``CAPACITY``,
-    and ``rank`` is None. In ``Comparison.overall``, ``kind`` is the metric's name and ``rank`` is None.
+    ``kind`` and ``rank`` identify the metric:
+
+    - A latency percentile: the operation type and the percentile, such as ``READ`` and 99.
+    - A throughput: ``TOTAL`` or ``CAPACITY``, and ``None``.
+    - A row of ``Comparison.overall``: a name such as ``tps``, and ``None``.
     """
 
     kind: str
@@ -143,7 +146,10 @@ def format_confidence_interval(change: Change) -> str:
 
 
 def format_max_change(*changes: Change) -> str:
-    """Format the largest absolute bound of the changes' confidence intervals: ``4%`` for -4 % to +2 %."""
+    """Format the largest change, up or down, that any of the confidence intervals allows.
+
+    For example, an interval from -4 % to +2 % gives ``4%``.
+    """
     return f"{max(0.01, *(max(-each.low, each.high) for each in changes)):.0%}"
 
 

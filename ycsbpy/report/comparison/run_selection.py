@@ -27,10 +27,10 @@ def parse_fail_on_conditions(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]
 def select_baseline_runs(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument] = (), last: int | None = None
 ) -> list[NamedDocument]:
-    """Select the baseline runs from ``old``, sorted by date and limited to the ``last`` ones.
+    """Return the runs in ``old`` to compare against, oldest first. ``last`` keeps only that many of the newest.
 
-    Runs that are also in ``new``, have no metrics or were saved as ``*.failed.json`` are excluded, unless no others
-    remain.
+    A run is unsuitable if it is also in ``new``, has no metrics, or was saved as ``*.failed.json``. Unsuitable runs are
+    used only if there are no others.
     """
     known = {_real_path(each) for each in new}
     runs = [each for each in distinct_runs(old) if _real_path(each) not in known and each.has_metrics] or distinct_runs(

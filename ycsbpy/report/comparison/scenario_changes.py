@@ -17,10 +17,10 @@ __all__ = ["changed_load_warnings", "changed_statement_warnings", "workload_defi
 
 
 def workload_defining_parameters(document: Document) -> tuple[str, ...]:
-    """Return the scenario parameters that select the test or the data size.
+    """Return the names of the scenario parameters that determine which test runs, or on how much data.
 
-    Runs that differ in these did different work, and are not ranked against each other. Other parameters may select
-    alternative implementations of the same work, which can be ranked.
+    A sweep ranks runs against each other only if they agree in these parameters. Other parameters may differ, for
+    example to compare two implementations of the same work.
     """
     names = set(document.environment.get("load_parameters", ()))
     scenario = document.everything.get("workload", "").removeprefix("scenario ")

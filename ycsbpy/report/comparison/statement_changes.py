@@ -27,10 +27,10 @@ _MAX_STATEMENT_CHARS = 160
 
 
 class CallTotals(NamedTuple):
-    """The database call statistics of one side of a comparison, summed over its runs.
+    """The database call statistics of a group of compared runs, such as all old runs or all new runs.
 
-    ``name`` labels the side in messages, such as ``before`` or ``now``. ``blocking_command`` is the command that the
-    server's own timing identified as the bottleneck, if any.
+    ``name`` labels the group in messages, such as ``before`` or ``now``. ``blocking_command`` is the command that the
+    server's statistics show as the bottleneck, if any.
     """
 
     name: str

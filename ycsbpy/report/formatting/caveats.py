@@ -132,10 +132,13 @@ def too_few_runs_warning(runs: int) -> str:
 
 
 def describe_detectable_change(changes: Iterable[Change], runs: int, latency: str = "") -> str:
-    """Describe the smallest regression that these runs could detect, and the repetitions needed to detect 5 %.
+    """Return a sentence on how large a regression must be for these runs to detect it.
 
-    ``changes`` are changes in throughput, or in the percentile named by ``latency``. Statistically significant ones are
-    ignored. ``runs`` is the number of runs of each build.
+    The sentence also estimates the repetitions needed to detect a regression of 5 %.
+
+    - ``changes``: the measured changes. Only those that are not statistically significant are used.
+    - ``runs``: the number of runs of each build.
+    - ``latency``: the percentile that ``changes`` refer to, such as ``p95``; empty for throughput.
     """
     unproven = [each for each in changes if each.low <= 0 <= each.high]
     if not (bounded := [each for each in unproven if math.isfinite(each.detectable_factor)]):

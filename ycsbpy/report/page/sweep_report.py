@@ -136,9 +136,10 @@ def _describe_sweep(result: SweepResult) -> str:
 
 
 def _charts_by_varied_value(variants: Sequence[Variant]) -> list[str]:
-    """Chart each metric against the varied values, starting with the metric that ranks the variants.
+    """Render charts that show how each metric depends on the settings that a sweep varied.
 
-    The x axis is the numeric variable with the most values. Each combination of the other variables is a line.
+    The x axis is the numeric setting with the most values. Each combination of the other settings is a line. The metric
+    that decides the winner comes first.
     """
     if not any(variant.figures for variant in variants):
         return []

@@ -45,9 +45,9 @@ class SweepOwnedTable:
 
 @dataclass(slots=True)
 class SweepState:
-    """The saved plan and progress of a sweep, from which the same command resumes it.
+    """The saved plan and progress of a sweep, which allow an interrupted sweep to be resumed.
 
-    ``checksums`` has the checksum of each report's settings, and ``failures`` the reason for each missing report.
+    ``checksums`` has a checksum of each run's settings. ``failures`` has the error of each run that wrote no report.
     """
 
     identity: int

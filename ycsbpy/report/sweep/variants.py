@@ -219,10 +219,10 @@ def variant_name(values: Mapping[str, str]) -> str:
 
 
 def group_into_variants(points: Sequence[Point]) -> tuple[Variant, ...]:
-    """Group runs that were not made by a sweep, so that runs with equal settings form one variant.
+    """Group separately made runs by their settings. Each group of runs with equal settings is a variant.
 
-    Runs are also split by their ``label`` property, but only if every label has several runs. A label that occurs once
-    may just name a nightly build.
+    Runs are also grouped by the user's ``label`` property if every label occurs several times. Otherwise, labels are
+    ignored, because they may just name individual runs, such as nightly builds.
     """
     points = sorted(points, key=lambda point: point.started_s)
     names = differing_settings([point.settings for point in points])
