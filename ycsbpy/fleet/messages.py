@@ -3,15 +3,15 @@
     parent                                       worker i of n
     AssignShard ------------------------------>  builds and validates its shard of the job
                                      <---------  AtBarrier
-    Proceed (after dropdata) ----------------->  opens its driver, and prepares the table
+    ReleaseBarrier (after dropdata) ---------->  opens its driver, and prepares the table
     RunSearchStep (only in a search) --------->
                                      <---------  AtBarrier
-    Proceed (when all wait) ------------------>  connects its clients
-                                     <---------  Ready
+    ReleaseBarrier (when all wait) ----------->  connects its clients
+                                     <---------  ClientsReady
     StartAt (when all are ready) ------------->  starts at that time
-                                     <---------  Tick, each second
+                                     <---------  ProgressUpdate, each second
     Stop (Ctrl-C) ---------------------------->  ends its operations in flight
-                                     <---------  WorkerResult, or Failed
+                                     <---------  WorkerResult, or WorkerFailed
 
 Each phase repeats this from the second ``AtBarrier`` on. A capacity search sends a ``RunSearchStep`` for each step, and
 then ``FinishSearch``.

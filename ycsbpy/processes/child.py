@@ -222,13 +222,16 @@ def _reaper_registration_message(pid: int, *, stop_signal: int = 0, group: bool 
 
 
 class Child:
-    """One child process.
+    """A supervised child process, whose output goes to the file ``log``.
 
-    In ``command``, ``{owner_fd}`` and ``{ready_fd}`` are replaced by the child's ends of two pipes. The child exits
-    when the first one closes. On the second it writes lines of JSON: any number of ``{"message": "…"}``, then
-    ``{"ready": {…}}`` or ``{"error": "…"}``. A program that does not know this protocol gets no pipes; it is stopped by
-    ``stop_signal``. With ``group``, the signal goes to the whole process group, as Ctrl-C in a terminal does, and
-    remaining processes of its session are killed. All output goes to the file ``log``.
+    ``command`` may contain placeholders for the child's ends of two pipes:
+
+    - ``{owner_fd}``: the child must exit when this pipe closes.
+    - ``{ready_fd}``: the child reports its startup here as JSON lines: any number of ``{"message": "…"}``, then
+      ``{"ready": {…}}`` or ``{"error": "…"}``.
+
+    A program without these pipes is stopped by ``stop_signal``. With ``group``, the signal goes to the whole process
+    group, as Ctrl-C in a terminal does, and remaining processes of its session are killed.
     """
 
     def __init__(

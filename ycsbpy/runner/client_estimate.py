@@ -68,15 +68,15 @@ limits each client's rate."""
 _SLOW_WRITE_EXTRA_LATENCY_NS = 4_000_000
 """A write that takes this much longer than a read may be waiting for a slow disk or replica."""
 _SLOW_WRITES_FRACTION = 0.4
-"""The fraction of total latency above which slow writes are a likely bottleneck. ycsbpy then recommends more clients
-only if the server has metrics on its write waits."""
+"""The fraction of total latency above which slow writes are the likely bottleneck. More clients may not help then, so
+they are recommended only if server metrics show what the writes wait for."""
 _MIN_CALLS_PER_HEAVY_OPERATION = 20
-"""The mean number of database calls or keys at which operations count as heavy. Their size may be the real bottleneck,
-so the early "too few clients" warning is suppressed."""
+"""The mean number of database calls or keys per operation from which the early "too few clients" warning is suppressed.
+With so much work per operation, the client count may not be the real bottleneck."""
 _MAX_MEAN_LAG_NS = 100_000_000
 _QUEUEING_LATENCY_RATIO, _QUEUEING_LATENCY_RATIO_IF_SERVER_IDLE = 2, 6
-"""Requests are assumed to queue in the database if the median latency is this many times the minimum. The second,
-stricter ratio applies if the server's own metrics show no queue."""
+"""The ratios of median to minimum latency from which requests are assumed to queue in the database. The higher ratio
+applies if the server's own metrics show no queue."""
 _CLIENT_MULTIPLIER_WITHOUT_TARGET = 4
 """Without a target rate, the advised client count is the current count times this factor."""
 

@@ -23,8 +23,8 @@ again."""
 
 
 class CommonStart:
-    """Synchronizes the start of phases across load generators. The first phase starts at a given time, the next after
-    the warm-up."""
+    """Makes several load generators start each phase at the same moment. They are given the start time of the first
+    phase. If that is a warm-up, the measured phase starts a fixed pause after its planned end."""
 
     def __init__(self, first: Callable[[Clock], Awaitable[int]]) -> None:
         """Set up a synchronized start for several load generators. The callback ``first`` returns the first phase's

@@ -1,10 +1,10 @@
-"""Runs the clients of a phase in the native engine.
+"""Runs the clients of a phase in the native (C++) engine.
 
-Python passes the plan to the engine, and reads its counts once per window. Running operations wait for the interpreter
-only for rare queries to the database's adapter. The engine generates built-in workloads itself; Python generates other
-workloads ahead of time (``pregenerator``).
+Python passes the plan to the engine, and reads its counters periodically. Operations wait for the interpreter only in
+the rare cases where the engine calls back into the database's Python adapter. The engine generates built-in workloads
+itself; Python generates other workloads ahead of time (``look_ahead.py``).
 
-If the clients run in Python, the phase may get an engine that only executes their calls (``start_call_engine``).
+Clients that run in Python can also use an engine, only to send their requests (``start_call_engine``).
 """
 
 from __future__ import annotations

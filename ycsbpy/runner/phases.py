@@ -348,7 +348,8 @@ class _PhaseRun:
         return bool(plan.stages) or plan.arrival_seed is not None or plan.trace_schedule is not None
 
     def _last_batch_shortfall(self) -> int:
-        """Return how many records the last batch lacked to reach ``batch.size``; 0 if it was not sent."""
+        """Return how far the phase's final batch is from being full: for example, 5 when 95 records are sent in batches
+        of 10. Return 0 if this process did not send that batch."""
         plan = self._plan
         if plan.count is None or self._dispenser.operations_begun != plan.shard_operation_count:
             return 0

@@ -37,18 +37,20 @@ class InsertRetryPolicy:
 class PhasePlan:
     """The settings of one phase: a load, a warm-up or a run.
 
-    ``count`` is the number of operations; with ``None``, only ``seconds`` limits the phase. ``target`` is the total
-    operations per second; with ``None``, the clients run as fast as possible. ``stages`` replace ``target`` if the rate
-    changes. With an ``arrival_seed``, operations arrive at random. ``catch_up`` is the policy for late operations: see
-    ``OperationDispenser``. ``interval`` is the time between interval reports, 0 for none, and ``window`` the time
-    between points of the time series, both in seconds. With ``batch`` above 1, each operation is one call for that many
-    records, and ``count`` and ``target`` count records.
+    - ``count``: the number of operations; with ``None``, only ``seconds`` limits the phase.
+    - ``target``: the operations per second; ``None`` for as fast as possible.
+    - ``stages``: a rate that changes over time, used instead of ``target``.
+    - ``arrival_seed``: if set, operations arrive at random times.
+    - ``catch_up``: the policy for late operations; see ``OperationDispenser``.
+    - ``interval``: the seconds between interval reports; 0 for none.
+    - ``window``: the seconds between points of the time series.
+    - ``batch``: the records per operation. Above 1, ``count`` and ``target`` count records.
+    - ``give_up_after``: the seconds without a successful operation that end the phase; 0 means never.
+    - ``allowed_errors``: how many operations may fail.
+    - ``expects_all_records``: whether every record that is read must exist.
 
     If several load generators share the phase, ``count`` and ``target`` are totals, while ``clients`` is for this
     ``shard``.
-
-    The phase ends after ``give_up_after`` seconds without a successful operation; 0 means never. ``allowed_errors`` is
-    how many operations may fail. ``expects_all_records`` is True if every record that is read must exist.
     """
 
     phase: Phase
@@ -85,8 +87,8 @@ class PhasePlan:
     total_client_count: int = 0
     """The total client count of all shards; 0 if the phase is not sharded."""
     steps: tuple[LoadStepSize, ...] = ()
-    """The size of each load step, if this phase loads a scenario. The plan's ``count`` is then the total of their
-    records, and ``batch`` the largest of their batch sizes."""
+    """The record count and batch size of each step of a scenario's load; empty for other phases. If set, ``count`` is
+    the total record count and ``batch`` is the largest batch size."""
     stops_if_empty: bool = False
     """Whether the phase ends early if no operation finds its record. Applies only with ``expects_all_records``."""
     starts_with_empty_table: bool = False
@@ -94,8 +96,8 @@ class PhasePlan:
     max_outage_s: float | None = None
     """The longest database outage to tolerate, in seconds without a successful operation.
 
-    After the phase's first success, this limit applies instead of ``give_up_after``. The exception is a load that has
-    had a non-transient error.
+    ``give_up_after`` is the limit instead until the first operation succeeds, and after a load has had a non-transient
+    error.
     """
 
     def build_summary(self, counts: PhaseCounts) -> Summary:

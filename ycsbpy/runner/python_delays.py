@@ -45,17 +45,17 @@ _MAX_BUSY_FRACTION = 0.75
 """The CPU utilization at which the Python thread counts as saturated. At this level, a response queues for about three
 times as long as it takes to process."""
 _HIGH_RESPONSE_WAIT_FRACTION = 0.2
-"""If responses spend this fraction of their latency waiting for the Python thread, the thread counts as saturated at
-half the usual CPU threshold. Bursts of responses cause such waits even at moderate CPU use."""
+"""The fraction of latency spent waiting for the Python thread that counts as high. From this level, the CPU threshold
+for a saturation warning is halved, because bursts of responses can queue even at moderate CPU use."""
 _NEGLIGIBLE_RESPONSE_WAIT_FRACTION = 0.05
-"""If responses spend less than this fraction of their latency waiting for the Python thread, the thread is not reported
-as saturated. Any high CPU use is then due to frequent wake-ups, which are harmless."""
+"""The fraction of latency spent waiting for the Python thread that counts as negligible. Below it, high CPU use causes
+no warning, because it comes from harmless frequent wake-ups."""
 _MAX_GIL_BOUND_CPUS = 1.5
-"""If the client threads together use more CPUs than this, their database library must be releasing the GIL, so their
-CPU time is no evidence of GIL contention."""
+"""The highest CPU use, in cores, that threads limited by the GIL can plausibly reach. Higher use means that the
+database library releases the GIL, so CPU time is then no evidence of contention."""
 _MIN_GIL_WAIT_NS = 1_000_000
-"""A thread that wakes from a sleep this much too late is assumed to have waited for the GIL. Time spent waiting for a
-CPU does not count."""
+"""The minimum wake-up delay after a sleep that counts as a wait for the GIL. Time spent waiting for a CPU is subtracted
+first."""
 _MIN_GIL_SAMPLES = 10
 _MODULES_CALLING_USER_CODE = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The ycsbpy modules that call the user's code. They mark where that code begins in a stack sample."""

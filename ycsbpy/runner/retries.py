@@ -142,7 +142,8 @@ class InsertRetries:
 
 
 def _result_after_retries(result: Result, *, had_unknown_outcome: bool) -> Result:
-    """Return ``UNKNOWN`` for a failure if an earlier attempt had an unknown outcome."""
+    """Return the final result of a retried write. A failure becomes ``UNKNOWN`` if an earlier attempt may have been
+    applied."""
     if had_unknown_outcome and result.outcome is Outcome.FAILED:
         return result._replace(outcome=Outcome.UNKNOWN)
     return result

@@ -44,8 +44,8 @@ STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
 """How long a phase may go without a successful operation before ycsbpy checks for unreachable TiKV stores."""
 
 LOW_RATE_MIN_FAILURES, LOW_RATE_MIN_MISSES, LOW_RATE_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
-"""Reduced thresholds that stop a broken phase promptly even at a low rate. Once the phase has run for 3 seconds, 3
-script errors or 10 missing records are enough evidence."""
+"""The thresholds for stopping a broken phase that runs few operations per second. After 3 seconds, 3 script errors or
+10 missing records suffice; reaching the usual thresholds would take too long."""
 
 INTERRUPT_TIMEOUT_NS = 5 * NS_PER_SECOND
 """After Ctrl-C, operations in flight are abandoned if none succeeds for this long. This leaves time for the report

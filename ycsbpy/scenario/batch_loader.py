@@ -37,8 +37,8 @@ _MAX_BATCH_RECORDS = 1000
 _MIN_BATCHES_PER_LOAD = 256
 _TXN_SIZE_DIVISOR_ON_CONFLICT = 8
 _CLEAN_TXNS_BEFORE_DOUBLING = 100
-"""A load shrinks its transactions after a conflict. It doubles their size again after this many conflict-free
-transactions."""
+"""The number of conflict-free transactions after which a load doubles its records per transaction. This undoes the
+shrinking that a conflict causes."""
 _MAX_TXN_SIZE_HALVINGS = 4
 """Each retry of a failed batch halves the records per transaction, up to this many times. Smaller transactions are less
 likely to time out."""
@@ -47,8 +47,8 @@ likely to time out."""
 def batch_size_for(recordcount: int) -> int:
     """Return the default number of records per batch for a load of ``recordcount`` records.
 
-    Small loads get small batches, so that every client has work. Also, each of their records may be large, such as a
-    whole TPC-C warehouse.
+    A load with few records gets small batches, for two reasons: every client should have work, and one "record" may be
+    a lot of data, such as a whole TPC-C warehouse.
     """
     return max(1, min(_MAX_BATCH_RECORDS, recordcount // _MIN_BATCHES_PER_LOAD))
 
@@ -94,8 +94,8 @@ class BatchLoader:
     batch_size: int
     seed: int
     step_first_record: int
-    """The number of records in all earlier load steps. Adding it to a record number of this step gives the number used
-    in the log of committed batches."""
+    """The offset of this load step's records within the whole load. For example, it is 100 if the earlier steps load
+    100 records. Committed batches are logged with this offset added."""
     committed_batch_log: LoadLog | None
     before_batch: Callable[[], Awaitable[None]]
     _attempts_by_batch: dict[int, _BatchAttempts] = field(default_factory=dict)
@@ -189,7 +189,8 @@ class BatchLoader:
         return count
 
     async def _flush_and_log_records(self, transaction: Any, records: range) -> None:
-        """Flush the buffered inserts, and write the transaction's record range to the log of committed batches."""
+        """Send the buffered inserts, and log in the same transaction which records they cover, so that a resumed load
+        can skip those records."""
         await transaction.flush_inserts()
         if (
             self.committed_batch_log is not None
@@ -201,11 +202,11 @@ class BatchLoader:
         return range(first, min(first + self.batch_size, self.record_range.stop))
 
     async def _reload_log_after_txn_ends(self, session: Any, log: LoadLog, first: int) -> LoadLog:
-        """Wait until the server has committed or rolled back a failed transaction, then reload the log of committed
-        batches.
+        """Find out which records are committed after a transaction of the load has failed, and return the refreshed
+        progress log.
 
-        The failed transaction holds a lock on the log row for record ``first``. Inserting the same row therefore blocks
-        until that transaction has ended.
+        The server may still be running that transaction, so this first waits for it to end. To wait, it inserts the
+        same log row (for record ``first``) as the failed transaction did, which blocks on the row lock.
         """
         transaction = session.begin()
         try:
@@ -224,7 +225,8 @@ class BatchLoader:
         return log
 
     def _uncommitted_ranges(self, batch: range, log: LoadLog | None) -> list[range]:
-        """Return the record ranges of a batch that the batch log does not list as committed."""
+        """Return the record ranges of ``batch`` that still have to be written. ``log`` lists the records already
+        committed; without it, the whole batch is returned."""
         if log is None:
             return [batch]
         return [

@@ -17,12 +17,14 @@ _GOLDEN_RATIO = 0.618
 
 
 class StripedBatchOrder:
-    """Reorders a load's ``count`` batches to spread the writes over the key space, by visiting contiguous key ranges
-    (stripes) round-robin.
+    """Reorders a load's batches so that concurrent writes are spread over the key space.
 
-    ``shards`` is the number of load generators. If ``keeps_shards`` is true, reordering does not change which load
-    generator writes a batch. Otherwise each load generator gets whole stripes, so that a slow one leaves no holes in
-    the others' stripes.
+    The key space is cut into contiguous ranges (stripes), and batches are taken from them round-robin.
+
+    - ``count``: the number of batches.
+    - ``shards``: the number of processes that share the load.
+    - ``keeps_shards``: if true, each process writes the same batches as without reordering. If false, each process gets
+      whole stripes, so that a slow process leaves no holes in the others' stripes.
     """
 
     def __init__(self, count: int, shards: int, *, keeps_shards: bool) -> None:
@@ -36,7 +38,7 @@ class StripedBatchOrder:
         self._step = next(step for step in steps if math.gcd(step, self._stripes) == 1)
 
     def batch_at(self, position: int) -> int:
-        """Map a position in the sending order to the batch to send, given as its index in key order."""
+        """Return the index of the batch to send in the given position. Batches are indexed in key order."""
         group, index_in_group = divmod(position, self._group)
         index_in_stripe, turn = divmod(group, self._stripes)
         if index_in_stripe < self._stripe_length:  # the few batches after the last stripe keep their positions

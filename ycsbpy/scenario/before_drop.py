@@ -1,9 +1,9 @@
-"""Runs a scenario's ``before_drop`` hooks and drops its tables, in an order that satisfies their dependencies.
+"""Runs a scenario's ``before_drop`` cleanup hooks and drops its tables.
 
-SQL objects that are recorded in the metadata are removed by the drop itself (``script_guard.py``). For other objects,
-such as those loaded by an earlier release, no fixed order works: a function that returns a table's rows must be dropped
-before the table, and a column's type after it. So the hooks run first, and statements that fail on a dependency are
-retried after the tables are dropped. A statement whose object is missing is skipped.
+The hooks remove SQL objects that ycsbpy does not track itself (see ``script_guard.py``), such as those created by an
+earlier release. No fixed order works for these objects: a function that returns a table's rows must be dropped before
+the table, and a column's type after it. So the hooks run first, and statements that fail on a dependency are retried
+after the tables are dropped. A statement whose object is missing is skipped.
 """
 
 from __future__ import annotations
@@ -54,8 +54,8 @@ class _BeforeDropDb(Db):
     is missing."""
 
     def __init__(self, table: object, calls: object) -> None:
-        """Start with no deferred or skipped statements. The Cython base class has already stored ``table`` and
-        ``calls``."""
+        """Create the empty lists of statements to retry and of skipped statements. The arguments are handled by the
+        Cython base class."""
         self.blocked: list[_BlockedStatement] = []
         self.skipped: list[str] = []
         self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None

@@ -30,21 +30,25 @@ CHECKSUM_PROPERTY = "scenario.checksum"
 
 
 class BuiltinIdentity(NamedTuple):
-    """The checksums and parameters by which stored results and manifests identify a built-in scenario."""
+    """Version information for a built-in scenario, used to recognise its saved results and loaded tables across ycsbpy
+    releases."""
 
     checksum: str
-    """The scenario's stable checksum. Change it if the generated requests change. Until 0.5.0, it was the file's
-    checksum."""
+    """The fixed id under which this scenario's results are saved. Change it when the scenario starts to send different
+    requests. Until 0.5.0, it was computed from the source file."""
     manifest_parameters: tuple[str, ...] = ()
-    """The load parameters that every release has stored in this scenario's table manifests.
+    """The names of the scenario's original load parameters, which every ycsbpy release saves in a loaded table's
+    metadata (its manifest).
 
-    Do not add new parameters here. If a manifest lacks a newer parameter, its value in ``legacy_parameter_values`` or
-    its default is assumed.
+    Do not add new parameters here: old manifests lack them. For a parameter that is not listed, a missing value is
+    taken from ``legacy_parameter_values`` or from the default.
     """
     legacy_checksum_0_4: str = ""
-    """The scenario's checksum in version 0.4.0, if its source file differed but generated the same requests."""
+    """The checksum under which ycsbpy 0.4.0 saved this scenario's results, which are still comparable. Empty if there
+    is no separate one."""
     legacy_parameter_values: tuple[tuple[str, str], ...] = ()
-    """The ``(parameter, value)`` pairs that reproduce the load of earlier releases, which lacked these parameters."""
+    """The ``(parameter, value)`` pairs to assume for tables and results from older ycsbpy releases, which did not have
+    these parameters yet."""
     legacy_checksum_0_6: str = ""
     """The checksum under which ycsbpy 0.6.0 stored this scenario's results, if its SQL has changed since. It lets a
     sweep from 0.6.0 be resumed, with a warning."""

@@ -73,10 +73,11 @@ class _EmptyTableError(Exception):
 
 
 async def _run_check_on_nonempty_table(db: Db, check: Function) -> object:
-    """Run a consistency check, but raise ``_EmptyTableError`` if it uses the key-value API on an empty table.
+    """Run a scenario's consistency check and return its result. Raises ``_EmptyTableError`` if the key-value table is
+    empty, because the check would then prove nothing.
 
-    On databases that also offer SQL or commands, emptiness is tested after the check, once it is known which API the
-    check used.
+    A check that sends only SQL or commands does not use that table. So on databases that offer those, the table is
+    tested afterwards, and only if the check made key-value calls.
     """
     if not db._table.has_sessions:  # noqa: SLF001  hidden from users
         await _raise_if_table_empty(db)

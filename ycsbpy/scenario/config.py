@@ -64,8 +64,8 @@ class ScenarioConfig(LoadConfig):
         return load_scenario(self.source) if isinstance(self.source, Script) else self.source
 
     def _for_each_functions(self) -> list[Step]:
-        """Return the functions that list the items (such as table names) for the scenario's ``after_load(for_each=…)``
-        hooks. Hooks that this configuration skips are included."""
+        """Return the ``for_each=`` callbacks of all ``after_load`` hooks that the scenario declares, even hooks that
+        will be skipped. Each callback lists the items, such as table names, for which its hook is called."""
         return [step._for_each for step in self._declared_scenario._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
 
     def adapt_scenario(self, scenario: Scenario) -> Scenario:
@@ -81,7 +81,8 @@ class ScenarioConfig(LoadConfig):
         return [name for name in names if name in scenario.parameters]
 
     def schema_properties(self) -> Sequence[str]:
-        """Return the parameters that affect the loaded tables but are not direct arguments of a load step."""
+        """Return the names of the scenario's schema parameters, such as an index option. These affect what a load
+        creates, but the functions that write the records do not take them as arguments."""
         load_arguments = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
         return [name for name in self.table_properties() if name not in load_arguments]
 
@@ -157,7 +158,8 @@ class ScenarioConfig(LoadConfig):
 
 
 def _count_and_table_functions(scenario: Scenario) -> list[Step]:
-    """Return the scenario's ``count=`` and ``tables=`` functions."""
+    """Return the scenario's callbacks that compute record counts (``count=``) and table names (``tables=``) from its
+    parameters."""
     functions = [*(step.count for step in scenario.load_steps), scenario._tables_function]  # noqa: SLF001  ours
     return [function for function in functions if isinstance(function, Step)]
 
@@ -244,7 +246,8 @@ def _scenario_properties(scenario: Scenario, checksum: str | None) -> list[Prope
 
 
 def _with_sysbench_names(entry: Property) -> Property:
-    """Let a parameter ``test`` also accept sysbench's full names for its choices, such as ``oltp_read_write``."""
+    """Add sysbench's test names, such as ``oltp_read_write``, as aliases for the choices of the ``test`` parameter. Any
+    other parameter is returned unchanged."""
     aliases = tuple((name, test) for name, test in OLTP_TEST_BY_SYSBENCH_NAME.items() if test in entry.choices)
     return replace(entry, aliases=aliases) if entry.name == "test" else entry
 

@@ -63,11 +63,11 @@ class MissingAwaitError(UsageError):
 
 @dataclass(frozen=True, slots=True)
 class TableHandle:
-    """The database access object and the transaction settings behind a scenario's ``db``.
+    """The database access object and the transaction settings that a scenario's ``db`` uses.
 
-    A transaction is retried up to ``max_retries`` times, within the time limit ``timeout_s``. ``access`` is a
-    ``SessionFactory`` if the database uses per-client sessions (``has_sessions``), and otherwise a key-value
-    ``Access``.
+    - ``access``: sends the calls. It is a ``SessionFactory`` if ``has_sessions``, and otherwise a key-value ``Access``.
+    - ``has_sessions``: whether each client has its own database session.
+    - ``max_retries``, ``timeout_s``: the limits on retrying a transaction.
     """
 
     access: Any
@@ -225,9 +225,11 @@ class Db(DbCalls):
     # -- called by the native part
 
     def _record_call_site(self, locations: set[str], count: int) -> bool:
-        """Add the scenario's source line that made this database call to ``locations``, for the report.
+        """Add the file and line of the current database call to ``locations``, so that the report can show where a
+        statement comes from.
 
-        Only the first calls are inspected: return False once the call ``count`` reaches the sampling limit.
+        Return whether later calls should be recorded too, which is true until ``count``, the number of calls so far,
+        reaches a limit.
         """
         record_call_site(locations)
         return count < MAX_CALL_SITE_SAMPLES
@@ -363,10 +365,11 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
 
 
 async def _run_without_rollback_support(work: Awaitable[ResultT]) -> ResultT:
-    """Run a ``db.transaction`` body without a transaction of its own, and raise ``UsageError`` if it requests a
-    ``Rollback``.
+    """Await the body of a ``db.transaction`` call without beginning a transaction. A ``Rollback`` cannot be honoured,
+    so it becomes a ``UsageError``.
 
-    This is used in non-transactional (raw) mode, and in a load whose whole batch is already one transaction.
+    This is used if the database is in non-transactional mode, or if a load has already opened one transaction for many
+    records.
     """
     try:
         return await work

@@ -54,8 +54,8 @@ _SEED_OFFSET_PER_LOAD_STEP = 0x9E37_79B9_7F4A_7C15
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A function that a scenario declares, such as an operation, a load step or a check. ``arguments`` excludes ``db``
-    and ``draw``."""
+    """A user's function in a scenario, such as an operation, a load step or a check, with the options from its
+    decorator. ``arguments`` lists the function's parameters after the standard ``db`` and ``draw``."""
 
     name: str
     function: Function
@@ -73,7 +73,7 @@ class Step:
     _transaction_function: Step | None = None
     """A function that computes the transaction mode from the scenario's parameters."""
     _for_each: Step | None = None
-    """Returns the items for which an ``after_load`` function is called."""
+    """A callback that lists items, such as table names. The ``after_load`` hook is called once for each item."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -405,8 +405,9 @@ class Scenario:
     @overload
     def before_run(self, /, *, writes: bool = False) -> Callable[[Decorated], Decorated]: ...
     def before_run(self, function: Function | None = None, /, *, writes: bool = False) -> Callable[..., Any]:
-        """Look up what the operations need, such as the ids of customers. Decorate ``async def NAME(db)``, which is
-        called before the measurement starts. Its result is passed to each operation that has an argument ``NAME``.
+        """Declare a hook that fetches data for the operations, such as the ids of customers. Decorate ``async def
+        NAME(db)``, which is called before the measurement starts. Its result is passed to each operation that has an
+        argument ``NAME``.
 
         With ``writes``, the function may change the data, for example to reset them. It is then called before the
         read-only functions, and only once per run, regardless of the number of workers.

@@ -46,7 +46,8 @@ class IdempotentDb(Db):
     _table: IdempotentTable
 
     def __init__(self, table: object, calls: object) -> None:
-        """Start with no values read. The Cython base class has already stored ``table`` and ``calls``."""
+        """Create the cache of values read, which is used to detect read-modify-writes. The arguments are handled by the
+        Cython base class."""
         self._reads: dict[bytes, bytes] = {}
 
     @property

@@ -1,5 +1,5 @@
-"""The workload that loads a scenario's data. Each load step is an operation kind, and each operation writes a record or
-a batch."""
+"""Loads a scenario's initial data by calling its ``@scenario.load`` functions (load steps). Each operation writes one
+record or one batch, and each step is measured separately."""
 
 from __future__ import annotations
 
@@ -47,7 +47,8 @@ class _LoadStepTask:
     step: Step
     operation_kind: int
     step_first_record: int
-    """The number of records in all earlier load steps, which is this step's offset within the whole load."""
+    """The offset of this step's records within the whole load. For example, it is 100 if the earlier steps load 100
+    records."""
     records_to_load: range
     batch_size: int
     operation_numbers: range
@@ -170,8 +171,11 @@ class ScenarioLoad(ScenarioWorkload):
     def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
         """Whether a failed load operation can be retried without writing records twice.
 
-        After an unknown outcome, a batch is retried only if there is a log of committed batches, which shows what was
-        written. A single record is retried only if its writes are idempotent.
+        If it is unknown whether the write took effect:
+
+        - A batch can be retried only if the load logs its commits in the database, so that the retry can skip committed
+          records.
+        - A single record can be retried only if its writes are idempotent.
         """
         if (loader := self._record_loaders.get(operation.kind)) is None:
             return self._can_roll_back and (self._committed_batch_log is not None or result.outcome is Outcome.FAILED)
@@ -185,8 +189,8 @@ class ScenarioLoad(ScenarioWorkload):
             await self.compact_batch_log()
 
     async def compact_batch_log(self) -> None:
-        """Merge adjacent record ranges in the log of committed batches. Only shard 0 does this, and a failure is
-        harmless."""
+        """Shrink the load's progress log in the database by merging adjacent ranges of committed records. If several
+        processes share the load, only the first does this. Database errors and timeouts are ignored."""
         if self._committed_batch_log is not None and self._shard.index == 0:
             with suppress(ClusterError, TimeoutError):
                 async with asyncio.timeout(_LOG_COMPACTION_TIMEOUT_S):
@@ -210,25 +214,26 @@ class ScenarioLoad(ScenarioWorkload):
         return self._count_leading_successful_operations() * self.config.integer("batch.size")
 
     def first_unloaded_record(self) -> int:
-        """Return the record number, counted across all load steps, below which this shard has written all of its
-        records."""
+        """Return the record number from which this process's load could be resumed: it has written all of its records
+        below that number. Records are numbered consecutively across all load steps."""
         return self.records.start + operations_to_records(
             self.sizes, self._checkpointable_operations(self._first_unfinished_operation() - self._shard.index)
         )
 
     def _count_leading_successful_operations(self) -> int:
-        """Count this shard's successful operations up to the first failed or unfinished one, in key order."""
+        """Count the load operations that this process has completed without a gap, from the lowest key up to the first
+        failed or unfinished operation."""
         return self._shard.operations_in_shard(self._checkpointable_operations(self._first_unfinished_operation()))
 
     def _first_unfinished_operation(self) -> int:
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
     def _checkpointable_operations(self, operations: int) -> int:
-        """Return how many load operations a resume checkpoint may cover, given that the first ``operations`` have
-        succeeded.
+        """Return how many operations ``--resume`` may safely skip, given that the first ``operations`` have succeeded.
 
-        A checkpoint means that all records before it exist. A load step that sends its batches out of key order is
-        therefore excluded until it has finished; meanwhile, the log of committed batches tracks its progress.
+        Normally that is all of them. But a checkpoint promises that all earlier records exist, which is false midway
+        through a load step that writes out of key order. The count is then rounded down to the start of that step,
+        whose committed batches are logged separately.
         """
         striped = (task.operation_numbers for task in self._tasks if task.batch_order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)

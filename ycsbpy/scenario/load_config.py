@@ -44,8 +44,8 @@ class LoadConfig(ConfigWithWorkload):
 
     @abstractmethod
     def adapt_scenario(self, scenario: Scenario) -> Scenario:
-        """Return the scenario as this configuration runs it: without unneeded load steps and hooks, and with its
-        transaction modes resolved."""
+        """Return the scenario specialised for these settings: steps that need not run are removed, and each
+        ``transaction=`` callback is replaced by its result."""
 
     def load_step_ranges(self) -> list[LoadStepRange]:
         """Return the load steps in order, with their record ranges. Raises ``UsageError`` if a ``count`` function
@@ -84,10 +84,11 @@ class LoadConfig(ConfigWithWorkload):
         return max(1, largest * _MAX_CLIENTS_AT_FULL_BATCH_SIZE // clients)
 
     def batch_size_of(self, numbered: LoadStepRange) -> int:
-        """Return a load step's batch size.
+        """Return the number of records per batch for one load step.
 
-        If the user set ``batch.size``, every step uses that size. Otherwise the default ``batch.size`` applies to the
-        step with the largest batches, and the other steps are scaled in proportion.
+        An explicit ``batch.size`` applies to every step. Otherwise the steps keep their relative sizes, scaled so that
+        the largest equals ``batch.size``. For example, sizes of 1000 and 100 become 500 and 50 if ``batch.size``
+        defaults to 500.
         """
         size = self.integer("batch.size")
         if self.has_explicit_batch_size():
@@ -101,16 +102,17 @@ class LoadConfig(ConfigWithWorkload):
         return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.record_numbers))
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
-        """Return the batch size that the scenario declares for each load step, by step name.
+        """Return the records per batch that the scenario declares, by the name of the load step.
 
-        A load of only some records, such as one shard, ignores these sizes and gets an empty mapping. Its batch
-        boundaries must stay the same as in earlier releases.
+        The result is empty if the command loads only some records, as with ``--shard``. Such loads use the default
+        sizes, so that they divide the records in the same way as earlier ycsbpy releases.
         """
         return {} if self.partial_load_property() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 
     @property
     def can_detect_table_size(self) -> bool:
-        """Whether the scenario can read the size of tables that have no manifest."""
+        """Whether the scenario has a ``find_size`` function, which queries the size of existing tables when ycsbpy has
+        no metadata for them."""
         return self.scenario._traits.table_size_detector is not None  # noqa: SLF001  ours
 
     def has_detected_table_size(self) -> bool:
@@ -134,10 +136,11 @@ class LoadConfig(ConfigWithWorkload):
         return steps[-1].record_numbers.stop + int(self.has_after_load)
 
     def validate_load_settings(self) -> None:
-        """Raise ``UsageError`` if there is nothing to load, or if a load with sequential steps is split over several
-        commands.
+        """Raise ``UsageError`` if the load cannot run with these settings:
 
-        Separate commands, as with ``--shard``, cannot wait for each other between steps; ``--workers`` can.
+        - There are no records to load.
+        - The load's steps must run in order, but the records are divided among separate commands, as with ``--shard``.
+          Unlike ``--workers``, separate commands cannot wait for each other between steps.
         """
         if self.integer("recordcount") and not self._total_load_count():
             raise UsageError("each load step has the count 0, so there is nothing to load")
@@ -147,8 +150,8 @@ class LoadConfig(ConfigWithWorkload):
             raise self.error(name, f"{reason}; {advice}")
 
     def partial_load_property(self) -> str:
-        """Return the property that makes this a partial load (``shard``, ``insertstart`` or ``insertcount``), or an
-        empty string."""
+        """Return the name of the setting that restricts this load to a subset of the records: ``shard``,
+        ``insertstart`` or ``insertcount``. Return an empty string if the user set none of them."""
         if self.value("shard") not in (None, "0/1") and self.origin("shard") is not Origin.WORKERS_FLAG:
             return "shard"
         names = ("insertstart", "insertcount")

@@ -1,7 +1,8 @@
-"""Numbers the records of all load steps consecutively, so that a single number describes a load's progress.
+"""Numbers the records of all of a scenario's load steps consecutively, so that one number describes a load's progress.
 
-Each step's records follow those of the previous step. The ``after_load`` hooks together take one final number, so a
-load is unfinished until they have run. Within a step, ``draw.number`` starts at 0.
+For example, two steps of 100 and 50 records get the numbers 0 to 99 and 100 to 149. If there are ``after_load`` hooks,
+they count as number 150, so the load is unfinished until they have run. The user's functions still see ``draw.number``
+start at 0 in each step.
 """
 
 from __future__ import annotations

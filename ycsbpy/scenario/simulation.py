@@ -81,7 +81,8 @@ class SimulatedOperation(NamedTuple):
 
 
 def may_have_failed_without_server(operation: SimulatedOperation) -> bool:
-    """Whether a simulated operation failed in a way that real server responses might have prevented."""
+    """Whether an operation's failure in a dry run may be caused by the simulated database, rather than by a bug in the
+    scenario."""
     return bool(operation.result.outcome and operation.calls) and operation.result.error not in _DEFINITE_SCRIPT_ERRORS
 
 
@@ -176,8 +177,9 @@ class _RecordingAccess:
     check_command: CommandCheck | None
     is_pessimistic: bool = False
     is_in_load_batch: bool = False
-    """Whether the simulated calls are part of a batched load. If so, this object has an ``end_record`` attribute, so
-    that ``Db.transaction`` joins the batch's transaction instead of starting one."""
+    """Whether the simulated calls belong to a batch of a load. A batch is already one transaction, so
+    ``Db.transaction`` must not begin another; it detects a batch by the ``end_record`` attribute, which this flag
+    exposes."""
 
     def begin(self, *, pessimistic: bool) -> _RecordingAccess:
         self.calls.append(RecordedCall("begin", (), {"pessimistic": pessimistic}))

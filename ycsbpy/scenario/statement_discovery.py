@@ -29,8 +29,8 @@ ROW_COUNT_ONLY_SCENARIOS = (BUILTIN_IDENTITIES["oltp"], BUILTIN_IDENTITIES["tpcb
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
 _MAX_REPEAT_CALLS_PER_STATEMENT = 40
-"""Controls when the search for an operation's SQL statements stops. With N statements found, it stops after N times
-this many consecutive calls reveal no new statement."""
+"""The number of repeats, per known SQL statement, after which statement discovery stops. For example, with 3 statements
+found, it stops after 120 consecutive calls that reveal no new statement."""
 _MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
 """Hard limits for statement discovery: consecutive calls without a new statement, and statements found."""
 _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
@@ -99,8 +99,8 @@ class _RecordingDb:
 
 
 def _bind_value_class(value: object) -> object:
-    """Classify a bind value by type or list length. Different classes may need different prepared statements or type
-    lookups."""
+    """Return a bind value's type, or its length if it is a list. Calls that differ in this respect may need separate
+    prepared statements or type lookups."""
     if isinstance(value, list):
         return len(value)
     if isinstance(value, float):

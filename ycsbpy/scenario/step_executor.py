@@ -112,8 +112,8 @@ def bind_parameters(
 
 
 def call_sync_step(step: Step, scenario: Scenario, config: Config) -> object:
-    """Call a synchronous function that takes only scenario parameters, such as ``count=``. Raises ``UsageError`` if it
-    fails."""
+    """Call a scenario's synchronous callback with the configured parameter values, and return its result. An example is
+    ``count=lambda warehouses: 10 * warehouses``. Raises ``UsageError`` if the callback fails."""
     function = bind_parameters(step, scenario, config)
     try:
         return function()
@@ -136,7 +136,7 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
 
 
 class StepExecutor(ScenarioFunctionCaller):
-    """Calls one scenario function for each of its operations, and counts the function's database calls. The scenario's
+    """Runs one of a scenario's functions as a benchmark operation, and counts its database calls. The scenario's
     parameters must already be bound to ``function``."""
 
     def __init__(self, step: Step, function: Function, table: TableHandle, seed: int, phase: Phase) -> None:

@@ -1,4 +1,5 @@
-"""Finds the size of tables that have no manifest, such as those of another tool or those from a backup."""
+"""Queries the size of tables for which ycsbpy has no metadata, such as tables created by another tool or restored from
+a backup."""
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
 from __future__ import annotations

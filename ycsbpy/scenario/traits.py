@@ -1,4 +1,5 @@
-"""The traits that a scenario declares with ``Scenario.traits``, and their effects on its configuration."""
+"""Applies the optional hints that a scenario declares with ``Scenario.traits``, such as its primary key ranges or its
+use of another tool's tables."""
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
 from __future__ import annotations
@@ -47,8 +48,11 @@ def table_selection_advice(scenario: Scenario) -> str:
 
 
 def for_each_arguments(step: Step, scenario: Scenario, config: Config) -> Sequence[tuple[object, ...]]:
-    """Return one argument tuple per call of an ``after_load`` hook: ``(item,)`` for each ``for_each`` item, or a single
-    empty tuple."""
+    """Return the extra arguments for each call of an ``after_load`` hook.
+
+    If the hook's ``for_each`` callback lists ``a`` and ``b``, the result is ``[(a,), (b,)]``. A hook without
+    ``for_each`` is called once, so the result is ``[()]``.
+    """
     if step._for_each is None:
         return [()]
     return [(item,) for item in cast("Iterable[object]", call_sync_step(step._for_each, scenario, config))]
@@ -85,11 +89,11 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
 
 
 def adjust_for_partial_load(config: LoadConfig) -> Config:
-    """Apply the scenario's ``partial_load`` parameter values if this command loads only some of the records, as with
-    ``--shard``.
+    """Return the configuration adjusted for loading only a subset of the records, as with ``--shard``.
 
-    Separate load commands cannot wait for each other, so none of them can run the ``after_load`` hooks. The values make
-    those hooks unnecessary, for example by creating indexes first.
+    Such a command cannot know when the other records are loaded, so it cannot run final work (``after_load`` hooks)
+    such as building indexes. The scenario's ``partial_load`` trait supplies parameter values that avoid this work, for
+    example by creating the indexes first.
     """
     if not config.partial_load_property() or not config.has_sequential_steps or config.is_resumed_load():
         return config
@@ -103,9 +107,10 @@ def adjust_for_partial_load(config: LoadConfig) -> Config:
 
 
 def partial_load_parameters(config: Config) -> list[str]:
-    """Return the parameters that were set automatically because the load is split over several commands.
+    """Return the names of the parameters that ycsbpy overrode because the command loads only a subset of the records,
+    as with ``--shard``.
 
-    They need not match an existing table's manifest, because their values work with any fully loaded table.
+    The overrides work with any fully loaded table, so they need not match the settings stored for an existing table.
     """
     return [name for name in config.settings if config.origin(name) is Origin.PARTIAL_LOAD]
 

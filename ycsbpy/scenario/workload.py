@@ -47,8 +47,8 @@ _SIZE_SAMPLE_RECORDS = 200
 class ScenarioWorkload(OperationChooser, Workload):
     """Adapts a scenario to the ``Workload`` interface, so that the runner can execute its operations.
 
-    Each operation, and then each load step, gets its own ``Operation.kind`` number. Only the subclass ``ScenarioLoad``
-    executes load steps.
+    The scenario's functions are identified by ``Operation.kind``: its operations are numbered first, followed by its
+    load functions. Loading is implemented by the subclass ``ScenarioLoad``.
     """
 
     describes_table = True

@@ -31,9 +31,10 @@ Script = Mapping[int, "Step"] | Callable[[int, OpKind], "Step | None"]
 class Step:
     """The scripted behaviour of one driver call.
 
-    The call takes ``delay_ns``. If ``outcome`` is ``None``, it then succeeds normally. Otherwise it returns this
-    outcome with ``error``, and a write takes effect only if ``applied`` is set. ``raises`` is an exception to raise,
-    which violates the driver contract.
+    - ``delay_ns``: how long the call takes.
+    - ``outcome``, ``error``: the result to return. If ``outcome`` is ``None``, the call succeeds normally.
+    - ``applied``: whether a write with a scripted ``outcome`` still takes effect.
+    - ``raises``: an exception to raise, which violates the driver contract.
     """
 
     delay_ns: int = 0
@@ -59,9 +60,11 @@ class Call:
 class ScriptedDriver(Driver):
     """An in-memory driver that injects scripted delays and failures.
 
-    ``script`` is a mapping from call numbers to steps, or a function of the call's number and kind. ``delay_ns`` is the
-    duration of calls without a step. ``calls`` has all calls so far, in order. ``open`` raises ``open_error`` if it is
-    set.
+    - ``script``: selects the ``Step`` for each call. It is a mapping by call number, or a function of the call's number
+      and kind.
+    - ``delay_ns``: the duration of calls without a step.
+    - ``calls``: all calls so far, in order.
+    - ``open_error``: an exception for ``open`` to raise.
     """
 
     name = "scripted"

@@ -83,14 +83,14 @@ class Workload(ABC):
     """The verifier for ``dataintegrity=strict``. It tags and logs each value that the native engine writes, and checks
     reads against that log."""
     _ycsbpy_load_steps: tuple[LoadStepSize, ...] | None = None
-    """The size of each load step, if the workload batches its records itself, as a scenario does."""
+    """The record count and batch size of each step of a scenario's load; ``None`` for other workloads."""
     _ycsbpy_sql_scenario: str = ""
     """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""
     _ycsbpy_tpmc_operation: str = ""
     """The operation whose rate per minute is reported as tpmC."""
     _ycsbpy_generates_on_demand: bool = False
-    """Whether each operation must be generated only at its scheduled start, so that none is generated but left unsent.
-    By default, a client generates its operation first and then waits. Cannot be combined with ``key_order``."""
+    """Whether a client waits for an operation's scheduled time before generating it. This ensures that every generated
+    operation is sent. By default, a client generates first and then waits. Cannot be combined with ``key_order``."""
 
     @classmethod
     def from_config(cls, config: Config, seed: int) -> Self:
@@ -197,7 +197,8 @@ class Workload(ABC):
         return self
 
     def _ycsbpy_records_by_kind(self) -> Mapping[str, int]:
-        """Return the records written so far per load step, if the workload batches its records itself."""
+        """Return how many records each step of a scenario's batched load has written so far, by step name. Empty for
+        other workloads."""
         return {}
 
     def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
@@ -215,8 +216,7 @@ class Workload(ABC):
         return None
 
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:  # noqa: B027  optional
-        """Fetch any data that the operations need, before a phase's clients connect in the native engine or in
-        Python."""
+        """Called before a phase's clients connect, so that the workload can fetch data that its operations need."""
 
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         """Called before a phase is timed, so that the workload can connect its own clients. Return True if it did, or

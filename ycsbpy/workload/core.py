@@ -121,7 +121,7 @@ class CoreWorkload(Workload):
     def with_inserts_from(self, number: int) -> Self:
         """Return a copy of this workload whose inserts start at record ``number``.
 
-        Records that earlier runs inserted are not read, so that repeated runs read the same records.
+        The copy's reads skip the records that earlier runs inserted, so that repeated runs read the same data set.
         """
         return self._ycsbpy_copy(self.seed, number)
 

@@ -31,9 +31,10 @@ OLD_TIKV_REGION_SIZE_MIB = 96
 
 @dataclass(frozen=True, slots=True)
 class Explanation:
-    """A workload's data sizes, operation mix and key skew, estimated from a sample of ``drawn`` operations.
+    """A workload's data sizes, operation mix and key skew, estimated from a sample of operations.
 
-    Sizes are uncompressed bytes for one replica. Shares are fractions of the sample, from 0 to 1.
+    ``drawn`` is the sample size. Sizes are uncompressed bytes for one replica. The ``*_share`` fields are the fractions
+    of requests, from 0 to 1, that go to the most popular key or keys.
     """
 
     records: int

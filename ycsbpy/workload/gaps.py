@@ -1,5 +1,5 @@
-"""Ranges of record numbers whose inserts were not acknowledged. These records may be missing without indicating data
-loss."""
+"""Tracks ranges of records whose inserts the database never acknowledged. If such a record is missing later, that is
+not data loss."""
 
 from __future__ import annotations
 
@@ -121,6 +121,6 @@ class RecordGaps:
 
 
 def _should_merge(gap: RecordGap, later: RecordGap) -> bool:
-    """Whether two ranges of possibly missing records should be merged. They must overlap, or be adjacent and contain
-    only unacknowledged inserts."""
+    """Whether two ranges of possibly missing records should become one. Overlapping ranges always do. Adjacent ranges
+    do only if neither contains an acknowledged insert, so that no precision is lost."""
     return later.start < gap.stop or (later.start == gap.stop and gap.is_exact and later.is_exact)

@@ -19,7 +19,7 @@ merged."""
 
 
 class InsertNumbering(NamedTuple):
-    """The ``OperationSource`` arguments that determine the record numbers of a shard's inserts."""
+    """The settings that determine which record numbers one load generator inserts, and in what order."""
 
     firstinsert: int
     seed: int
@@ -89,9 +89,10 @@ class InsertTracker:
         )
 
     def mark_unsent_before(self, end: int) -> None:
-        """Mark the records below ``end`` that this shard never inserted as missing.
+        """Record as missing the records below ``end`` that this process was assigned but never tried to insert.
 
-        Shards stop at different points, so a slower shard leaves holes below the highest record of the others.
+        Processes that share a run insert interleaved record numbers, so a slower process leaves holes below the highest
+        record of a faster one.
         """
         self.fetch_insert_results()
         first = self.source.issued_insert_count
@@ -105,8 +106,8 @@ class InsertTracker:
         return self.source.records_of_inserts(insert, insert + 1)[0].start
 
     def exclude_reinserted(self, gaps: RecordGaps) -> RecordGaps:
-        """Remove from ``gaps``, older ranges of possibly missing records, the records whose inserts were attempted
-        again. The new attempts' failures are tracked separately."""
+        """Return ``gaps`` (ranges of possibly missing records) without the records that this run has since tried to
+        insert again. Any new attempt that failed is tracked separately."""
         return gaps.exclude_range(self._finished_records)
 
     def current_job_gaps(self) -> RecordGaps:

@@ -50,10 +50,10 @@ _METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
     "operation_names": ((Phase.RUN,), Collection),
     "load_bytes": ((), Real),
 }
-"""Maps the ``Workload`` methods that every job calls to (test arguments, expected return type).
+"""The expected return types of ``Workload`` methods, as ``name: (arguments for a trial call, type)``.
 
-A plugin's method of that name is called with the test arguments. If it returns another type, it shares the name by
-accident and is ignored.
+An old plugin may have an unrelated method of the same name. Such a method is ignored if a trial call returns another
+type. Only methods that every job calls anyway are listed.
 """
 _METHODS_RETURNING_COPIES = ("for_thread", "with_seed", "with_inserts_from")
 _WORKLOAD_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}

@@ -47,8 +47,8 @@ class ConfigWithWorkload(Config, ABC):
 
     @abstractmethod
     def legacy_table_properties(self) -> Mapping[str, str]:
-        """Return the load parameters that earlier releases lacked, with the values that reproduce those releases'
-        data."""
+        """Return the parameter values to assume for a table that an older ycsbpy release loaded before those parameters
+        existed."""
 
     @abstractmethod
     def parameters_a_run_may_lower(self) -> Collection[str]:

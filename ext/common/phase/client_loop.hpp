@@ -26,15 +26,17 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of the workers (CRTP). `Client` extends `PhaseClient` with the state `wait`, which is `nothing`,
-/// `due` or a worker-specific value. `Shared` extends `SharedPhase` with a `plan`. A worker must implement:
+/// The event loop that runs the clients of one engine thread. Each database's `Worker` derives from it (CRTP).
+///
+/// `Client` extends `PhaseClient` with a field `wait`, which says what the client waits for: `nothing`, its start time
+/// (`due`), or a worker-specific event. `Shared` extends `SharedPhase` with a `plan`. A worker must implement:
 ///
 ///     `begin_operation`: send the first request, and call `end_operation` later
-///     `timed_out`: end the operation, or call `renew`
+///     `timed_out`: end the operation, or call `renew` to restart its timeout
 ///     `interrupt`: end the operation
 ///     `serve`: handle events, call `run_timers`, and send; call `drain_queue_waker` for `kQueueEventId`
 ///     `flush_all`: send buffered requests
-///     `next_poll_ns`: return the latest time for the next pass
+///     `next_poll_ns`: return the latest time for the next loop iteration
 ///     `shut_down`: close the connections
 template <class Worker, class Client, class Shared>
 class ClientLoop : public LoopThread {

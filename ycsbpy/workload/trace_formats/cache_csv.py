@@ -147,7 +147,8 @@ class CacheCsvFormat(LineFormat):
 
 
 class _ColumnParser(dict[str, _Number]):
-    """Parses the numbers of one CSV column on lookup, and caches them because traces repeat their values."""
+    """A memoizing parser for one numeric CSV column: ``parser[text]`` returns the number. Caching pays because traces
+    repeat their values."""
 
     __slots__ = ("_parse", "index")
 
