@@ -195,7 +195,7 @@ def steps(*clients, results):
 
 def test_workers_stay_for_all_steps_of_a_search(links):
     results = []
-    job = replace(job_of(scenario(look_up)), search=steps(2, 9, 5, results=results))
+    job = replace(job_of(scenario(look_up)), capacity_search=steps(2, 9, 5, results=results))
     document = run_job(job, executor=make_worker_executor("2"))
     assert [(step.clients, step.accounting.ok) for step in results] == [(2, 40), (9, 41), (5, 42)]
     assert (seen["before_run"], len(links), document.exit_code, document.driver["name"]) == (2, 2, 0, "memory")
@@ -209,7 +209,7 @@ def test_a_search_goes_on_if_one_worker_is_refused(monkeypatch):
 
     monkeypatch.setattr(worker, "run_in_process", run_here)
     results = []
-    run_job(replace(job_of(), search=steps(9, 4, results=results)), executor=make_worker_executor("2"))
+    run_job(replace(job_of(), capacity_search=steps(9, 4, results=results)), executor=make_worker_executor("2"))
     assert (str(results[0]), results[1].accounting.ok) == ("too many clients", 41)
 
 
@@ -219,7 +219,7 @@ def test_a_worker_that_is_lost_between_steps_is_in_the_result(links):
         links[1].on_lost("it has ended")
         return await run(order)
 
-    document = run_job(replace(job_of(), search=search), executor=make_worker_executor("2"))
+    document = run_job(replace(job_of(), capacity_search=search), executor=make_worker_executor("2"))
     ended = document.phases[-1].accounting
     assert (document.headlines[0].kind, ended.ok, ended.not_started) == (ProblemKind.WORKER_LOST, 30, 30)
 
@@ -253,7 +253,7 @@ def test_the_steps_of_a_search_insert_different_records(monkeypatch):
     ycsbpy.load("workloadd", driver=driver, recordcount=20)
     monkeypatch.setattr(worker, "run_job_async", lambda job, **more: run_job_async(replace(job, driver=driver), **more))
     job = job_of("workloadd", insertproportion=0.5)
-    run_job(replace(job, search=steps(3, 3, 3, results=results)), executor=make_worker_executor("3"))
+    run_job(replace(job, capacity_search=steps(3, 3, 3, results=results)), executor=make_worker_executor("3"))
     assert len(driver.tables._table("usertable").rows) == 20 + sum(step.by_kind["INSERT"].ok for step in results)
 
 
@@ -269,7 +269,7 @@ def test_each_client_has_a_number_below_threadcount(where):
     shop = ycsbpy.Scenario("shop")
     shop.operation(note_client)
     run_job(job_of(shop, threadcount=7), executor=make_worker_executor(where))
-    run_job(replace(job_of(shop), search=steps(4, 11, results=[])), executor=make_worker_executor(where))
+    run_job(replace(job_of(shop), capacity_search=steps(4, 11, results=[])), executor=make_worker_executor(where))
     assert set(seen) == {(clients, number, number) for clients in (7, 4, 11) for number in range(clients)}
 
 

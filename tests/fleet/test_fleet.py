@@ -287,7 +287,7 @@ def test_the_clock_of_a_worker_is_measured():
     now_ns, messages = 0, itertools.count()
 
     class Client:
-        async def publish_each_second(self, _clock, workers):
+        async def run(self, _clock, workers):
             nonlocal now_ns
             there_ns, back_ns = (100, 120) if next(messages) == 7 else (100, 20_000_000)
             now_ns += there_ns
@@ -305,7 +305,7 @@ class OneHangs:
     async def nthreads(self):
         return {"tcp://host0:1": 1, "tcp://host1:1": 1}
 
-    async def publish_each_second(self, question, workers):
+    async def run(self, question, workers):
         if workers == ["tcp://host1:1"]:
             await asyncio.Event().wait()
         return {workers[0]: question()}

@@ -60,7 +60,9 @@ def test_tpcc_uses_all_warehouses_and_districts(operation, is_random, clients):
 def test_tpcc_uses_all_remote_warehouses_and_all_skewed_keys():
     tpcc = load_config_with_scenario(["tpcc"]).scenario.operations["payment"].function.__globals__
     for home in (1, 2, 3):
-        assert_uniform([tpcc["pick_home_or_remote_warehouse"](draw, 1, home, 3) for draw in draws()], sorted({1, 2, 3} - {home}))
+        assert_uniform(
+            [tpcc["pick_home_or_remote_warehouse"](draw, 1, home, 3) for draw in draws()], sorted({1, 2, 3} - {home})
+        )
     assert {tpcc["nurand"](draw, 1023, 259, 7) for draw in draws()} == set(range(1, 8))
 
 
