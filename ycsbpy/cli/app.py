@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import click
 
 from ycsbpy.cli.flags.env_vars import assign_env_vars
-from ycsbpy.cli.flags.help_pages import SHORT_HELP_KEY, enable_grouped_help
+from ycsbpy.cli.flags.help_pages import SHORT_HELP_CONTEXT_KEY, enable_grouped_help
 from ycsbpy.cli.terminal.echo import CliError, CliUsageError
 from ycsbpy.errors import DriverError, Interrupted, UsageError, YcsbpyError
 
@@ -151,7 +151,7 @@ class LazyGroup(click.Group):
                 ctx.fail(f'unknown flag "{word}"; did you mean "-{word}"?')
         if "--prop" in flags and {"-p", "--prop"} & set(rest) and not ctx.resilient_parsing:
             _reject_secret_after_space(rest)
-        ctx.meta[SHORT_HELP_KEY] = "-h" in rest
+        ctx.meta[SHORT_HELP_CONTEXT_KEY] = "-h" in rest
         return name, command, rest
 
     def invoke(self, ctx: click.Context) -> Any:

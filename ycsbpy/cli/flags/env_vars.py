@@ -19,7 +19,14 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["ENV_PREFIX", "RepeatableOption", "SharedOption", "assign_env_vars", "list_env_vars", "with_env_origin"]
+__all__ = [
+    "ENV_PREFIX",
+    "RepeatableOption",
+    "SharedOption",
+    "assign_env_vars",
+    "list_env_vars",
+    "tag_with_source_env_var",
+]
 
 ENV_PREFIX = "YCSBPY"
 
@@ -76,7 +83,7 @@ def list_env_vars(command: click.Command) -> list[str]:
     return own + [name for subcommand in below for name in list_env_vars(subcommand)]
 
 
-def with_env_origin(name: str, value: str) -> str:
+def tag_with_source_env_var(name: str, value: str) -> str:
     """Return a flag's value, tagged with the environment variable that supplied it, if any.
 
     An error about the value can then name the variable instead of the flag.

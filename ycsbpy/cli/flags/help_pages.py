@@ -6,9 +6,9 @@ from functools import partial
 
 import click
 
-__all__ = ["SHORT_HELP_KEY", "enable_grouped_help"]
+__all__ = ["SHORT_HELP_CONTEXT_KEY", "enable_grouped_help"]
 
-SHORT_HELP_KEY = "ycsbpy.short_help"
+SHORT_HELP_CONTEXT_KEY = "ycsbpy.short_help"
 """The key in click's ``Context.meta`` that records whether the user passed ``-h``."""
 
 _DEFAULT_GROUP_TITLE = "Options"
@@ -46,7 +46,7 @@ def enable_grouped_help(command: click.Command) -> None:
 
 def _format_options(command: click.Command, ctx: click.Context, formatter: click.HelpFormatter) -> None:
     options = [one for one in command.params if isinstance(one, click.Option) and not one.hidden]
-    is_short = bool(ctx.meta.get(SHORT_HELP_KEY))
+    is_short = bool(ctx.meta.get(SHORT_HELP_CONTEXT_KEY))
     shown = options
     if is_short and len(options) > _MAX_UNGROUPED_FLAGS:
         shown = [one for one in options if _long_flag_name(one) not in _FLAGS_HIDDEN_IN_SHORT_HELP.split()]

@@ -32,7 +32,7 @@ _COMMAND_SYNONYMS = {
     "compare": "diff",
     "--version": "version",
 }
-_USE_URL_SENTINEL = "URL"
+_SUGGEST_DATABASE_URL_MARKER = "URL"
 _FLAG_SYNONYMS = {
     "--threads": "-c --connections",
     "--target": "-R --tx-rate",
@@ -52,7 +52,7 @@ _FLAG_SYNONYMS = {
     "-p test=select_only with -P tpcb": "--select-only",
     "-p weight.OPERATION=N with -P tpcc": "--weight",
     "-p txn.retries=N": "--max-tries",
-    _USE_URL_SENTINEL: "-H -U -db --host --port --user --username --password --db "
+    _SUGGEST_DATABASE_URL_MARKER: "-H -U -db --host --port --user --username --password --db "
     "--dbname --database --db-driver --url --server "
     "--driver",
 }
@@ -61,7 +61,11 @@ _FLAG_SYNONYMS = {
 A short flag is listed only if it means the same in all those tools.
 """
 _FLAG_SYNONYMS_BY_SCENARIO = {
-    "tpcc": {"--threads": "-T", "-p warehouses=N": "-s --scale --table-size --warehouses", _USE_URL_SENTINEL: "-d -D"},
+    "tpcc": {
+        "--threads": "-T",
+        "-p warehouses=N": "-s --scale --table-size --warehouses",
+        _SUGGEST_DATABASE_URL_MARKER: "-d -D",
+    },
     "tpcb": {
         "--duration": "-T",
         "-p recordcount=N with 100000 times the scale": "-s --scale",
@@ -122,7 +126,7 @@ def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.Usag
         return click.UsageError("Got several databases; to compare them, write --vary database=URL1,URL2", error.ctx)
     if extra is not None and "-P" in _usage_by_flag(command):
         return click.UsageError(
-            error.message + (_extra_argument_hint(extra[1]) or _stray_space_hint(error.ctx)), error.ctx
+            error.message + (_extra_argument_hint(extra[1]) or _space_in_assignment_hint(error.ctx)), error.ctx
         )
     return error
 
@@ -130,7 +134,7 @@ def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.Usag
 def _unknown_flag_hint(flag: str, command: click.Command, arguments: Collection[str]) -> str:
     usages = _usage_by_flag(command)
     meant = _translate_foreign_flag(flag, arguments)
-    if meant == _USE_URL_SENTINEL:
+    if meant == _SUGGEST_DATABASE_URL_MARKER:
         return _server_address_hint(usages)
     if usage := _flag_usage(command, meant):
         return f"; write {usage}"
@@ -154,7 +158,7 @@ def _translate_foreign_flag(flag: str, arguments: Collection[str]) -> str:
             if flag.replace("_", "-") in others.split():
                 return equivalent
     if _CONNECTION_FLAG_PATTERN.fullmatch(flag):
-        return _USE_URL_SENTINEL
+        return _SUGGEST_DATABASE_URL_MARKER
     if _OLTP_PARAMETER_PATTERN.fullmatch(parameter := flag.lstrip("-").replace("-", "_")):
         return f"-p {parameter}=… with -P oltp"
     entry = PROPERTY_TABLE.get(guess_property(flag.lstrip("-"), PROPERTY_TABLE))
@@ -180,7 +184,7 @@ def _server_address_hint(usages: Collection[str]) -> str:
     return "; write --pd HOST:PORT" if "--pd" in usages else ""
 
 
-def _stray_space_hint(context: click.Context) -> str:
+def _space_in_assignment_hint(context: click.Context) -> str:
     """Return a hint if a ``NAME=VALUE`` pair was typed with a space, as in ``-p recordcount 100``."""
     for option in context.command.params:
         values = context.params.get(option.name or "")

@@ -12,7 +12,7 @@ import click
 
 from ycsbpy.cli.completion import completers
 from ycsbpy.cli.flags.duration_type import DurationRange
-from ycsbpy.cli.flags.env_vars import RepeatableOption, SharedOption, with_env_origin
+from ycsbpy.cli.flags.env_vars import RepeatableOption, SharedOption, tag_with_source_env_var
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.user_properties import find_user_properties
 from ycsbpy.deprecated import hide_flag_if_deprecated
@@ -185,12 +185,14 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
             database, property_files = "tikv", (database, *property_files)
         _reject_workload_as_database(database)
         given = {"tikv.pd": ("pd", pd), "table": ("table", table)}
-        flags |= {name: with_env_origin(flag, value) for name, (flag, value) in given.items() if value is not None}
+        flags |= {
+            name: tag_with_source_env_var(flag, value) for name, (flag, value) in given.items() if value is not None
+        }
         _reject_conflicting_pd(flags.get("tikv.pd"), properties)
         if force:
-            flags["force"] = with_env_origin("force", "true")
+            flags["force"] = tag_with_source_env_var("force", "true")
         if ignore_manifest:
-            flags["ignoremanifest"] = with_env_origin("ignore_manifest", "true")
+            flags["ignoremanifest"] = tag_with_source_env_var("ignore_manifest", "true")
         arguments = BenchArguments(
             database, property_files, properties, flags, lenient, user_file=find_user_properties()
         )
@@ -410,14 +412,14 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         names = {entry.flag[2:].replace("-", "_"): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
         given = {flag: rest.pop(flag) for flag in names if flag in rest}
         flags = {
-            names[flag]: with_env_origin(flag, _to_property_value(value))
+            names[flag]: tag_with_source_env_var(flag, _to_property_value(value))
             for flag, value in given.items()
             if value not in (None, ())
         }
         if no_diagnosis:
-            flags["diagnosis"] = with_env_origin("no_diagnosis", "false")
+            flags["diagnosis"] = tag_with_source_env_var("no_diagnosis", "false")
         if no_events:
-            flags["events"] = with_env_origin("no_events", "false")
+            flags["events"] = tag_with_source_env_var("no_events", "false")
         arguments = replace(arguments, flags={**arguments.flags, **flags}, verbose=verbose, summary=summary)
         command(replace(arguments, json_file=json_file or "", html_file=html_file or ""), **rest)
 

@@ -74,7 +74,7 @@ def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float,
     row = config.integer("fieldcount"), config.integer("fieldlength")
     for threads in sorted({1, max(1, cores - 1)}):
         with NullCluster(fieldcount=row[0], fieldlength=row[1]) as cluster:
-            results.append(_measure_null_cluster(cluster, files, properties, threads, seconds))
+            results.append(_measure_against_stub_server(cluster, files, properties, threads, seconds))
     click.echo(
         json.dumps([asdict(item) for item in results]) if as_json else "\n".join(item.summary_line for item in results)
     )
@@ -92,7 +92,7 @@ def _measure_operation_generation(config: Config, seconds: float) -> PeakThrough
     return PeakThroughput("generating operations", 1, 1e9 / cpu_ns, cpu_ns)
 
 
-def _measure_null_cluster(
+def _measure_against_stub_server(
     cluster: NullCluster, files: tuple[str, ...], properties: tuple[str, ...], threads: int, seconds: float
 ) -> PeakThroughput:
     """Measure the workload's peak throughput against a stub server that stores nothing."""

@@ -22,10 +22,10 @@ class _MultiFileCommand(click.Command):
     """A click command that accepts several files after ``--old`` and ``--new``."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        return super().parse_args(ctx, list(_with_repeated_flags(args)))
+        return super().parse_args(ctx, list(_repeat_flag_before_each_file(args)))
 
 
-def _with_repeated_flags(arguments: Sequence[str]) -> Iterator[str]:
+def _repeat_flag_before_each_file(arguments: Sequence[str]) -> Iterator[str]:
     """Rewrite ``--old a b`` as ``--old a --old b``, and likewise for ``--new``."""
     flag, is_first = "", False
     for argument in arguments:

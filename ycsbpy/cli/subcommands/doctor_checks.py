@@ -56,7 +56,7 @@ MIN_FREE_BYTES = 1 << 30
 SLOW_CLOCK_SOURCES = ("hpet", "acpi_pm", "jiffies", "refined-jiffies", "pit")
 VERSION_FLAG_BY_PROGRAM = {"tiup": "--version", "pd-server": "-V", "tikv-server": "-V"}
 """The programs that playgrounds run, each with the flag that prints its version."""
-CLOCK_READING_COUNT = 2_000
+CLOCK_SAMPLE_COUNT = 2_000
 NON_FLAG_ENV_VARS = (
     "YCSBPY_OWN_CLUSTERS", "YCSBPY_PORT_OFFSET", "YCSBPY_SUPERVISOR",
     "YCSBPY_COVERAGE", "YCSBPY_DEBUG", "YCSBPY_PORTABLE", "YCSBPY_SANITIZE", "YCSBPY_STATIC",
@@ -251,8 +251,8 @@ def check_clock(folder: Path = Path("/sys/devices/system/clocksource/clocksource
         source = (folder / "current_clocksource").read_text().strip()
     except OSError:
         source = ""
-    readings = [time.monotonic_ns() for _ in range(CLOCK_READING_COUNT)]
-    cost = (readings[-1] - readings[0]) / (CLOCK_READING_COUNT - 1)
+    readings = [time.monotonic_ns() for _ in range(CLOCK_SAMPLE_COUNT)]
+    cost = (readings[-1] - readings[0]) / (CLOCK_SAMPLE_COUNT - 1)
     steps = [later - earlier for earlier, later in pairwise(readings) if later > earlier]
     details: dict[str, Any] = {
         "clocksource": source,

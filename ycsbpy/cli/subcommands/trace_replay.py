@@ -88,7 +88,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
 remove_options(trace, *MEASUREMENT_FLAGS, "threads", "duration", "json_file")
 
 
-def _with_trace_files(command: Callable[..., None]) -> Callable[..., None]:
+def _with_trace_file_arguments(command: Callable[..., None]) -> Callable[..., None]:
     """Decorate a command to split its positional arguments into trace ``files`` and an optional trailing database.
 
     The command must use ``bench_options``.
@@ -116,7 +116,7 @@ def _is_trace_file(arg: str) -> bool:
 
 @click.command()
 @click.argument("file", metavar="FILE...", type=click.Path())
-@_with_trace_files
+@_with_trace_file_arguments
 @bench_options
 @click.option(
     "--speed",

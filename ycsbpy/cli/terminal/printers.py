@@ -49,14 +49,14 @@ def make_result_printer(job: Job, line: LiveProgress | None, *, verbose: bool, s
     The output is human-readable with ``summary``, or on a terminal if no other format is set. Raises ``UsageError`` if
     ``summary`` is combined with another format.
     """
-    form_given = _has_explicit_format(job)
+    form_given = _has_explicit_output_format(job)
     if summary and form_given:
         raise UsageError("--summary: another format is set for standard output; leave one of them out")
     kind = HumanReadablePrinter if summary or (sys.stdout.isatty() and not form_given) else MachineReadablePrinter
     return kind(job, line, verbose=verbose)
 
 
-def _has_explicit_format(job: Job) -> bool:
+def _has_explicit_output_format(job: Job) -> bool:
     return job.config.was_set("outputstyle") or job.outputs.stdout_is_data or not job.outputs.summary
 
 
@@ -242,7 +242,7 @@ class MachineReadablePrinter(ResultPrinter):
         has_metrics = document.command == "run" and any(
             phase.accounting.ok and phase.stopped_by != MISTAKE for phase in document.phases
         )
-        if has_metrics or _has_explicit_format(self._job):
+        if has_metrics or _has_explicit_output_format(self._job):
             self._print_header_once()
             for phase in document.phases:
                 self._print_metrics(phase)
