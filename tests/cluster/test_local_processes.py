@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from ycsbpy.cluster.server_config import ServerLayout
+    from ycsbpy.cluster.server_config import ServerFolderAndPorts
 
 
 class Pd:
@@ -111,10 +111,10 @@ class Backend(ProcessBackend):
     name = "test"
     new_store_is = "Up"
 
-    def _pd_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
+    def _pd_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         return LaunchSpec(["pd"], "", {})
 
-    def _store_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
+    def _store_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         if self.new_store_is:
             known = next((view for view in Pd.views.values() if view.address == layout.address), None)
             new = StoreView(len(Pd.views) + 1, layout.address, "", self.new_store_is, 0, 0)

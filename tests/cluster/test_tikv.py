@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ycsbpy.cluster.server_config import (
-    ServerLayout,
+    ServerFolderAndPorts,
     format_size,
     merge_configs,
     parse_region_size,
@@ -23,7 +23,7 @@ from ycsbpy.cluster.server_config import (
 )
 from ycsbpy.errors import UsageError
 
-PLACE = ServerLayout("tikv-0", Path("/d/tikv-0"), "127.0.0.1", 20160, 20180)
+PLACE = ServerFolderAndPorts("tikv-0", Path("/d/tikv-0"), "127.0.0.1", 20160, 20180)
 
 
 @pytest.mark.parametrize(
@@ -59,7 +59,7 @@ def test_tikv_is_started_as_tiup_does() -> None:
 
 
 def test_pd_is_started_as_tiup_does() -> None:
-    place = ServerLayout("pd-0", Path("/d/pd-0"), "127.0.0.1", 2379, 2380)
+    place = ServerFolderAndPorts("pd-0", Path("/d/pd-0"), "127.0.0.1", 2379, 2380)
     assert pd_command(Path("/b/pd-server"), place, Path("/d/p.toml"))[1:] == [
         "--name=pd-0",
         "--data-dir=/d/pd-0/data",

@@ -18,7 +18,7 @@ from standins import free_port
 
 from ycsbpy.cluster import server_config
 from ycsbpy.cluster.backends.local_processes import SHUTDOWN_SIGNAL, environment_without_proxies
-from ycsbpy.cluster.server_config import ServerLayout
+from ycsbpy.cluster.server_config import ServerFolderAndPorts
 from ycsbpy.config.tls import TlsFiles
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.cluster import RunningStore
@@ -91,10 +91,10 @@ class RealCluster:
         self.pd_address = self._pd.address
         self.endpoints = [self.pd_address]
 
-    def _place(self, name: str, port: int, other: int) -> ServerLayout:
+    def _place(self, name: str, port: int, other: int) -> ServerFolderAndPorts:
         folder = self.folder / name
         folder.mkdir()
-        return ServerLayout(name, folder, "127.0.0.1", port, other)
+        return ServerFolderAndPorts(name, folder, "127.0.0.1", port, other)
 
     def __enter__(self) -> Self:
         try:
@@ -136,7 +136,7 @@ class RealCluster:
     def http(self) -> PdHttp:
         return PdHttp(self.endpoints, tls=self.tls)
 
-    def _start_store(self, place: ServerLayout) -> Child:
+    def _start_store(self, place: ServerFolderAndPorts) -> Child:
         security = self._security("ca-path", "cert-path", "key-path")
         config = server_config.write_toml(
             place.folder / "tikv.toml", server_config.merge_configs(self._settings, security)
@@ -145,7 +145,7 @@ class RealCluster:
             place, server_config.tikv_command(self._programs[TIKV_SERVER], place, (self.pd_address,), config)
         )
 
-    def _start(self, place: ServerLayout, command: list[str]) -> Child:
+    def _start(self, place: ServerFolderAndPorts, command: list[str]) -> Child:
         if self._certificates is not None:
             command = [word.replace("http://", "https://") for word in command]
         log = place.folder / "output.log"

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.statedir import PlaygroundDir
     from ycsbpy.measure.progress import Progress
 
-__all__ = ["BenchmarkFeed", "find_playground_by_pd"]
+__all__ = ["DashboardMetricsSender", "find_playground_by_pd"]
 
 RESPONSE_TIMEOUT_S = 2.0
 
@@ -35,7 +35,7 @@ def find_playground_by_pd(endpoints: Collection[str]) -> PlaygroundDir | None:
     return None
 
 
-class BenchmarkFeed(NullObserver):
+class DashboardMetricsSender(NullObserver):
     """Sends a run's live metrics to the dashboard of a local TiKV cluster (a playground).
 
     A background thread sends them, so the run never blocks. Sending stops if the playground does not respond.

@@ -124,7 +124,7 @@ class Host:
         self._kill_requested = asyncio.Event()
         self._backend_lock = asyncio.Lock()
         self._benchmarks = BenchmarkMetrics()
-        self._topology = statedir.with_current_process(
+        self._topology = statedir.with_current_process_as_host(
             Topology(tag=home.tag, backend=spec.backend, keeps_data=self._keeps_data)
         )
 

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 __all__ = [
-    "ServerLayout",
+    "ServerFolderAndPorts",
     "format_size",
     "merge_configs",
     "parse_region_size",
@@ -69,7 +69,7 @@ DEFAULT_TIKV_CONFIG: dict[str, Any] = {
 
 
 @dataclass(frozen=True, slots=True)
-class ServerLayout:
+class ServerFolderAndPorts:
     """A process's name, folder, host and ports. ``secondary_port`` is PD's peer port or TiKV's status port."""
 
     name: str
@@ -116,7 +116,7 @@ def format_size(size: int) -> str:
     return f"{size}B"
 
 
-def pd_command(program: Path, layout: ServerLayout, config: Path) -> list[str]:
+def pd_command(program: Path, layout: ServerFolderAndPorts, config: Path) -> list[str]:
     """Build the command line of a single-node pd-server."""
     client, peer = f"http://{layout.address}", f"http://{layout.secondary_address}"
     return [
@@ -133,7 +133,7 @@ def pd_command(program: Path, layout: ServerLayout, config: Path) -> list[str]:
     ]
 
 
-def tikv_command(program: Path, layout: ServerLayout, endpoints: tuple[str, ...], config: Path) -> list[str]:
+def tikv_command(program: Path, layout: ServerFolderAndPorts, endpoints: tuple[str, ...], config: Path) -> list[str]:
     """Build the command line of a tikv-server."""
     return [
         str(program),

@@ -246,7 +246,7 @@ class Display:
 
 
 DataclassT = TypeVar("DataclassT")
-PRIMITIVE_TYPES = {"str": str, "int": int, "float": int | float, "bool": bool}
+TYPE_BY_ANNOTATION = {"str": str, "int": int, "float": int | float, "bool": bool}
 """Maps annotation names to Python types, for validating the fields of a playground's state file."""
 
 
@@ -261,7 +261,7 @@ def _from_json_with_role(cls: type[DataclassT], value: Mapping[str, Any]) -> Dat
 
 def _check_field_types(parsed: Any) -> None:
     """Raise ``ValueError`` if a field has a value of the wrong type."""
-    for name, kind in ((item.name, PRIMITIVE_TYPES.get(str(item.type))) for item in dataclasses.fields(parsed)):
+    for name, kind in ((item.name, TYPE_BY_ANNOTATION.get(str(item.type))) for item in dataclasses.fields(parsed)):
         if kind is not None and not isinstance(getattr(parsed, name), kind):
             raise ValueError(f"{name} is {getattr(parsed, name)!r:.80}")
 

@@ -20,7 +20,7 @@ from ycsbpy.errors import ClusterError, UsageError
 
 if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import BackendContext
-    from ycsbpy.cluster.server_config import ServerLayout
+    from ycsbpy.cluster.server_config import ServerFolderAndPorts
     from ycsbpy.cluster.topology import Spec
 
 __all__ = ["BinariesBackend"]
@@ -53,12 +53,12 @@ class BinariesBackend(ProcessBackend):
         missing = [name for name, path in ((PD_PROGRAM, pd), (TIKV_PROGRAM, tikv)) if path is None]
         return Availability(available=False, reason=f"no {' and no '.join(missing)} in {_describe_search_path(spec)}")
 
-    def _pd_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
+    def _pd_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         config = write_toml(layout.folder / "pd.toml", self._pd_config)
         command = pd_command(self._programs[Role.PD], layout, config)
         return LaunchSpec(command, str(layout.folder / "pd.log"), environment_without_proxies(), SHUTDOWN_SIGNAL)
 
-    def _store_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
+    def _store_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         config = write_toml(layout.folder / "tikv.toml", self._kv_config)
         command = tikv_command(self._programs[Role.TIKV], layout, self.endpoints, config)
         return LaunchSpec(command, str(layout.folder / "tikv.log"), environment_without_proxies(), SHUTDOWN_SIGNAL)

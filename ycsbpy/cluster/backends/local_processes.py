@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.cluster import marker_file
 from ycsbpy.cluster.ports import with_port_offset
-from ycsbpy.cluster.server_config import ServerLayout
+from ycsbpy.cluster.server_config import ServerFolderAndPorts
 from ycsbpy.cluster.topology import Instance, Role
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.pd_http import PdHttp, answer_or
@@ -56,7 +56,7 @@ class _ServerProcess:
     """A PD or store process that this backend has started."""
 
     instance: Instance
-    layout: ServerLayout
+    layout: ServerFolderAndPorts
     child: Child
     exit_reported: bool = False
 
@@ -95,10 +95,10 @@ class ProcessBackend(ABC):
     # ---- implemented by each backend ----
 
     @abstractmethod
-    def _pd_launch_spec(self, layout: ServerLayout) -> LaunchSpec: ...
+    def _pd_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec: ...
 
     @abstractmethod
-    def _store_launch_spec(self, layout: ServerLayout) -> LaunchSpec: ...
+    def _store_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec: ...
 
     def _program_display_name(self, role: Role) -> str:
         """Return the program's name for the message ``Start tikv instance: …``."""
@@ -225,7 +225,7 @@ class ProcessBackend(ABC):
                 running.instance = replace(running.instance, store_id=instance.store_id, leaving=True)
             self._stores.append(running)
 
-    def _prepare_pd_layout(self, previous: Instance | None) -> ServerLayout:
+    def _prepare_pd_layout(self, previous: Instance | None) -> ServerFolderAndPorts:
         spec, ports = self._context.spec, self._context.ports
         old_port, old_peer = (
             (_parse_port(previous.address), _parse_port(previous.peer_address)) if previous is not None else (0, 0)
@@ -234,9 +234,9 @@ class ProcessBackend(ABC):
             "PD", spec.host, with_port_offset(DEFAULT_PD_PORT), requested=spec.pd_port, previous=old_port
         )
         peer = ports.reserve("PD", spec.host, port + 1, previous=old_peer)
-        return ServerLayout("pd-0", self._context.create_folder("pd-0"), spec.host, port, peer)
+        return ServerFolderAndPorts("pd-0", self._context.create_folder("pd-0"), spec.host, port, peer)
 
-    def _prepare_store_layout(self, previous: Instance | None) -> ServerLayout:
+    def _prepare_store_layout(self, previous: Instance | None) -> ServerFolderAndPorts:
         spec, ports = self._context.spec, self._context.ports
         if previous is None:
             while (self._context.data_dir / f"tikv-{self._next_store_number}").exists():  # kept from a removed store
@@ -258,13 +258,13 @@ class ProcessBackend(ABC):
         usual = spec.kv_port or with_port_offset(DEFAULT_TIKV_PORT)
         port = ports.reserve(name, spec.host, usual, requested=requested, previous=old_port)
         status = ports.reserve(name, spec.host, usual + STATUS_PORT_OFFSET, previous=old_status)
-        layout = ServerLayout(name, self._context.data_dir / name, spec.host, port, status)
+        layout = ServerFolderAndPorts(name, self._context.data_dir / name, spec.host, port, status)
         if previous is None:
             marker_file.record_new_store(self._context.data_dir, _unstarted_instance(layout, Role.TIKV))
         self._context.create_folder(name)
         return layout
 
-    def _start_server(self, layout: ServerLayout, role: Role) -> _ServerProcess:
+    def _start_server(self, layout: ServerFolderAndPorts, role: Role) -> _ServerProcess:
         self._raise_if_stopping()
         self._context.notify(f"Start {role} instance: {self._program_display_name(role)}")
         launch = self._pd_launch_spec(layout) if role is Role.PD else self._store_launch_spec(layout)
@@ -359,7 +359,7 @@ def _parse_port(address: str) -> int:
     return int(address.rpartition(":")[2]) if address else 0
 
 
-def _unstarted_instance(layout: ServerLayout, role: Role) -> Instance:
+def _unstarted_instance(layout: ServerFolderAndPorts, role: Role) -> Instance:
     """Build the ``Instance`` record for a process that has not started yet."""
     return Instance(
         name=layout.name,

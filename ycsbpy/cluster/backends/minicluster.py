@@ -18,7 +18,7 @@ from ycsbpy.processes.child import OWNER_FD_PLACEHOLDER, READY_FD_PLACEHOLDER, p
 
 if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import BackendContext
-    from ycsbpy.cluster.server_config import ServerLayout
+    from ycsbpy.cluster.server_config import ServerFolderAndPorts
     from ycsbpy.cluster.topology import Spec
     from ycsbpy.processes.child import Child
 
@@ -40,14 +40,14 @@ class MiniClusterBackend(ProcessBackend):
         """Report the backend as available, because the embedded cluster needs no installation."""
         return Availability(available=True, reason="an embedded cluster for learning and tests, not for benchmarks")
 
-    def _pd_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
+    def _pd_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         return self._launch_spec("pd", layout, [f"--name={layout.name}"])
 
-    def _store_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
+    def _store_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         flags = ["--pd", ",".join(self.endpoints), "--status-addr", layout.secondary_address, *self._store_flags]
         return self._launch_spec("store", layout, flags)
 
-    def _launch_spec(self, role: str, layout: ServerLayout, extra_args: list[str]) -> LaunchSpec:
+    def _launch_spec(self, role: str, layout: ServerFolderAndPorts, extra_args: list[str]) -> LaunchSpec:
         command = [
             *[sys.executable, "-P", "-m", "ycsbpy.minicluster", role, "--dir", str(layout.folder)],
             *[

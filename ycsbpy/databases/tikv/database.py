@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster.benchmark_feed import BenchmarkFeed, find_playground_by_pd
+from ycsbpy.cluster.benchmark_feed import DashboardMetricsSender, find_playground_by_pd
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import format_value, printable
 from ycsbpy.databases.tikv.disk_space import check_free_space, watch_disks
@@ -224,7 +224,7 @@ class TikvDatabase(Database):
         if home is None:
             yield observer
             return
-        with BenchmarkFeed(home) as feed:
+        with DashboardMetricsSender(home) as feed:
             yield ObserverGroup(observer, feed)
 
 
