@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
 from ycsbpy.commands.compare_reports import compare
-from ycsbpy.commands.find_capacity import capacity_job, capacity_search
+from ycsbpy.commands.find_capacity import build_capacity_job, capacity_search
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.commands.verify_data import Verification
 from ycsbpy.commands.verify_data import verify_data as verified
@@ -219,7 +219,7 @@ def capacity(
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     search = capacity_search(minutes, call.make_job_executor(), max_rate)
     with call.using_configured_table():
-        job = capacity_job(
+        job = build_capacity_job(
             call.database_name, call.build_config(), minutes, driver=driver, workload=call.custom_workload
         )
         return call.run(job, earlier, junit, search)

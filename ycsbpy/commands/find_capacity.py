@@ -65,7 +65,7 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.capacity_search import SearchResult, SearchStep
     from ycsbpy.workload.base import Workload
 
-__all__ = ["RateSearch", "build_search_job", "capacity_job", "capacity_search", "validate_slos"]
+__all__ = ["RateSearch", "build_capacity_job", "build_search_job", "capacity_search", "validate_slos"]
 
 _PEAK_RATE_PROBE_S = 2
 _CLIENT_HEADROOM_FACTOR = 4
@@ -94,7 +94,7 @@ _ADVICE_BY_OVERRIDDEN_PROPERTY = {
 _NO_RATE_TESTED_PROBLEM = make_problem(ProblemKind.INTERRUPTED, "no rate was tested to its end", Interrupted.exit_code)
 
 
-def capacity_job(
+def build_capacity_job(
     database: str,
     config: Config,
     minutes: float,
@@ -147,13 +147,13 @@ def capacity_search(
         document = await (executor or run_job_async)(job, observer=observer, notify=notify, stop=stop)
         document = replace(document, command="capacity", problems=(*document.problems, *measurement.problems))
         if measurement.capacity is None:
-            return _report_without_capacity(document)
+            return _report_for_aborted_search(document)
         return replace(document, capacity=measurement.capacity)
 
     return search
 
 
-def _report_without_capacity(document: Document) -> Document:
+def _report_for_aborted_search(document: Document) -> Document:
     """Return the report of a capacity search that ended before it had tested any rate.
 
     The measurements are removed, because their throughput could be mistaken for the capacity.
@@ -435,11 +435,11 @@ class RateSearch:
     async def __call__(self, run: PhaseRunner, order: PhaseRequest) -> Summary:
         plan, stop = order.plan, order.stop
         steps = _RateTrialRunner(run, order, self._notify)
-        summary = _with_script_errors(await steps.probe_peak_rate(self._max_rate), plan)
+        summary = _mark_failed_if_script_errors(await steps.probe_peak_rate(self._max_rate), plan)
         if _has_fatal_problem(summary):
             return summary
         if not summary.accounting.ok:
-            self.problems = (_no_success_problem(summary),)
+            self.problems = (_all_operations_failed_problem(summary),)
             return summary
         for slo in self._slos:
             if not slo.late(summary.series).total:
@@ -470,7 +470,7 @@ class RateSearch:
                 done for done in self._completed_steps if done[0].rate <= client_rate or self._meets_slos(done[0])
             ]
         if not self._completed_steps:
-            self.problems = (_no_result_problem(limit, summary),)
+            self.problems = (_no_capacity_estimate_problem(limit, summary),)
             return summary
         estimate = search.result()
         nearest, whole_step = min(reversed(self._completed_steps), key=lambda done: abs(done[0].rate - estimate.rate))
@@ -595,7 +595,7 @@ def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -
     return next(each for each in (slos[limiting_index], *slos) if each.figure != "errors")
 
 
-def _with_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
+def _mark_failed_if_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
     """Return a run's summary, marked as failed if the user's script raised more errors than ``plan`` allows.
 
     ``probe`` is the initial run of a capacity search, which does not enforce the error limit itself. On failure, the
@@ -611,19 +611,19 @@ def _has_fatal_problem(summary: Summary) -> bool:
     return bool(summary.problems and summary.problems[0].exit_code)
 
 
-def _no_success_problem(summary: Summary) -> Problem:
+def _all_operations_failed_problem(summary: Summary) -> Problem:
     text = f"none succeeded in {_PEAK_RATE_PROBE_S} s{describe_top_error(summary.errors, summary.calls)}"
     return make_problem(ProblemKind.OPERATIONS_FAILED, text, RunError.exit_code)
 
 
-def _no_result_problem(limit: Limit, last: Summary) -> Problem:
+def _no_capacity_estimate_problem(limit: Limit, last: Summary) -> Problem:
     """Return the error for a capacity search that ended before it had fully tested any rate."""
     if limit is Limit.CLIENT:
-        return replace(_client_limit_problem(last), exit_code=RunError.exit_code)
+        return replace(_client_bottleneck_problem(last), exit_code=RunError.exit_code)
     return _NO_RATE_TESTED_PROBLEM
 
 
-def _client_limit_problem(step: Summary) -> Problem:
+def _client_bottleneck_problem(step: Summary) -> Problem:
     text = (
         f"it can generate at most {step.throughput:,.0f} operations per second, and the cluster may be able to do more"
     )
@@ -656,7 +656,7 @@ def _search_result_problems(
             ObjectiveMissed.exit_code,
         )
     elif capacity.limit is Limit.CLIENT:
-        yield _client_limit_problem(last)
+        yield _client_bottleneck_problem(last)
     elif capacity.limit is Limit.CLUSTER:
         if estimate.end_reason is SearchEndReason.NOT_CONFIRMED:
             text = "the last target rate that was tested at length missed the SLOs"

@@ -46,7 +46,7 @@ if TYPE_CHECKING:
 
 __all__ = ["replay_job"]
 
-_ASSUMED_MAX_RATE = 300_000
+_ASSUMED_MAX_OPS_PER_SECOND = 300_000
 """An optimistic replay rate, in operations per second, for estimating how much of a trace a fixed-duration run needs.
 
 If the replay is faster still, it runs out of operations, starts again from the first one, and prints a warning.
@@ -84,7 +84,7 @@ def replay_job(
         config = config.with_value("recordcount", "1", "replay")  # not used, but a run must have records
     is_limited = any(config.value(name) for name in ("operationcount", "maxexecutiontime", "stages"))
     limits = RunSettings.from_config(config, "run") if is_limited else None
-    speed_used = None if _explicit_rate_property(config) else speed or 1.0
+    speed_used = None if _user_set_rate_property_name(config) else speed or 1.0
     capabilities = make_database(database, config, driver).capabilities
     can_expire = (
         capabilities.needs_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
@@ -116,7 +116,7 @@ def replay_job(
         workload = ReplayWorkload(
             store, config, with_ttls=with_ttls, stream=stream if streams else None, as_text=not data_limits.any_bytes
         )
-        config = _fit_to_data_limits(store, config, data_limits, database)
+        config = _fit_field_length_to_trace(store, config, data_limits, database)
         warnings = _trace_warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
         workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
@@ -131,7 +131,7 @@ def replay_job(
         )
 
 
-def _explicit_rate_property(config: Config) -> str:
+def _user_set_rate_property_name(config: Config) -> str:
     return next((name for name in ("target", "stages") if config.was_set(name)), "")
 
 
@@ -142,7 +142,7 @@ def _validate_options(config: Config, speed: float | None, *, keep_misses_withou
         raise config.error("batch.size", "replay sends each operation by itself; write 1")
     if speed is not None and not 1e-9 <= speed <= 1e12:
         raise UsageError(f"--speed: {speed:g} is not from 1e-09 to 1e+12; --target 0 runs as fast as possible")
-    if speed is not None and (other := _explicit_rate_property(config)):
+    if speed is not None and (other := _user_set_rate_property_name(config)):
         raise config.error(other, "--speed sets the rate, too; use only one of them")
     if keep_misses_without_preload:
         raise UsageError("--keep-misses says what --preload leaves out; add --preload")
@@ -155,7 +155,7 @@ def _check_in_flight_values_fit_memory(store: TraceStore, config: Config) -> Non
         raise config.error("threadcount", lack)
 
 
-def _fit_to_data_limits(store: TraceStore, config: Config, limits: DataLimits, database: str) -> Config:
+def _fit_field_length_to_trace(store: TraceStore, config: Config, limits: DataLimits, database: str) -> Config:
     """Return the configuration with text columns widened to fit the trace's longest value.
 
     Raises ``NotSupportedError`` if a key or value exceeds the database's limits.
@@ -188,7 +188,7 @@ def _read_needed_operations(
                 last_at = request.timestamp_s + limits.max_seconds * speed
         if count >= limit and speed and request.timestamp_s is not None and reader.has_whole_seconds and not is_ending:
             limit, last_at, is_ending = (
-                limit + _ASSUMED_MAX_RATE,
+                limit + _ASSUMED_MAX_OPS_PER_SECOND,
                 request.timestamp_s,
                 True,
             )  # read the whole second, to get its rate
@@ -203,7 +203,11 @@ def _read_needed_operations(
 def _max_operations_needed(limits: RunSettings) -> float:
     if limits.stages:
         return 1.01 * mean_rate(limits.stages) * sum(stage.seconds for stage in limits.stages)
-    in_time = 1.01 * (limits.max_seconds or math.inf) * min(limits.target or _ASSUMED_MAX_RATE, _ASSUMED_MAX_RATE)
+    in_time = (
+        1.01
+        * (limits.max_seconds or math.inf)
+        * min(limits.target or _ASSUMED_MAX_OPS_PER_SECOND, _ASSUMED_MAX_OPS_PER_SECOND)
+    )
     return min(limits.operations or math.inf, in_time)
 
 

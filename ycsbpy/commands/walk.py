@@ -63,7 +63,7 @@ __all__ = ["Plan", "Proof", "Step", "walk"]
 REPLICATION_TIMEOUT_S = 120.0
 STOP_GRACE_S = 30.0
 STALL_TIMEOUT_S = 60.0
-MIN_WINDOW_S = 0.5
+MIN_METRICS_WINDOW_S = 0.5
 """The shortest sampling interval included in the scale-out metrics. Shorter ones have too few operations to compare."""
 
 
@@ -429,7 +429,7 @@ def scale_out_metrics(phase: Summary, timeline_began_at: float, joined_s: float)
             "p99_us": glance.p99_ns / 1e3 if glance.count else None,
         }
         for window in phase.windows
-        if window.seconds >= MIN_WINDOW_S
+        if window.seconds >= MIN_METRICS_WINDOW_S
         for glance in [window.glance(service=True)]
     ]
     with_latency = [second for second in seconds if second["p99_us"] is not None]

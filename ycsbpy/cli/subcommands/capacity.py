@@ -10,7 +10,7 @@ from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.options import bench_options, override_flag_help, remove_options, workers_option
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.subcommands.load_run import ci_options
-from ycsbpy.commands.find_capacity import capacity_job, capacity_search
+from ycsbpy.commands.find_capacity import build_capacity_job, capacity_search
 from ycsbpy.fleet.launcher import make_worker_executor
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ def capacity(
     ycsbpy capacity -P workloadb --slo 'p99.9 < 20ms' --slo 'errors < 0.1%'
     """
     search = capacity_search(minutes, make_worker_executor(workers), max_rate)
-    job = capacity_job(arguments.database, arguments.config(), minutes)
+    job = build_capacity_job(arguments.database, arguments.config(), minutes)
     run_and_report(job, arguments, search, baseline, junit_file=junit_file)
 
 
