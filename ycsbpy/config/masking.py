@@ -187,7 +187,7 @@ def legacy_mask_property_value(name: str, text: str) -> str:
     return _mask_spans(
         text,
         [
-            *_named_secret_spans(text, lambda one, _: _SECRET_NAME_PATTERN.search(one)),
+            *_secret_spans_in_assignments(text, lambda one, _: _SECRET_NAME_PATTERN.search(one)),
             *_password_spans(text, _ADDRESS_IN_VALUE_PATTERN),
         ],
     )
@@ -283,7 +283,7 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
 
     ``name`` is the property's name, or empty if the text is not a property value.
     """
-    yield from _named_secret_spans(text, is_secret)
+    yield from _secret_spans_in_assignments(text, is_secret)
     yield from (token.span(1) for token in _AUTH_TOKEN_PATTERN.finditer(text))
     for option in _AUTH_MECHANISM_PATTERN.finditer(text):  # MongoDB's AWS_SESSION_TOKEN:S
         yield from (one.span(2) for one in _AUTH_PROPERTY_PATTERN.finditer(text, *option.span(1)) if is_secret(one[1]))
@@ -314,7 +314,7 @@ def _is_plain_name_property(name: str) -> bool:
     )
 
 
-def _named_secret_spans(text: str, is_hidden: Callable[[str, str], object]) -> Iterator[tuple[int, int]]:
+def _secret_spans_in_assignments(text: str, is_hidden: Callable[[str, str], object]) -> Iterator[tuple[int, int]]:
     end = 0
     for name in _ASSIGNED_NAME_PATTERN.finditer(text):
         if name.start() >= end and is_hidden(name["name"], ""):

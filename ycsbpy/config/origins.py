@@ -10,7 +10,7 @@ from __future__ import annotations
 from enum import StrEnum, unique
 from typing import Self
 
-__all__ = ["FileOrigin", "Origin", "builtin_workload_of", "is_origin_one_of", "is_resume_origin"]
+__all__ = ["FileOrigin", "Origin", "builtin_workload_of", "is_origin_one_of", "is_set_by_resumed_load"]
 
 
 @unique
@@ -61,7 +61,7 @@ def is_origin_one_of(origin: str, *members: Origin) -> bool:
     return isinstance(origin, Origin) and origin in members
 
 
-def is_resume_origin(origin: str) -> bool:
+def is_set_by_resumed_load(origin: str) -> bool:
     """Return whether a setting's value was computed by ``load --resume``, which continues an interrupted load."""
     return is_origin_one_of(origin, Origin.RESUME, Origin.RESUME_REWRITE)
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
-__all__ = ["load_retry_delays", "max_load_outage", "max_timed_run_outage"]
+__all__ = ["load_retry_delays", "max_load_outage_seconds", "max_timed_run_outage_seconds"]
 
 _LOAD_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8)
 _MAX_LOAD_OUTAGE_S = 600.0
@@ -26,14 +26,14 @@ def load_retry_delays(config: Config) -> tuple[float, ...]:
     return _LOAD_RETRY_DELAYS_S
 
 
-def max_load_outage(config: Config) -> float:
+def max_load_outage_seconds(config: Config) -> float:
     """Return how many seconds a load waits for a database that has stopped responding; 0 for no limit."""
     if load_retry_delays(config) and not config.was_set("giveupafter"):
         return _MAX_LOAD_OUTAGE_S
     return config.number("giveupafter")
 
 
-def max_timed_run_outage(config: Config) -> float:
+def max_timed_run_outage_seconds(config: Config) -> float:
     """Return how many seconds a fixed-duration run may stall before it aborts; 0 for no limit.
 
     By default, a run that allows all errors has no limit, because it may be measuring an outage.

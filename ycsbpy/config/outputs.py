@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import conflict_error, with_related_properties
+from ycsbpy.config.settings import add_property_names_to_error, conflict_error
 from ycsbpy.config.values import printable
 
 if TYPE_CHECKING:
@@ -72,7 +72,7 @@ class OutputSettings:
             raise conflict_error(config, "both set the output format; use only one", "exporter", "outputstyle")
         if config.text("writelog") and config.text("dataintegrity") != "strict":
             reason = "only tables that were loaded with dataintegrity=strict have such a log"
-            raise with_related_properties(("dataintegrity",), config.error("writelog", reason))
+            raise add_property_names_to_error(("dataintegrity",), config.error("writelog", reason))
         has_no_table = raw and (config.boolean("measurement.raw.no_summary") or not (raw_file or tables_file))
         return cls(
             style=style,
@@ -85,7 +85,7 @@ class OutputSettings:
             raw=raw,
             raw_file=raw_file,
             summary=exporter != "none" or not has_no_table,  # YCSB's exporters follow the raw lines
-            percentile_files=_prefix_if_enabled(
+            percentile_files=_file_prefix_if_enabled(
                 config, "histogram.percentiles.export", "histogram.percentiles.export.filepath"
             ),
             hgrm=config.text("measurement.hgrm") or None,
@@ -93,7 +93,7 @@ class OutputSettings:
             history=config.text("history"),
             write_log=config.text("writelog"),
             metrics=_parse_listen_address(config, "metrics.listen"),
-            logs=_prefix_if_enabled(config, "hdrhistogram.fileoutput", "hdrhistogram.output.path"),
+            logs=_file_prefix_if_enabled(config, "hdrhistogram.fileoutput", "hdrhistogram.output.path"),
             log_unit=config.text("hdrhistogram.unit"),
             warnings=_histogram_unit_warnings(config),
         )
@@ -137,7 +137,7 @@ def _raw_and_summary_files(config: Config, *, raw: bool) -> tuple[str, str]:
     return (raw_file or output, export) if raw else ("", export or output)
 
 
-def _prefix_if_enabled(config: Config, switch: str, prefix: str) -> str | None:
+def _file_prefix_if_enabled(config: Config, switch: str, prefix: str) -> str | None:
     return config.text(prefix) if config.boolean(switch) else None
 
 

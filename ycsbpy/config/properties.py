@@ -40,7 +40,7 @@ _UNSUPPORTED_JAVA_WORKLOADS = tuple(
 )
 
 
-def _count_property(
+def _define_count_property(
     name: str,
     default: str | None,
     meaning: str,
@@ -84,7 +84,7 @@ def _bool_property(
     return Property(name, Kind.BOOL, default, meaning, section, tools)
 
 
-def _ignored_property(
+def _define_ignored_property(
     name: str, why: str, tools: tuple[Tool, ...], default: str | None = None, kind: Kind = Kind.TEXT
 ) -> Property:
     return Property(name, kind, default, "", _OTHER_TOOLS_SECTION, tools, ignored=why, affects_result=False)
@@ -178,7 +178,7 @@ _RECORD_PROPERTIES = (
         minimum=1,
         flag="--table",
     ),
-    _count_property(
+    _define_count_property(
         "recordcount",
         "0",
         "Number of records in the table: a load writes them, and a run uses them.",
@@ -187,13 +187,13 @@ _RECORD_PROPERTIES = (
         differs="0 is an error where records are needed; other tools assume 2147483647 and read records that do "
         "not exist",
     ),
-    _count_property(
+    _define_count_property(
         "insertstart",
         "0",
         "Number of the first record to load or to use in a run.",
         _RECORDS_SECTION,
     ),
-    _count_property(
+    _define_count_property(
         "insertcount",
         None,
         "Number of records to load or to use in a run, starting at insertstart.",
@@ -452,7 +452,7 @@ _OPERATION_PROPERTIES = (
 )
 
 _RUN_PROPERTIES = (
-    _count_property(
+    _define_count_property(
         "operationcount",
         "0",
         "Number of operations in a run, across all clients. 0 means no limit; maxexecutiontime must then be set.",
@@ -650,11 +650,13 @@ _RUN_PROPERTIES = (
 )
 
 _IGNORED_PROPERTIES = (
-    _ignored_property("db", "the database is an argument of load and run", _GO_AND_JAVA_YCSB),
-    _ignored_property("dotransactions", "the command, load or run, decides", _GO_AND_JAVA_YCSB),
-    _ignored_property("command", "the command, load or run, decides", _GO_YCSB_ONLY),
-    _ignored_property("silence", "errors are always counted and shown by name", _GO_YCSB_ONLY, "true", Kind.BOOL),
-    _ignored_property(
+    _define_ignored_property("db", "the database is an argument of load and run", _GO_AND_JAVA_YCSB),
+    _define_ignored_property("dotransactions", "the command, load or run, decides", _GO_AND_JAVA_YCSB),
+    _define_ignored_property("command", "the command, load or run, decides", _GO_YCSB_ONLY),
+    _define_ignored_property(
+        "silence", "errors are always counted and shown by name", _GO_YCSB_ONLY, "true", Kind.BOOL
+    ),
+    _define_ignored_property(
         "verbose", "ycsbpy trace prints the operations, and -v all properties", _GO_YCSB_ONLY, "false", Kind.BOOL
     ),
     Property(
@@ -667,51 +669,53 @@ _IGNORED_PROPERTIES = (
         ignored="TiKV's tables are never dropped before a load; ycsbpy drop deletes a table",
         extensible=True,  # other databases replace this property
     ),
-    _ignored_property("debug.pprof", "there is no profiler", _GO_YCSB_ONLY),
-    _ignored_property(
+    _define_ignored_property("debug.pprof", "there is no profiler", _GO_YCSB_ONLY),
+    _define_ignored_property(
         "core_workload_insertion_keep_going_on_error",
         "a failed insert is counted and the load goes on; see allowerrors",
         _JAVA_YCSB_ONLY,
         "true",
         Kind.BOOL,
     ),
-    _ignored_property(
+    _define_ignored_property(
         "spin.sleep",
         "the timer is accurate to tens of microseconds without spinning",
         _JAVA_YCSB_ONLY,
         "false",
         Kind.BOOL,
     ),
-    _ignored_property(
+    _define_ignored_property(
         "histogram.buckets",
         "histograms have a fixed resolution: 3 digits from 1 ns to 1 h",
         _JAVA_YCSB_ONLY,
         "1000",
         Kind.INT,
     ),
-    _ignored_property(
+    _define_ignored_property(
         "measurement.histogram.verbose", "--json FILE keeps the histograms", _JAVA_YCSB_ONLY, "false", Kind.BOOL
     ),
-    _ignored_property("measurement.trackjvm", "there is no JVM", _JAVA_YCSB_ONLY, "false", Kind.BOOL),
-    _ignored_property("timeseries.granularity", "see status.interval", _JAVA_YCSB_ONLY, "1000", Kind.INT),
-    _ignored_property(
+    _define_ignored_property("measurement.trackjvm", "there is no JVM", _JAVA_YCSB_ONLY, "false", Kind.BOOL),
+    _define_ignored_property("timeseries.granularity", "see status.interval", _JAVA_YCSB_ONLY, "1000", Kind.INT),
+    _define_ignored_property(
         "reportlatencyforeacherror",
         "the latencies of failed operations are always recorded separately",
         _JAVA_YCSB_ONLY,
         "false",
         Kind.BOOL,
     ),
-    _ignored_property(
+    _define_ignored_property(
         "latencytrackederrors", "the latencies of failed operations are always recorded separately", _JAVA_YCSB_ONLY
     ),
-    _ignored_property("htrace.*", "there is no HTrace", _JAVA_YCSB_ONLY),
-    _ignored_property(
+    _define_ignored_property("htrace.*", "there is no HTrace", _JAVA_YCSB_ONLY),
+    _define_ignored_property(
         "basicdb.*", "the memory driver has no settings; ycsbpy trace prints the operations", _JAVA_YCSB_ONLY
     ),
-    _ignored_property("columnfamily", "only some of YCSB's databases read it", _JAVA_YCSB_ONLY),
-    _ignored_property("maxscanrate", "only YCSB's Bigtable client reads it", _JAVA_YCSB_ONLY, "0", Kind.FLOAT),
-    _ignored_property("scanoptimelimit", "only YCSB's Bigtable client reads it", _JAVA_YCSB_ONLY, "0", Kind.FLOAT),
-    _ignored_property(
+    _define_ignored_property("columnfamily", "only some of YCSB's databases read it", _JAVA_YCSB_ONLY),
+    _define_ignored_property("maxscanrate", "only YCSB's Bigtable client reads it", _JAVA_YCSB_ONLY, "0", Kind.FLOAT),
+    _define_ignored_property(
+        "scanoptimelimit", "only YCSB's Bigtable client reads it", _JAVA_YCSB_ONLY, "0", Kind.FLOAT
+    ),
+    _define_ignored_property(
         "discardscannedrecord", "only YCSB's Bigtable client reads it", _JAVA_YCSB_ONLY, "false", Kind.BOOL
     ),
 )

@@ -5,7 +5,12 @@ from __future__ import annotations
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind, format_value
 
-__all__ = ["describe_allowed_values", "other_tools_list", "other_tools_phrase", "unsupported_values"]
+__all__ = [
+    "describe_allowed_values",
+    "describe_support_in_other_tools",
+    "format_supporting_tools",
+    "unsupported_values",
+]
 
 _POWER_OF_TWO_LABELS: dict[int, str] = {2**30: "2^30", 2**31 - 1: "2^31-1", 2**60: "2^60", 2**64 - 1: "2^64-1"}
 
@@ -28,11 +33,11 @@ def unsupported_values(entry: Property) -> list[str]:
     return [value for refusal in entry.refused for value in (refusal.values or ("anything but the default",))]
 
 
-def other_tools_phrase(entry: Property) -> str:
+def describe_support_in_other_tools(entry: Property) -> str:
     """Return a phrase that names the other tools with this property, such as "also in go-ycsb"."""
     return f"also in {' and '.join(tool.value for tool in entry.tools)}" if entry.tools else "only here"
 
 
-def other_tools_list(entry: Property) -> str:
+def format_supporting_tools(entry: Property) -> str:
     """Return the other tools that have this property, separated by commas, or "only here"."""
     return ", ".join(tool.value for tool in Tool if tool in entry.tools) or "only here"

@@ -91,7 +91,7 @@ def hint_for_property(name: str, table: Mapping[str, Property], extra: Sequence[
         return "; a comment begins with #"
     if name in ("workers", "report", "json", "baseline", "junit"):  # only scenarios have the property workers
         return f"; write --{name}"
-    if hint := _hint_for_database(name.lower(), table, extra):
+    if hint := _hint_for_driver_property(name.lower(), table, extra):
         return hint
     if meant := guess_property(name, table):
         return f'; did you mean "{meant}"?'
@@ -130,7 +130,7 @@ def guess_property(name: str, table: Mapping[str, Property]) -> str:
     return next((meanings[spelling] for spelling in map(_strip_separators, spellings) if spelling in meanings), "")
 
 
-def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
+def _hint_for_driver_property(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
     """Suggest the driver property for a name from another client, such as JDBC's ``db.passwd``, or return "".
 
     ``extra`` has the selected driver's properties.

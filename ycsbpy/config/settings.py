@@ -32,9 +32,9 @@ __all__ = [
     "RunSettings",
     "TikvSettings",
     "WorkloadSettings",
+    "add_property_names_to_error",
     "allows_eviction",
     "conflict_error",
-    "with_related_properties",
 ]
 
 Command = Literal["load", "run"]
@@ -224,7 +224,9 @@ class RunSettings:
         or if there is nothing to do.
         """
         stages, warnings = _read_rate_stages(config, command)
-        operations = _records_to_load(config) if command == "load" else _operations_to_run(config, staged=bool(stages))
+        operations = (
+            _record_count_to_load(config) if command == "load" else _operation_count_to_run(config, staged=bool(stages))
+        )
         target = config.number("target")
         if 0 < target < _MIN_TARGET_RATE:
             raise config.error(
@@ -377,8 +379,8 @@ def _zipfian_exponent_warnings(config: Config) -> list[str]:
     uses_exponent = _request_distribution(config) in ("zipfian-exact", "latest")
     if uses_exponent or config.number("zipfian.exponent") == YCSB_ZIPFIAN_EXPONENT:
         return []
-    exponent = _value_and_origin(config, "zipfian.exponent")
-    text = f"{exponent} has no effect with {_value_and_origin(config, 'requestdistribution')}"
+    exponent = _format_value_and_origin(config, "zipfian.exponent")
+    text = f"{exponent} has no effect with {_format_value_and_origin(config, 'requestdistribution')}"
     return [no_effect_warning("zipfian.exponent", "it needs another requestdistribution", text)]
 
 
@@ -389,11 +391,11 @@ def conflict_error(config: Config, reason: str, *names: str) -> PropertyError:
     a file.
     """
     blamed = max(names, key=config.rank)
-    details = ", ".join(_value_and_origin(config, name) for name in names)
-    return with_related_properties(names, config.error(blamed, f"{reason}: {details}"))
+    details = ", ".join(_format_value_and_origin(config, name) for name in names)
+    return add_property_names_to_error(names, config.error(blamed, f"{reason}: {details}"))
 
 
-def with_related_properties(names: tuple[str, ...], error: PropertyError) -> PropertyError:
+def add_property_names_to_error(names: tuple[str, ...], error: PropertyError) -> PropertyError:
     """Attach the names of other properties that contribute to a configuration error, and return the error.
 
     Changing any of them could fix the error.
@@ -402,7 +404,7 @@ def with_related_properties(names: tuple[str, ...], error: PropertyError) -> Pro
     return error
 
 
-def _value_and_origin(config: Config, name: str) -> str:
+def _format_value_and_origin(config: Config, name: str) -> str:
     value = config.value(name)
     written = "unset" if value is None or value == "" else printable(format_value(value))
     return f"{name}={written} ({config.origin(name)})"
@@ -416,7 +418,7 @@ def _record_range(config: Config) -> tuple[int, int, int]:
     recordcount, insertstart = config._total_load_count(), config.integer("insertstart")  # noqa: SLF001  ours
     insertcount = config.optional_integer("insertcount")
     if recordcount == 0 and insertstart:
-        start = _value_and_origin(config, "insertstart")
+        start = _format_value_and_origin(config, "insertstart")
         reason = f"{_describe_zero_or_unset(config, 'recordcount')}, and {start} needs it; write recordcount=N"
         raise config.error("recordcount", reason)
     if insertstart > recordcount:
@@ -429,7 +431,7 @@ def _record_range(config: Config) -> tuple[int, int, int]:
     return recordcount, insertstart, insertcount
 
 
-def _records_to_load(config: Config) -> int:
+def _record_count_to_load(config: Config) -> int:
     recordcount, _, insertcount = _record_range(config)
     if recordcount == 0:
         raise config.error(
@@ -461,7 +463,7 @@ def _read_rate_stages(config: Config, command: Command) -> tuple[tuple[Stage, ..
     return stages, []
 
 
-def _operations_to_run(config: Config, *, staged: bool) -> int | None:
+def _operation_count_to_run(config: Config, *, staged: bool) -> int | None:
     """Return the number of operations to run, or None if only a duration or stages limit the run."""
     recordcount, _, insertcount = _record_range(config)
     needs_records = any(config.number(name) > 0 for name in PROPORTION_PROPERTIES if name != "insertproportion")
@@ -495,7 +497,7 @@ def _parse_shard_property(config: Config) -> Shard:
         raise config.error("shard", printable(str(error))) from None
     if not shard.is_unsharded and config.value("seed") is None:
         reason = "all shards must use the same seed; give each of them the same --seed N"
-        raise with_related_properties(("seed",), config.error("shard", reason))
+        raise add_property_names_to_error(("seed",), config.error("shard", reason))
     if not shard.is_unsharded and config.number("deleteproportion") > 0:
         reason = "shards cannot delete records, because the others would still read them"
         raise conflict_error(config, reason, "shard", "deleteproportion")
@@ -612,7 +614,7 @@ def _check_key_length(config: Config) -> None:
         longest = max(parts, key=lambda name: parts[name])
         reason = f"keys would have {sum(parts.values())} bytes, but the limit is {_max_key_bytes(config)}"
         error = config.error(longest, f"{reason}: the table's name, keyprefix and zeropadding together")
-        raise with_related_properties(tuple(parts), error)
+        raise add_property_names_to_error(tuple(parts), error)
 
 
 def _min_key_length(config: Config) -> int:
@@ -629,7 +631,7 @@ def _min_key_length(config: Config) -> int:
     if 0 < min_length < needed:
         hint = "shorter keys need a shorter keyprefix or zeropadding, or insertorder=ordered"
         error = config.error(name, f"is {min_length}, but the prefix and the number take {needed} bytes; {hint}")
-        raise with_related_properties(("keyprefix", "zeropadding", "insertorder"), error)
+        raise add_property_names_to_error(("keyprefix", "zeropadding", "insertorder"), error)
     return min_length
 
 
@@ -666,7 +668,7 @@ def _proportion_sum_warnings(config: Config) -> list[str]:
         f"{name.removesuffix('proportion')} {fraction / total:.1%}" for name, fraction in fractions.items() if fraction
     )
     by_default = [name for name in fractions if fractions[name] and not config.was_set(name)]
-    hint = f" ({', '.join(_value_and_origin(config, name) for name in by_default)})" if by_default else ""
+    hint = f" ({', '.join(_format_value_and_origin(config, name) for name in by_default)})" if by_default else ""
     return [f"proportions sum to {total:.6g}{hint} and are scaled to 1: {mix}"]
 
 
@@ -686,7 +688,7 @@ def _missing_prerequisite_warnings(config: Config, *, paced: bool) -> list[str]:
         needs["slo.abort"] = "an SLO (--slo)"
     return [
         no_effect_warning(
-            name, f"it needs {needed}", f"{_value_and_origin(config, name)} has no effect without {needed}"
+            name, f"it needs {needed}", f"{_format_value_and_origin(config, name)} has no effect without {needed}"
         )
         for name, needed in needs.items()
         if not config.is_default(name)

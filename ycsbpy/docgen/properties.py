@@ -20,8 +20,8 @@ from ycsbpy.config.properties_file import format_properties
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.property_docs import (
     describe_allowed_values,
-    other_tools_list,
-    other_tools_phrase,
+    describe_support_in_other_tools,
+    format_supporting_tools,
     unsupported_values,
 )
 from ycsbpy.drivers.server_names import SERVERS
@@ -82,7 +82,9 @@ def properties_page() -> str:
         parts.append(_table(("Property", "Default", "Values", "Meaning", "Known to"), map(_page_row, entries)))
     parts.append(f"## {Section.PEERS.value}\n")
     parts.append("Setting one of these to a value other than its default prints a warning.\n")
-    rows = [(_code(entry.name), _code(entry.default), entry.ignored, other_tools_list(entry)) for entry in ignored]
+    rows = [
+        (_code(entry.name), _code(entry.default), entry.ignored, format_supporting_tools(entry)) for entry in ignored
+    ]
     parts.append(_table(("Property", "Default", "Why it has no effect", "Known to"), rows))
     return "\n".join(parts)
 
@@ -119,7 +121,10 @@ def _by_section() -> Iterator[tuple[Section, list[Property]]]:
 
 def _template_entry(entry: Property) -> str:
     flag = f"; flag {entry.flag}" if entry.flag else ""
-    lines = [_wrapped(entry.meaning), _wrapped(f"{describe_allowed_values(entry)}; {other_tools_phrase(entry)}{flag}")]
+    lines = [
+        _wrapped(entry.meaning),
+        _wrapped(f"{describe_allowed_values(entry)}; {describe_support_in_other_tools(entry)}{flag}"),
+    ]
     if entry.default is None:
         lines.append(_wrapped(f"unset: {entry.unset}"))
     if refused := unsupported_values(entry):
@@ -144,7 +149,13 @@ def _page_row(entry: Property) -> tuple[str, str, str, str, str]:
         named = [value if " " in value else _code(value) for value in refused]
         meaning += f" *Not supported:* {', '.join(named)}."
     default = f"unset: {entry.unset}" if entry.default is None and entry.unset else _code(entry.default)
-    return _code(entry.name), default, describe_allowed_values(entry, code=True), meaning, other_tools_list(entry)
+    return (
+        _code(entry.name),
+        default,
+        describe_allowed_values(entry, code=True),
+        meaning,
+        format_supporting_tools(entry),
+    )
 
 
 def _table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:

@@ -6,7 +6,7 @@ from abc import abstractmethod
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.origins import Origin, is_resume_origin
+from ycsbpy.config.origins import Origin, is_set_by_resumed_load
 from ycsbpy.errors import UsageError
 from ycsbpy.workload.registry import ConfigWithWorkload
 
@@ -69,7 +69,7 @@ class LoadConfig(ConfigWithWorkload):
 
     def has_explicit_batch_size(self) -> bool:
         """Whether the user or the scenario's properties have set ``batch.size``."""
-        return self.origin("batch.size") is not Origin.DEFAULT_BATCH_SIZE and not is_resume_origin(
+        return self.origin("batch.size") is not Origin.DEFAULT_BATCH_SIZE and not is_set_by_resumed_load(
             self.origin("batch.size")
         )
 
@@ -119,7 +119,7 @@ class LoadConfig(ConfigWithWorkload):
         return any(self.origin(name) is Origin.DETECTED_SIZE for name in self.settings)
 
     def is_resumed_load(self) -> bool:
-        return is_resume_origin(self.origin("insertstart"))
+        return is_set_by_resumed_load(self.origin("insertstart"))
 
     def _format_load_position(self, number: int) -> str:
         if not self.has_sequential_steps:
@@ -156,5 +156,5 @@ class LoadConfig(ConfigWithWorkload):
             return "shard"
         names = ("insertstart", "insertcount")
         return next(
-            (name for name in names if not self.is_default(name) and not is_resume_origin(self.origin(name))), ""
+            (name for name in names if not self.is_default(name) and not is_set_by_resumed_load(self.origin(name))), ""
         )

@@ -6,7 +6,7 @@ import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.config.outages import load_retry_delays, max_load_outage
+from ycsbpy.config.outages import load_retry_delays, max_load_outage_seconds
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import ClusterError
@@ -36,7 +36,7 @@ async def retry_after_outage(
     After a transient ``ClusterError``, pause with exponential backoff, and wait until the database responds. Give up
     once the pauses add up to the maximum outage configured for loads.
     """
-    max_outage_s = max_load_outage(config) or None
+    max_outage_s = max_load_outage_seconds(config) or None
     pause_s, paused_s, unclassified = _FIRST_PAUSE_S, 0.0, 0
     while True:
         try:
