@@ -8,7 +8,7 @@ import pytest
 from planted_causes import recorded
 
 from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
-from ycsbpy.databases.common.watcher import CounterSample, ServerReading, ServerWatcher
+from ycsbpy.databases.common.watcher import CounterSample, ServerStatsSnapshot, ServerWatcher
 from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.waits import Activity, Wait
@@ -73,7 +73,7 @@ def test_a_server_that_refuses_or_hangs_costs_only_the_samples(summary, hangs):
             raise OSError("refused")
 
         async def read():
-            return ServerReading(
+            return ServerStatsSnapshot(
                 {"db:1": CounterSample({})}, sampler=ActivitySampler(look, 0.001, close=lambda: closed.append(True))
             )
 
@@ -99,7 +99,7 @@ def test_only_large_tables_that_our_statements_can_have_scanned_are_named(summar
 
     async def watch():
         async def read():
-            return ServerReading({"db:1": CounterSample(next(readings))})
+            return ServerStatsSnapshot({"db:1": CounterSample(next(readings))})
 
         watcher = ServerWatcher(read)
         await watcher.begin(reads=True)

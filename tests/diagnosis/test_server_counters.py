@@ -8,7 +8,7 @@ import pytest
 import reportkit
 from phasekit import MS, Numbered, go, taking
 
-from ycsbpy.databases.common.watcher import CounterSample, ServerReading, ServerWatcher
+from ycsbpy.databases.common.watcher import CounterSample, ServerStatsSnapshot, ServerWatcher
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics, diagnose_merged_shards
 from ycsbpy.measure.diagnosis import Diagnosis, get_server_counters
 from ycsbpy.measure.server_info import ServerCounters, Setup
@@ -40,7 +40,7 @@ def watched(*readings):
 
 
 def reading(identity="", **counters):
-    return ServerReading({"db:1": CounterSample(counters, identity)}, Setup(True, 1, settings={"cache": "1 GiB"}))
+    return ServerStatsSnapshot({"db:1": CounterSample(counters, identity)}, Setup(True, 1, settings={"cache": "1 GiB"}))
 
 
 def grown(**growth):
@@ -106,7 +106,7 @@ def test_counters_that_cannot_be_compared_cost_one_note(last, reason):
 )
 def test_the_line_about_writes_holds_for_the_whole_phase(first, last, text):
     assert (
-        describe_durability(watched(ServerReading(setup=first), ServerReading(setup=last)).setup)
+        describe_durability(watched(ServerStatsSnapshot(setup=first), ServerStatsSnapshot(setup=last)).setup)
         == f"acknowledged {text}"
     )
 

@@ -40,7 +40,7 @@ LOST_READ_OUTCOME, LOST_WRITE_OUTCOME = Outcome.FAILED, Outcome.UNKNOWN
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
-class _WrongServerError(ClusterError):
+class _FailoverRejectionError(ClusterError):
     """The server rejected a call with an error such as "read only", so the call was not applied."""
 
 
@@ -130,7 +130,7 @@ class CallRunner:
         """
         try:
             return await self._run_admin_once(connections, work, arguments, seconds or self.timeout_s)
-        except _WrongServerError:
+        except _FailoverRejectionError:
             return await self._run_admin_once(connections, work, arguments, seconds or self.timeout_s)
 
     async def _run_admin_once(
@@ -162,7 +162,7 @@ class CallRunner:
                 connector.reconnects.record_failover_error(server_label, rejection.detail)
                 connections.close_after_failover(connection)
                 connection = None
-                kind = _WrongServerError if rejection.outcome is Outcome.FAILED else ClusterError
+                kind = _FailoverRejectionError if rejection.outcome is Outcome.FAILED else ClusterError
                 raise kind(f"{server_label}: {rejection.detail}") from error
             is_usable = rejection is not None
             raise ClusterError(

@@ -33,7 +33,7 @@ count restarts whenever another statement ends, because a pooler may then have s
 """
 _ATTEMPT_TIMEOUT_S = 5.0
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
-_SHORTENED_BACKOFF_S = 0.005
+_EXPEDITED_CANCEL_DELAY_S = 0.005
 _FINISH_TIMEOUT_S = 3.0
 """How long ``wait_for_cancellations`` waits for the next abandoned call to end."""
 
@@ -139,17 +139,17 @@ class CallCanceller:
             return
         if has_ended:
             self._ended_count += 1
-            self._retry_oldest_soon()
+            self._expedite_oldest_cancels()
         else:
             self._record_failure(call)
 
-    def _retry_oldest_soon(self) -> None:
+    def _expedite_oldest_cancels(self) -> None:
         """Bring forward the next cancel attempt for the oldest calls, after another call has ended.
 
         A statement queued in a connection pooler can be cancelled only once it runs, and the pooler may just have
         started the next one.
         """
-        soon = asyncio.get_running_loop().time() + _SHORTENED_BACKOFF_S
+        soon = asyncio.get_running_loop().time() + _EXPEDITED_CANCEL_DELAY_S
         for call in itertools.islice(self._pending, _MAX_CONCURRENT_CANCELS):
             pause = self._backoff_timers.pop(call, None)
             if pause is not None and not pause.expired():

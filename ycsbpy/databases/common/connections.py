@@ -219,7 +219,7 @@ class Pool(ConnectionSource[C]):
                     self.give_back(connection)
                 else:
                     self._connecting -= 1
-                    self._offer_free_slot()
+                    self._wake_waiter_to_connect()
             raise
 
     async def _connect(self) -> C:
@@ -231,7 +231,7 @@ class Pool(ConnectionSource[C]):
                 connection = await self.connector.connect_with_timeout()
         except BaseException:
             self._connecting -= 1
-            self._offer_free_slot()
+            self._wake_waiter_to_connect()
             raise
         self._connecting -= 1
         self._connections[id(connection)] = connection
@@ -252,7 +252,7 @@ class Pool(ConnectionSource[C]):
             del self._round_at_connect[id(connection)]
             if is_lost:
                 self._log_lost_connection(connection)
-            self._offer_free_slot()
+            self._wake_waiter_to_connect()
 
     def _log_lost_connection(self, connection: C) -> None:
         """Log a lost connection for the report.
@@ -269,7 +269,7 @@ class Pool(ConnectionSource[C]):
         ):
             log.record_excluded_server(server, "its last connection broke or timed out")
 
-    def _offer_free_slot(self) -> None:
+    def _wake_waiter_to_connect(self) -> None:
         if self._pass_to_waiter(None):
             self._connecting += 1
 

@@ -55,7 +55,7 @@ class _ConnectionSlot:
     is_open: bool = False
     server_label: str = ""
     """The server of the slot's latest connection."""
-    failovers_at_connect: int = 0
+    failover_count_at_connect: int = 0
     """The value of the driver's failover counter when this connection was opened. A connection that is older than its
     server's last suspected failover must be reopened."""
     is_being_replaced: bool = False
@@ -104,7 +104,7 @@ class EngineConnections(NativeEngine):
     def close(self) -> None:
         asyncio.run_coroutine_threadsafe(self._close(), self._loop).result()
 
-    def outdated_slot_ids(self, slot_id: int, message: str) -> list[int]:
+    def connection_ids_to_reopen(self, slot_id: int, message: str) -> list[int]:
         """Return the ids of the connections that an engine thread must reopen after a failover error, such as "read
         only", on connection ``slot_id``."""
         failed_slot, reconnects = self._slots[slot_id], self._server.reconnects
@@ -115,7 +115,7 @@ class EngineConnections(NativeEngine):
             if (
                 slot.thread_index == failed_slot.thread_index
                 and slot.is_open
-                and reconnects.needs_reconnect(slot.server_label, slot.failovers_at_connect)
+                and reconnects.needs_reconnect(slot.server_label, slot.failover_count_at_connect)
             ):
                 slot.is_being_replaced = True
                 slot_ids.append(slot.slot_id)
@@ -179,7 +179,7 @@ class EngineConnections(NativeEngine):
         with closing(Wire()) as wire, use_connection_log(self._log):
             rounds_before = self._server.reconnects.rounds
             login = await self._server.log_in_with_timeout(wire, slot.pool_id, slot.index_in_pool)
-            slot.server_label, slot.failovers_at_connect, slot.is_being_replaced = (
+            slot.server_label, slot.failover_count_at_connect, slot.is_being_replaced = (
                 self._server.server_label_of(wire),
                 rounds_before,
                 False,

@@ -169,13 +169,13 @@ class ServerAdapter(EngineAdapter):
             reason = one_line_message(error)
         raise ClusterError(f"cannot connect to {self.server_label_of(wire)}: {reason}")
 
-    def _outdated_slot_ids(self, slot_id: bytes, message: bytes) -> CodecArgs:
-        return self.connections.outdated_slot_ids(int(slot_id), message.decode(errors="replace"))
+    def _connection_ids_to_reopen(self, slot_id: bytes, message: bytes) -> CodecArgs:
+        return self.connections.connection_ids_to_reopen(int(slot_id), message.decode(errors="replace"))
 
     def _dispatch_engine_request(self, query: Sequence[bytes]) -> CodecArgs:
         topic, *args = query
         if topic == b"outdated":
-            return self._outdated_slot_ids(*args)
+            return self._connection_ids_to_reopen(*args)
         if topic != b"error":
             return self.handle_engine_request(topic.decode(), args)
         code, message = (word.decode(errors="replace") for word in args)

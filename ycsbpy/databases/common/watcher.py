@@ -1,6 +1,6 @@
 """Reads a database's settings and counters before and after a phase, for analysis by ``ycsbpy.diagnosis``.
 
-Each database supplies a function that returns a ``ServerReading`` with any of these counters:
+Each database supplies a function that returns a ``ServerStatsSnapshot`` with any of these counters:
 
 ====================================  =====================================================================
 ``uptime_s``                          the time since the server started
@@ -25,7 +25,7 @@ On TiDB, S is the statement's ``normalize_statement``, or only its verb, and the
 benchmark's statements. ``plan_misses:S`` counts plan cache misses, including ``uncacheable:S``; a connection may need
 up to ``plans:S`` plans.
 
-A database may add further counters for ``ServerReading.confirm_durability``. It reports server time per activity either
+A database may add further counters for ``ServerStatsSnapshot.confirm_durability``. It reports server time per activity either
 as counters such as ``running_s``, or through a ``ActivitySampler``.
 """
 
@@ -54,17 +54,17 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
-    "ALL_STATS_LABEL",
+    "SETTINGS_AND_COUNTERS_LABEL",
     "CounterMapping",
     "CounterSample",
-    "ServerReading",
+    "ServerStatsSnapshot",
     "ServerWatcher",
     "format_byte_size",
     "select_settings",
     "translate_counters",
 ]
 
-ALL_STATS_LABEL = "the server's settings and counters"
+SETTINGS_AND_COUNTERS_LABEL = "the server's settings and counters"
 """The text that a warning uses for all server statistics together, when none could be read."""
 
 CounterMapping = Mapping[str, tuple[str, float]]
@@ -79,7 +79,7 @@ _ROUND_TRIPS_PER_READING = 30
 _UPTIME_TOLERANCE_S = 2.0
 """The tolerance for comparing uptimes, which some servers report in whole seconds."""
 _COMMAND_COUNTER_PREFIXES = ("commands:", "command_s:")
-_MIN_FULL_SCANS = 3
+_MIN_FULL_SCANS_TO_NAME_TABLE = 3
 _MIN_REPORTED_SCAN_ROWS = 200
 """The row count below which a full table scan is normal, and is not reported."""
 _DEFAULT_REQUESTS_PER_RECORD = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
@@ -109,7 +109,7 @@ class StatsCollector(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class ServerReading:
+class ServerStatsSnapshot:
     """A snapshot of the counters and settings of a database's servers, taken before or after a phase.
 
     - ``samples``: each server's counters, by address.
@@ -167,8 +167,8 @@ def format_byte_size(size: object) -> str | None:
     return f"{number:g}"
 
 
-class _TimedReading(NamedTuple):
-    reading: ServerReading
+class _TimestampedSnapshot(NamedTuple):
+    reading: ServerStatsSnapshot
     requested_at_s: float
     received_at_s: float
     host_cpu_ticks: Mapping[str, float]
@@ -181,11 +181,11 @@ class ServerWatcher:
     """
 
     def __init__(
-        self, read: Callable[[], Awaitable[ServerReading]], ping: Callable[[], Awaitable[object]] | None = None
+        self, read: Callable[[], Awaitable[ServerStatsSnapshot]], ping: Callable[[], Awaitable[object]] | None = None
     ) -> None:
         self._read, self._ping = read, ping
         self._round_trip_s = 0.0
-        self._first_reading: _TimedReading | None = None
+        self._first_reading: _TimestampedSnapshot | None = None
         self._collector_errors: dict[str, str] = {}
 
     async def begin(self, *, reads: bool) -> None:
@@ -253,11 +253,11 @@ class ServerWatcher:
                     times_s.append(monotonic() - requested_s)
         return min(times_s[1:], default=0.0)
 
-    async def _read_with_times(self) -> _TimedReading:
+    async def _read_with_times(self) -> _TimestampedSnapshot:
         requested_s = monotonic()
         reading, why_not = await self._try_request(self._read(), _READ_TIMEOUT_S)
-        return _TimedReading(
-            reading or ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} ({why_not})"),
+        return _TimestampedSnapshot(
+            reading or ServerStatsSnapshot(missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} ({why_not})"),
             requested_s,
             monotonic(),
             read_host_cpu_ticks(),
@@ -283,7 +283,9 @@ def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> 
     A table is unrelated if no benchmark statement names it and it was rarely scanned. Frequent scans could come from
     the benchmark's foreign keys or triggers.
     """
-    min_scans = max(_MIN_FULL_SCANS, min((ended.done for ended in summary.by_kind.values()), default=0) / 2)
+    min_scans = max(
+        _MIN_FULL_SCANS_TO_NAME_TABLE, min((ended.done for ended in summary.by_kind.values()), default=0) / 2
+    )
     texts = " ".join(text for counts in summary.calls.values() for text in counts.statements).lower()
     kept: dict[str, float] = {}
     for name, value in growth.items():
@@ -341,7 +343,7 @@ def _has_restarted(before: CounterSample, after: CounterSample, min_elapsed_s: f
     return is_same and _were_processes_replaced(before, after)
 
 
-def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[ServerCounters, str]:
+def _counter_deltas(first: _TimestampedSnapshot, last: _TimestampedSnapshot) -> tuple[ServerCounters, str]:
     """Return how much the server counters grew between two readings. Also return a message if a server was skipped
     because it was replaced, reset or unreachable."""
     min_elapsed_s, max_elapsed_s = last.requested_at_s - first.received_at_s, last.received_at_s - first.requested_at_s

@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.databases.common.records import from_json
-from ycsbpy.databases.etcd.checks import check_not_pd, check_writable, metadata_prefix, send_if_allowed
+from ycsbpy.databases.etcd.checks import check_not_pd, check_writable, metadata_prefix, send_ignoring_permission_error
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.rowcodec import table_prefix
 from ycsbpy.proto.etcdpb_pb2 import DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
@@ -44,7 +44,9 @@ class EtcdCatalog(Catalog):
 
     async def notes(self, table: str) -> dict[str, str]:
         prefix = metadata_prefix(table)
-        response = await send_if_allowed(self._send, RangeRequest(key=prefix, range_end=_prefix_range_end(prefix)))
+        response = await send_ignoring_permission_error(
+            self._send, RangeRequest(key=prefix, range_end=_prefix_range_end(prefix))
+        )
         if response is None:  # `check_job_allowed` warns about the missing permission
             return {}
         return {_decode_utf8(pair.key[len(prefix) :]): _decode_utf8(pair.value) for pair in response.kvs}

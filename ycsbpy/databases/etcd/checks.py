@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     SendRequest = Callable[[object], Awaitable[Any]]
 
-__all__ = ["check_job_allowed", "check_not_pd", "check_writable", "metadata_prefix", "send_if_allowed"]
+__all__ = ["check_job_allowed", "check_not_pd", "check_writable", "metadata_prefix", "send_ignoring_permission_error"]
 
 _PD_CLUSTER_ID_KEY = b"/pd/cluster_id"
 
@@ -27,7 +27,7 @@ def metadata_prefix(table: str) -> bytes:
     return b"ycsbpy.tables:" + table_prefix(table)
 
 
-async def send_if_allowed(send: SendRequest, request: object) -> Any:
+async def send_ignoring_permission_error(send: SendRequest, request: object) -> Any:
     """Send a request and return the response, or ``None`` if permission is denied."""
     try:
         return await send(request)
@@ -45,10 +45,13 @@ async def check_job_allowed(send: SendRequest, intent: JobIntent) -> None:
     if intent.writes_data:
         await check_not_pd(send, force=config.boolean("force"))
         await check_writable(send, table, key)
-    if await send_if_allowed(send, RangeRequest(key=key, keys_only=True)) is None:
+    if await send_ignoring_permission_error(send, RangeRequest(key=key, keys_only=True)) is None:
         raise _permission_error("read", table)
     prefix = metadata_prefix(table)
-    if not config.boolean("ignoremanifest") and await send_if_allowed(send, RangeRequest(key=prefix)) is None:
+    if (
+        not config.boolean("ignoremanifest")
+        and await send_ignoring_permission_error(send, RangeRequest(key=prefix)) is None
+    ):
         intent.warn(
             f"the user may not read the prefix {printable(prefix.decode(errors='replace'))}, so the table has no "
             "manifest, and commands do not notice each other"
@@ -60,7 +63,7 @@ async def check_not_pd(send: SendRequest, *, force: bool) -> None:
 
     PD embeds etcd and has the same default port. A load could fill PD's storage, which stops the TiKV cluster.
     """
-    response = await send_if_allowed(send, RangeRequest(key=_PD_CLUSTER_ID_KEY, keys_only=True))
+    response = await send_ignoring_permission_error(send, RangeRequest(key=_PD_CLUSTER_ID_KEY, keys_only=True))
     if response is not None and response.kvs and not force:
         raise UsageError(
             "etcd.endpoints names the PD of a TiKV cluster, and writes would harm it; name another etcd, or add --force"
@@ -74,7 +77,7 @@ async def check_writable(send: SendRequest, table: str, key: bytes) -> None:
     condition never runs its ``failure`` branch.
     """
     try:
-        response = await send_if_allowed(send, TxnRequest(failure=[RequestOp(put=PutRequest(key=key))]))
+        response = await send_ignoring_permission_error(send, TxnRequest(failure=[RequestOp(put=PutRequest(key=key))]))
     except ClusterError:  # a full etcd can still delete; other errors will show in the operations
         return
     if response is None:

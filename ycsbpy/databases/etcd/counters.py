@@ -16,7 +16,7 @@ from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.common.watcher import (
     CounterMapping,
     CounterSample,
-    ServerReading,
+    ServerStatsSnapshot,
     format_byte_size,
     select_settings,
     translate_counters,
@@ -59,7 +59,9 @@ _ACK_BEFORE_FSYNC_VERSION_PATTERN = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.
 finished (etcd issue 14370)."""
 
 
-async def read_etcd_stats(members: Sequence[EtcdConnector], send: Callable[[object], Awaitable[Any]]) -> ServerReading:
+async def read_etcd_stats(
+    members: Sequence[EtcdConnector], send: Callable[[object], Awaitable[Any]]
+) -> ServerStatsSnapshot:
     responses = await asyncio.gather(*(asyncio.to_thread(_fetch_metrics, member) for member in members))
     samples, found, missing_reason, unresponsive = {}, [], "", ""
     for member, metrics in zip(members, responses, strict=True):
@@ -82,7 +84,7 @@ async def read_etcd_stats(members: Sequence[EtcdConnector], send: Callable[[obje
     setup = _detect_durability([by_identity.get(voter, {}) for voter in voters])
     quota = format_byte_size(found[0].get("etcd_server_quota_backend_bytes")) if found else None
     setup = replace(setup, settings=select_settings(["quota-backend-bytes"], {"quota-backend-bytes": quota}))
-    return ServerReading(
+    return ServerStatsSnapshot(
         samples, setup, missing_reason, requests_per_record={"UPDATE": 2}, unresponsive_server=unresponsive
     )
 

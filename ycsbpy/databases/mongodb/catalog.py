@@ -123,7 +123,7 @@ class MongoCatalog(Catalog):
             if (
                 not layout.is_default or home.name == ADMIN_DB
             ):  # workers look for the table in admin only while it exists
-                reason = await self._probe_delete_error(table)
+                reason = await self._delete_rejection_reason(table)
                 if not reason:
                     await self._delete_records(table, selection)
                     return [] if layout.is_default else [f"it keeps its layout: {layout}"]
@@ -137,7 +137,7 @@ class MongoCatalog(Catalog):
         selection.dropped_whole()
         return notices
 
-    async def _probe_delete_error(self, table: str) -> str:
+    async def _delete_rejection_reason(self, table: str) -> str:
         """Return the reason why the server rejects deleting single records, or an empty string if it allows that."""
 
         async def delete_nothing() -> str:

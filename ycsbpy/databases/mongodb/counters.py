@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.common.watcher import (
     CounterMapping,
     CounterSample,
-    ServerReading,
+    ServerStatsSnapshot,
     format_byte_size,
     select_settings,
     translate_counters,
@@ -46,7 +46,7 @@ _COUNTER_BY_STATUS_FIELD: CounterMapping = {
 
 async def read_mongodb_stats(
     run_command: RunAdminCommand, address: str, concern: Document, database: str, layout: str
-) -> ServerReading:
+) -> ServerStatsSnapshot:
     """Read the MongoDB server's settings and ``serverStatus`` counters.
 
     ``concern`` is the job's write concern, and ``database`` contains the job's collection. ``layout`` is text for the
@@ -65,7 +65,7 @@ async def read_mongodb_stats(
         gap = "the server's counters (serverStatus needs the role clusterMonitor)"
         if "setName" in hello:
             gap = "the server's counters and the replica set's settings (they need the role clusterMonitor)"
-        return ServerReading(setup=setup, missing_data_reason=gap)
+        return ServerStatsSnapshot(setup=setup, missing_data_reason=gap)
     counters = translate_counters(_COUNTER_BY_STATUS_FIELD, status)
     if "scanned_rows:" in counters:  # it includes the documents that were found by an index
         counters["scanned_rows:"] -= counters.get("indexed_rows", 0.0)
@@ -73,7 +73,7 @@ async def read_mongodb_stats(
         counters = {"global_lock_s": 0.0, "table_lock_s": 0.0} | counters
     gap = "the shards' counters and settings (a router does not report them)" if is_mongos(hello) else ""
     sample = CounterSample(counters, str(status.get("host")))
-    return ServerReading(
+    return ServerStatsSnapshot(
         {address: sample}, setup, gap, requests_per_record={"INSERT": 2}, cache_size_setting=_CACHE_SIZE_SETTING
     )
 

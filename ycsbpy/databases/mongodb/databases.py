@@ -30,7 +30,7 @@ __all__ = [
     "ADMIN_DB",
     "METADATA_COLLECTION",
     "DatabaseLocator",
-    "TableDatabase",
+    "MongoDatabaseHandles",
     "first_cursor_batch",
     "granted_actions",
     "parse_privileges",
@@ -41,7 +41,7 @@ METADATA_COLLECTION = "ycsbpy.tables"
 """The collection that stores the metadata of all tables in its database."""
 
 
-class TableDatabase(NamedTuple):
+class MongoDatabaseHandles(NamedTuple):
     """The MongoDB database that contains a table, with one PyMongo handle for the workload and one that always reads
     from the primary."""
 
@@ -73,7 +73,7 @@ class DatabaseLocator:
         )
         self._tables_in_admin: set[str] = set()
         self._privileges: list[Document] = []
-        self._by_table: dict[str, TableDatabase] = {}
+        self._by_table: dict[str, MongoDatabaseHandles] = {}
 
     async def find_tables_in_admin_db(self) -> None:
         """Find and remember the tables in the ``admin`` database, so that ``database_of`` can locate them.
@@ -98,7 +98,7 @@ class DatabaseLocator:
         except OperationFailure:  # the user may not use admin, and so has no table there
             return {}
 
-    def database_of(self, table: str) -> TableDatabase:
+    def database_of(self, table: str) -> MongoDatabaseHandles:
         if table not in self._by_table:
             is_in_admin = table in self._tables_in_admin or self._is_allowed_only_in_admin(table)
             self._by_table[table] = self._admin if is_in_admin else self.default
@@ -127,9 +127,9 @@ class DatabaseLocator:
         return f"{warning}; for one in {self.default.name}, write /{self.default.name}?authSource=admin in the URL"
 
 
-def _open_database(client: AsyncMongoClient[Document], name: str) -> TableDatabase:
+def _open_database(client: AsyncMongoClient[Document], name: str) -> MongoDatabaseHandles:
     database = client[name]
-    return TableDatabase(
+    return MongoDatabaseHandles(
         name, database, database.with_options(read_preference=ReadPreference.PRIMARY, read_concern=LOCAL_READ_CONCERN)
     )
 

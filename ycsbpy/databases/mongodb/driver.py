@@ -19,7 +19,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
 from ycsbpy.databases.common.connections import Pool, one_line_message
 from ycsbpy.databases.common.records import BAD_RECORD_RESULT, NOT_FOUND_RESULT, OK_RESULT, FieldOrder
-from ycsbpy.databases.common.watcher import ServerReading, ServerWatcher
+from ycsbpy.databases.common.watcher import ServerStatsSnapshot, ServerWatcher
 from ycsbpy.databases.mongodb import checks
 from ycsbpy.databases.mongodb.catalog import MongoCatalog, extract_binary_fields
 from ycsbpy.databases.mongodb.connector import PROPERTIES, MongoConnector, classify_error, classify_server_error
@@ -60,7 +60,7 @@ _AMBIGUOUS_UPDATE_RESULT = Result(
 )
 _MAX_COMMAND_RECORDS = 100_000
 _CLOSE_TIMEOUT_S = 1.0
-_LAYOUT_TIMEOUT_S = 2.0
+_DESCRIBE_COLLECTIONS_TIMEOUT_S = 2.0
 _STATEMENT_LIST_FIELDS = {"insert": "documents", "update": "updates", "delete": "deletes"}
 
 
@@ -103,7 +103,7 @@ class MongoDriver(Driver):
         self._scenario_tables: Sequence[str] = ()
         self._layout = ""
         self._scenario_state = SharedSessionState(self._sessions, self._calls.timeout_s, self.expect_clients)
-        self._write_concern = _field_unless_empty("writeConcern", self._client.write_concern.document)
+        self._write_concern = _optional_command_field("writeConcern", self._client.write_concern.document)
         self._version = "unknown"
 
     @classmethod
@@ -160,10 +160,10 @@ class MongoDriver(Driver):
     async def ping(self) -> None:
         await self._client.admin.command("ping", read_preference=self._client.read_preference)
 
-    async def read_stats(self) -> ServerReading:
+    async def read_stats(self) -> ServerStatsSnapshot:
         """Read the server's settings and counters."""
         with suppress(ClusterError, TimeoutError):  # still read the counters if a lock or a dead shard blocks this
-            async with asyncio.timeout(_LAYOUT_TIMEOUT_S):
+            async with asyncio.timeout(_DESCRIBE_COLLECTIONS_TIMEOUT_S):
                 self._layout = await self._describe_collection_layouts()
         run_command = partial(self._catalog.run_command_if_allowed, ADMIN_DB)
         concern, database = self._client.write_concern.document, self.databases.database_of(self._table).name
@@ -416,7 +416,7 @@ def _split_batch(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
         yield part
 
 
-def _field_unless_empty(name: str, value: Document) -> Document:
+def _optional_command_field(name: str, value: Document) -> Document:
     return {name: value} if value else {}
 
 

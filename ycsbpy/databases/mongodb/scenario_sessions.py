@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import StatementCounter
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.mongodb.connector import Document
-    from ycsbpy.databases.mongodb.databases import TableDatabase
+    from ycsbpy.databases.mongodb.databases import MongoDatabaseHandles
     from ycsbpy.drivers.access import Transaction
 
 __all__ = ["MongoSessions", "SharedSessionState"]
@@ -86,7 +86,7 @@ class SharedSessionState:
 
 
 class MongoSessions(SessionFactory):
-    def __init__(self, shared: SharedSessionState, table_database: TableDatabase) -> None:
+    def __init__(self, shared: SharedSessionState, table_database: MongoDatabaseHandles) -> None:
         self.shared, self._table_database = shared, table_database
         self.database = table_database.workload_handle
         self.calls, self.seconds = shared.measured_calls, shared.measured_calls.timeout_s

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.catalog import MongoCatalog
     from ycsbpy.databases.mongodb.connector import Document
-    from ycsbpy.databases.mongodb.databases import TableDatabase
+    from ycsbpy.databases.mongodb.databases import MongoDatabaseHandles
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
 __all__ = ["MongoTables"]
@@ -40,7 +40,7 @@ _TIME_SERIES_BUCKETS_PREFIX = "system.buckets."
 class MongoTables(ScenarioTableManager):
     word_for_table = "collection"
 
-    def __init__(self, catalog: MongoCatalog, table_database: TableDatabase) -> None:
+    def __init__(self, catalog: MongoCatalog, table_database: MongoDatabaseHandles) -> None:
         self._catalog, self._database = catalog, table_database.primary_handle
 
     async def fetch_table_identities(self, names: Sequence[str]) -> dict[str, str]:

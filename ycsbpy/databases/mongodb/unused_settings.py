@@ -20,21 +20,24 @@ if TYPE_CHECKING:
 
 __all__ = ["unused_settings"]
 
-_NO_RETRY_REASON, _NO_POOL_REASON = "requests are never retried", "each client keeps a connection of its own"
+_NO_RETRY_REASON, _POOL_OPTION_IGNORED_REASON = (
+    "requests are never retried",
+    "each client keeps a connection of its own",
+)
 _IGNORED_OPTIONS = {
     "retrywrites=true": _NO_RETRY_REASON,
     "retryreads=true": _NO_RETRY_REASON,
     "maxadaptiveretries": _NO_RETRY_REASON,
     "enableoverloadretargeting=true": _NO_RETRY_REASON,
-    "maxpoolsize": _NO_POOL_REASON,
-    "maxconnecting": _NO_POOL_REASON,
-    "waitqueuetimeoutms": _NO_POOL_REASON,
-    "waitqueuemultiple": _NO_POOL_REASON,
+    "maxpoolsize": _POOL_OPTION_IGNORED_REASON,
+    "maxconnecting": _POOL_OPTION_IGNORED_REASON,
+    "waitqueuetimeoutms": _POOL_OPTION_IGNORED_REASON,
+    "waitqueuemultiple": _POOL_OPTION_IGNORED_REASON,
     "tlsdisableocspendpointcheck=false": "no OCSP responder is asked",
 }
-_PYTHON_ONLY_OPTIONS = {
-    "minpoolsize": _NO_POOL_REASON,
-    "maxidletimems": _NO_POOL_REASON,
+_PYMONGO_ONLY_URL_OPTIONS = {
+    "minpoolsize": _POOL_OPTION_IGNORED_REASON,
+    "maxidletimems": _POOL_OPTION_IGNORED_REASON,
     "serverselectiontimeoutms": "a call waits up to mongodb.timeout",
     "localthresholdms": "it uses all routers in turn",
 }
@@ -51,8 +54,8 @@ def _connection_warnings(config: Config) -> Iterator[str]:
     for name, option in url_options(config).items():
         if reason := _IGNORED_OPTIONS.get(name) or _IGNORED_OPTIONS.get(option.lower()):
             yield f"mongodb.url: {printable(option)} has no effect: {reason}"
-        elif name in _PYTHON_ONLY_OPTIONS and config.text("engine") != "python":
-            yield f"mongodb.url: {printable(option)} has no effect in the native engine: {_PYTHON_ONLY_OPTIONS[name]}"
+        elif name in _PYMONGO_ONLY_URL_OPTIONS and config.text("engine") != "python":
+            yield f"mongodb.url: {printable(option)} has no effect in the native engine: {_PYMONGO_ONLY_URL_OPTIONS[name]}"
 
 
 def _login_warnings(config: Config) -> Iterator[str]:

@@ -60,7 +60,7 @@ async def detect_durability(run_command: RunAdminCommand, hello: Document, conce
     with_data = [member for member in members if not member.get("arbiterOnly")]
     setup = Setup(_requests_journal_sync(concern), replicas=len(with_data), write_settings=_as_url_options(concern))
     if concern["w"] == "majority":
-        return _majority_durability(setup, concern, config)
+        return _with_majority_write_durability(setup, concern, config)
     listed = len(hello.get("hosts", ())) + len(hello.get("passives", ()))  # these lack the hidden members
     if isinstance(concern["w"], int) and concern["w"] <= max(len(with_data), listed, 1):
         return replace(setup, copies=concern["w"])
@@ -89,7 +89,7 @@ def _standalone_waits_for_sync(hello: Document, concern: Document) -> bool | Non
     return True if version <= _WIRE_VERSION_OF_7_0 and not concern.get("fsync") else None
 
 
-def _majority_durability(setup: Setup, concern: Document, config: Document) -> Setup:
+def _with_majority_write_durability(setup: Setup, concern: Document, config: Document) -> Setup:
     """Return a copy of ``setup`` with the durability of a ``w=majority`` write filled in.
 
     The durability consists of whether the write waits for a disk sync, and how many members must acknowledge it.

@@ -6,10 +6,10 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.watcher import (
-    ALL_STATS_LABEL,
+    SETTINGS_AND_COUNTERS_LABEL,
     CounterMapping,
     CounterSample,
-    ServerReading,
+    ServerStatsSnapshot,
     format_byte_size,
     select_settings,
     translate_counters,
@@ -60,7 +60,7 @@ _SYSTEM_VARIABLES_TO_FETCH = (
 _STATUS_VARIABLES = (*_COUNTER_BY_STATUS_VARIABLE, *mysql_writes.STATUS_VARIABLES)
 
 
-async def read_mysql_stats(query: Query, address: str, engine: str) -> ServerReading:
+async def read_mysql_stats(query: Query, address: str, engine: str) -> ServerStatsSnapshot:
     """Read the server's settings and counters. ``engine`` is the table's storage engine, or empty if unknown."""
     variables, status = (
         await fetch_variables(query, "VARIABLES", _SYSTEM_VARIABLES_TO_FETCH),
@@ -69,9 +69,9 @@ async def read_mysql_stats(query: Query, address: str, engine: str) -> ServerRea
     identity = f"{variables.get('hostname')}:{variables.get('port')}"
     counters = translate_counters(_COUNTER_BY_STATUS_VARIABLE, {"Uptime": status.get("Uptime")})
     if not variables or "Innodb_buffer_pool_reads" not in status:  # a proxy, or another kind of server
-        return ServerReading(
+        return ServerStatsSnapshot(
             {address: CounterSample(counters, identity)},
-            missing_data_reason=f"{ALL_STATS_LABEL} (only those of InnoDB are known)",
+            missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} (only those of InnoDB are known)",
         )
     writes = mysql_writes.DurabilitySettings(engine, variables, status)
     sizes = {name: format_byte_size(variables.get(name)) for name in _BYTE_SIZE_VARIABLES}
@@ -86,7 +86,7 @@ async def read_mysql_stats(query: Query, address: str, engine: str) -> ServerRea
             counters["serialization_failures"] = 0.0
         counters["untimed_misses"] = counters.get("misses", 0.0)
     sample = CounterSample(counters | translate_counters(mysql_writes.DURABILITY_COUNTERS, status), identity)
-    return ServerReading(
+    return ServerStatsSnapshot(
         {address: sample},
         setup,
         gap,

@@ -68,7 +68,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.common.server_adapter import CodecArgs
-    from ycsbpy.databases.common.watcher import ServerReading
+    from ycsbpy.databases.common.watcher import ServerStatsSnapshot
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.sql.job_checks import SqlJobChecks
     from ycsbpy.databases.sql.layout import TableName
@@ -625,7 +625,7 @@ class MysqlDriver(SqlDriver):
     def describe(self) -> Mapping[str, str]:
         return {**super().describe(), **drop_empty_values(session=self._session_variables_text)}
 
-    async def read_server_stats(self) -> ServerReading:
+    async def read_server_stats(self) -> ServerStatsSnapshot:
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
             return self._query_or_empty(self._admin_pool, lambda connection: query_text_rows(connection, sql))
 
@@ -640,7 +640,7 @@ class MysqlDriver(SqlDriver):
             samples = SamplerConnection(self._calls, self._admin_pool)
             return await read_tidb_stats(query, strict_query, self.dialect.address, table, samples)
         reading = await read_mysql_stats(
-            query, self.dialect.address, (await self._written_table_layout()).features.storage_engine
+            query, self.dialect.address, (await self._fetch_workload_table_layout()).features.storage_engine
         )
         if reading.setup is None:  # it is neither MySQL nor MariaDB
             return reading

@@ -115,7 +115,7 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, identity_query: str
         reply = await _send_password(packets, password, salt, is_secure=dialect.tls is not None or bool(dialect.socket))
 
     _parse_ok_status(reply)  # it must be an OK
-    await set_up_session(partial(_execute_for_status, packets, dialect), dialect.session_setup_statements)
+    await set_up_session(partial(_execute_and_get_status_flags, packets, dialect), dialect.session_setup_statements)
     if set_variables := dialect.set_variables_sql():
         await packets.send_query(set_variables)
     return parse_session_identity(await packets.fetch_single_string(identity_query), number) if identity_query else None
@@ -140,7 +140,7 @@ def explain_login_error(error: Exception, dialect: Dialect, server_version: str,
     return ""
 
 
-async def _execute_for_status(packets: _PacketStream, dialect: Dialect, sql: str) -> int:
+async def _execute_and_get_status_flags(packets: _PacketStream, dialect: Dialect, sql: str) -> int:
     try:
         return _parse_ok_status(await packets.send_query(sql))
     except _ServerError as error:

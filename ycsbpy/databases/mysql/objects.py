@@ -26,7 +26,7 @@ from ycsbpy.databases.sql.schema.objects import (
     SchemaObjects,
     SessionState,
     build_drop_sql,
-    drop_in_passes,
+    drop_until_no_progress,
     object_key,
     split_table_name,
 )
@@ -314,14 +314,16 @@ class MysqlObjects(SchemaObjects):
                 return False
             return True
 
-        rest = await drop_in_passes([each for each in objects if each.kind not in SHARED_OBJECT_KINDS], try_to_drop)
+        rest = await drop_until_no_progress(
+            [each for each in objects if each.kind not in SHARED_OBJECT_KINDS], try_to_drop
+        )
         tables = {each.reference for each in rest}
         keys = await self._foreign_keys_to(tables)
         if keys and all(key.table in tables for key in keys):
             for key in keys:
                 sql = f"ALTER TABLE {key.table} DROP FOREIGN KEY {self.dialect.quoted(key.name)}"
                 await self._catalog.run_long_statement(sql)
-            rest = await drop_in_passes(rest, try_to_drop)
+            rest = await drop_until_no_progress(rest, try_to_drop)
         if rest:
             raise errors[-1]
         for each in sorted(objects, key=lambda each: each.kind != "schema"):  # a database can have a policy

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, cast
 from ycsbpy.config.values import printable
 from ycsbpy.databases.mysql.objects import MysqlObjects
 from ycsbpy.databases.sql.schema.objects import split_table_name
-from ycsbpy.databases.sql.schema.scenario_tables import SqlTables, query_as_client
+from ycsbpy.databases.sql.schema.scenario_tables import SqlScenarioTableManager, query_on_client_connection
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 __all__ = ["MysqlTables"]
 
 
-class MysqlTables(SqlTables):
+class MysqlTables(SqlScenarioTableManager):
     stores_in_key_order = True
     _schema_objects_class = MysqlObjects
 
@@ -51,6 +51,6 @@ class MysqlTables(SqlTables):
         return engines
 
     async def shadowed_table_names(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
-        [(database,)] = await query_as_client(clients, "SELECT DATABASE()")
+        [(database,)] = await query_on_client_connection(clients, "SELECT DATABASE()")
         has_left = (database or "") != (await self._objects.session_state()).database
         return [name for name in names if has_left and len(split_table_name(name)) == 1]

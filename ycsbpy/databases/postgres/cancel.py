@@ -69,7 +69,7 @@ class PostgresAbandonedCall(AbandonedCall):
     async def wait_for_end(self) -> None:
         assert self._socket is not None
         loop, has_ended = asyncio.get_running_loop(), asyncio.Event()
-        loop.add_reader(self._socket.fileno(), _read_to_the_end, self._socket, has_ended)
+        loop.add_reader(self._socket.fileno(), _drain_socket_until_closed, self._socket, has_ended)
         try:
             await has_ended.wait()
         finally:
@@ -80,7 +80,7 @@ class PostgresAbandonedCall(AbandonedCall):
             self._socket.close()
 
 
-def _read_to_the_end(call_socket: socket.socket, has_ended: asyncio.Event) -> None:
+def _drain_socket_until_closed(call_socket: socket.socket, has_ended: asyncio.Event) -> None:
     """Discard data from an abandoned statement's socket, and set ``has_ended`` when the server closes the connection.
 
     Only the close proves that the statement has ended: incoming bytes may be encrypted, or only a notice. To cause the

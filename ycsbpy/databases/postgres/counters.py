@@ -11,10 +11,10 @@ import re
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.watcher import (
-    ALL_STATS_LABEL,
+    SETTINGS_AND_COUNTERS_LABEL,
     CounterMapping,
     CounterSample,
-    ServerReading,
+    ServerStatsSnapshot,
     select_settings,
     translate_counters,
 )
@@ -89,14 +89,18 @@ _STATS_LAG_S = 1.0
 
 async def read_postgres_stats(
     query: Query, address: str, table: str, *, is_postgres: bool, has_pooler: bool
-) -> ServerReading:
+) -> ServerStatsSnapshot:
     """Read the server's settings and counters. ``table`` is quoted."""
     if not is_postgres:
-        return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (only those of PostgreSQL itself are known)")
+        return ServerStatsSnapshot(
+            missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} (only those of PostgreSQL itself are known)"
+        )
     rows = await query(_SETTINGS_QUERY, " ".join((*_REPORTED_SETTINGS, *_OTHER_SETTINGS_TO_FETCH)))
     settings = {name.decode(): value.decode(errors="replace") for name, value in rows}
     if "fsync" not in settings:
-        return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (the user may not read pg_settings)")
+        return ServerStatsSnapshot(
+            missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} (the user may not read pg_settings)"
+        )
     version = int(settings["server_version_num"]) // 10_000
     values = await _fetch_row(query, _DATABASE_STATS_QUERY)
     gap = "" if values else "the server's counters (the user may not read pg_stat_database)"
@@ -116,7 +120,7 @@ async def read_postgres_stats(
         counters.pop("requests", None)
     helpers = (await _fetch_row(query, _BACKGROUND_PIDS_QUERY)).get("helpers") or ()
     sample = CounterSample(counters, str(values.get("place")), background_pids=frozenset(helpers))
-    return ServerReading(
+    return ServerStatsSnapshot(
         {address: sample}, setup, gap, counter_lag_s=_STATS_LAG_S, cache_size_setting=_CACHE_SIZE_SETTING
     )
 

@@ -52,7 +52,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.config.property_class import Property
     from ycsbpy.databases.common.server_adapter import CodecArgs
-    from ycsbpy.databases.common.watcher import ServerReading
+    from ycsbpy.databases.common.watcher import ServerStatsSnapshot
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.postgres.login import ConnectAttempt
     from ycsbpy.databases.sql.layout import TableName
@@ -254,7 +254,7 @@ class PostgresDialect(Dialect):
     async def _has_dedicated_session(self, connection: SqlConnection) -> bool:
         """Return whether the proxy in front of the server gives each client a dedicated session."""
         name = self.settings.startup_parameters.get("application_name", "")
-        return await _is_login_forwarded(connection, name) or await _is_pgpool(connection)
+        return await _does_proxy_forward_login(connection, name) or await _is_pgpool(connection)
 
     def begin_statements(self, level: str) -> Sequence[str]:
         return [f"BEGIN ISOLATION LEVEL {level}"]
@@ -327,7 +327,7 @@ class PostgresDialect(Dialect):
         await connection.execute_unprepared(self.create_table_sql(table, fields, value_type))
 
 
-async def _is_login_forwarded(connection: SqlConnection, name: str) -> bool:
+async def _does_proxy_forward_login(connection: SqlConnection, name: str) -> bool:
     """Return whether the server session got ``name`` as its ``application_name`` at login.
 
     This is false behind a pooler, which logs in itself and then sets each client's name with ``SET``.
@@ -440,7 +440,7 @@ class PostgresDriver(SqlDriver):
         session = describe_timeouts(self.dialect.settings.startup_parameters.get("options", ""))
         return {**super().describe(), **drop_empty_values(session=safe_text(session))}
 
-    async def read_server_stats(self) -> ServerReading:
+    async def read_server_stats(self) -> ServerStatsSnapshot:
         def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:
             return self._query_or_empty(self._admin_pool, lambda connection: connection.fetch_rows(sql, parameters))
 
@@ -448,7 +448,7 @@ class PostgresDriver(SqlDriver):
         is_postgres = self._server.startswith("PostgreSQL") and "-YB-" not in self._server
         if is_postgres and not dialect.has_pooler and re.match(r"PostgreSQL (1[5-9]|[2-9][0-9])", self._server):
             await self._flush_stats()
-        table = dialect.qualified_name((await self._written_table_layout()).name)
+        table = dialect.qualified_name((await self._fetch_workload_table_layout()).name)
         has_pooler = dialect.has_pooler
         reading = await read_postgres_stats(
             query, dialect.address, table, is_postgres=is_postgres, has_pooler=has_pooler

@@ -12,15 +12,15 @@ if TYPE_CHECKING:
 
 __all__ = ["HOSTED_SERVICE_QUERY", "adjust_for_hosted_service"]
 
-_REMOTE_STORAGE_PREFIXES = ("aurora", "apg_", "neon.", "alloydb.", "polar_")
+_REMOTE_STORAGE_SETTING_PREFIXES = ("aurora", "apg_", "neon.", "alloydb.", "polar_")
 """The setting prefixes of Aurora, Neon, AlloyDB and PolarDB, which send the WAL to storage servers regardless of
 ``fsync``."""
-_MIRRORING_SERVICE_PREFIXES = ("rds.", "cloudsql.", "azure.", "citus.")
+_MIRRORED_DISK_SETTING_PREFIXES = ("rds.", "cloudsql.", "azure.", "citus.")
 """The setting prefixes of RDS, Cloud SQL and Azure, which can mirror the disk to another zone, and of Citus, which
 forwards writes to other servers."""
 
-_ANY_SERVICE_PREFIX = "|".join((*_REMOTE_STORAGE_PREFIXES, *_MIRRORING_SERVICE_PREFIXES))
-HOSTED_SERVICE_QUERY = f"""SELECT name FROM pg_catalog.pg_settings WHERE name ~ '^({_ANY_SERVICE_PREFIX})'
+_HOSTED_SETTING_PREFIX_PATTERN = "|".join((*_REMOTE_STORAGE_SETTING_PREFIXES, *_MIRRORED_DISK_SETTING_PREFIXES))
+HOSTED_SERVICE_QUERY = f"""SELECT name FROM pg_catalog.pg_settings WHERE name ~ '^({_HOSTED_SETTING_PREFIX_PATTERN})'
 UNION ALL SELECT proname::text FROM pg_catalog.pg_proc WHERE proname = 'aurora_version'"""  # noqa: S608  constants
 """The query for setting and function names that reveal a hosted service."""
 
@@ -31,8 +31,8 @@ def adjust_for_hosted_service(setup: Setup, markers: Collection[str]) -> Setup:
     Such a service may replicate the storage regardless of PostgreSQL's settings, so the affected values become unknown.
     ``markers`` are the service-specific setting and function names found on the server.
     """
-    if any(marker.startswith(_REMOTE_STORAGE_PREFIXES) for marker in markers):
+    if any(marker.startswith(_REMOTE_STORAGE_SETTING_PREFIXES) for marker in markers):
         return Setup(settings=setup.settings)
-    if setup.copies == 1 and any(marker.startswith(_MIRRORING_SERVICE_PREFIXES) for marker in markers):
+    if setup.copies == 1 and any(marker.startswith(_MIRRORED_DISK_SETTING_PREFIXES) for marker in markers):
         return replace(setup, copies=0)
     return setup

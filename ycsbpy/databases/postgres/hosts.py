@@ -6,7 +6,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.databases.postgres.login import ConnectAttempt, RejectedBeforeAuthError, WrongRoleError
+from ycsbpy.databases.postgres.login import ConnectAttempt, RejectedBeforeAuthError, ServerRoleMismatchError
 from ycsbpy.databases.sql.dialect import NoTlsError
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.engine_adapter import NeedsPythonError
@@ -62,7 +62,7 @@ class HostSelector:
                         connection = await self._connect_to(server, role, log_in)
                 except NeedsPythonError:
                     raise
-                except WrongRoleError as error:
+                except ServerRoleMismatchError as error:
                     reasons[server] = str(error)
                     if role in self._roles:
                         self._wrong_role.add(server)

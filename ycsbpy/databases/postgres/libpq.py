@@ -94,7 +94,7 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
     for variable, option in _OPTION_BY_ENV_VARIABLE.items():
         if not (text := os.environ.get(variable)) or config.was_set(f"pg.{option}"):
             continue
-        if not (condition := _unmet_env_var_condition(variable, is_url=is_url, has_host=has_host)):
+        if not (condition := _why_env_var_is_ignored(variable, is_url=is_url, has_host=has_host)):
             values[option] = _OptionValue(text, variable)
         elif text != format_value(config.value(f"pg.{option}") or ""):
             config = config.with_warning(f"{variable}: has no effect: it applies only to {condition}; set pg.{option}")
@@ -108,7 +108,7 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
     return config
 
 
-def _unmet_env_var_condition(variable: str, *, is_url: bool, has_host: bool) -> str:
+def _why_env_var_is_ignored(variable: str, *, is_url: bool, has_host: bool) -> str:
     """Explain why a libpq environment variable is ignored: return what it requires, such as ``a URL without a host``.
     Return an empty string if the variable applies."""
     if variable in _TARGET_ENV_VARIABLES and (has_host or not is_url):

@@ -26,7 +26,7 @@ __all__ = [
     "ConnectAttempt",
     "Handshake",
     "RejectedBeforeAuthError",
-    "WrongRoleError",
+    "ServerRoleMismatchError",
 ]
 
 ROUTE_TO_PRIMARY_HINT = "/*NO LOAD BALANCE*/ "
@@ -64,7 +64,7 @@ class RejectedBeforeAuthError(ConnectionError):
     """The server rejected the connection before authentication, possibly because it requires or forbids TLS."""
 
 
-class WrongRoleError(ConnectionError):
+class ServerRoleMismatchError(ConnectionError):
     """The server's role does not match ``target_session_attrs``."""
 
     def __init__(self, role: str) -> None:
@@ -211,7 +211,7 @@ class Handshake:
         client.set_server_final((await self._receive_auth_request(_AUTH_SASL_FINAL)).data.decode())
 
     async def wait_until_ready(self) -> None:
-        """Wait until the session is ready. Raises ``WrongRoleError``."""
+        """Wait until the session is ready. Raises ``ServerRoleMismatchError``."""
         reported = {}
         while (message := await self._receive()).type_byte != b"Z":
             if message.type_byte == b"S":
@@ -228,7 +228,7 @@ class Handshake:
             is_standby, only_reads = await self._query_standby_and_read_only()
         fits = {"primary": not is_standby, "standby": is_standby, "read-write": not only_reads, "read-only": only_reads}
         if not fits[role]:
-            raise WrongRoleError(role)
+            raise ServerRoleMismatchError(role)
 
     async def _query_standby_and_read_only(self) -> tuple[bool, bool]:
         """Query whether the server is a standby, and whether it is read-only. Before version 14, the login does not

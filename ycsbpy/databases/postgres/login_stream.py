@@ -14,7 +14,7 @@ import asyncpg
 
 from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.keepalive import enable_keepalive
-from ycsbpy.databases.postgres.login import Handshake, WrongRoleError
+from ycsbpy.databases.postgres.login import Handshake, ServerRoleMismatchError
 from ycsbpy.drivers.engine_adapter import NeedsPythonError
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ async def connect_asyncpg(settings: PostgresSettings, attempt: ConnectAttempt) -
         ):
             request = await handshake.authenticate(request, stream.peer_certificate)
         library = await asyncpg.connect(  # omitted arguments would come from the environment
-            loop=_LoopWithConnection(stream, request.wire_bytes),
+            loop=_PreconnectedEventLoopProxy(stream, request.wire_bytes),
             host="localhost" if attempt.server.unix_socket_path else attempt.server.host,
             port=attempt.server.port,
             user=settings.login.user,
@@ -59,7 +59,7 @@ async def connect_asyncpg(settings: PostgresSettings, attempt: ConnectAttempt) -
     except BaseException as error:
         stream.abort()
         if isinstance(error, asyncpg.TargetServerAttributeNotMatched):
-            raise WrongRoleError(attempt.target_session_attrs) from None
+            raise ServerRoleMismatchError(attempt.target_session_attrs) from None
         if isinstance(error, NeedsPythonError):
             raise ConnectionError(str(error)) from None
         raise
@@ -76,7 +76,7 @@ class LoginStream(asyncio.Protocol):
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
         self._transport: Any = None
-        self.handed_over: _TransportAfterStartup | None = None
+        self.handed_over: _StartupSkippingTransport | None = None
         self._unread = b""
         self._readable = asyncio.Event()
         self._close_error: Exception | None = None
@@ -129,7 +129,7 @@ class LoginStream(asyncio.Protocol):
     def hand_over_to_asyncpg(self, protocol: asyncio.Protocol, replayed_message: bytes) -> Any:
         """Transfer the connection to asyncpg's ``protocol`` in the middle of the login, and return the transport. The
         protocol receives ``replayed_message`` as the response to its startup message."""
-        transport: Any = _TransportAfterStartup(self._transport)
+        transport: Any = _StartupSkippingTransport(self._transport)
         self.handed_over = transport
         protocol.connection_made(transport)
         if self._close_error is None:
@@ -146,7 +146,7 @@ class LoginStream(asyncio.Protocol):
         return self.handed_over.detach_socket()
 
 
-class _TransportAfterStartup:
+class _StartupSkippingTransport:
     """A transport wrapper that drops asyncpg's startup message, which was already sent, and forwards all later
     writes."""
 
@@ -171,7 +171,7 @@ class _TransportAfterStartup:
         return getattr(self._transport, name)
 
 
-class _LoopWithConnection:
+class _PreconnectedEventLoopProxy:
     """An event loop proxy whose ``create_connection`` returns an already connected stream."""
 
     def __init__(self, stream: LoginStream, replayed_message: bytes) -> None:

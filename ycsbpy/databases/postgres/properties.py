@@ -45,7 +45,7 @@ def _choice_property(option: str, meaning: str, *choices: str) -> Property:
     return Property(f"pg.{option}", Kind.CHOICE, choices[0], meaning, choices=choices)
 
 
-def _with_unsupported_values(entry: Property, reason: str, *values: str) -> Property:
+def _mark_values_unsupported(entry: Property, reason: str, *values: str) -> Property:
     return replace(entry, refused=(Refusal(reason, values),))
 
 
@@ -101,14 +101,14 @@ PROPERTIES = (
         *("disable", "prefer", "require"),
     ),
     Property("pg.krbsrvname", Kind.TEXT, "postgres", "The server's name for Kerberos."),
-    _with_unsupported_values(
+    _mark_values_unsupported(
         _choice_property("gssencmode", "Whether Kerberos encrypts the connection.", "prefer", "disable", "require"),
         "only TLS can encrypt connections; set pg.sslmode",
         "require",
     ),
     Property("pg.requirepeer", Kind.TEXT, None, "The user who must run the server. With it, Unix sockets are refused."),
     # -- TLS
-    _with_unsupported_values(
+    _mark_values_unsupported(
         _choice_property("sslcertmode", "Whether the client's certificate is sent.", "allow", "disable", "require"),
         "ycsbpy cannot tell whether the server has asked for the certificate; write allow",
         "require",

@@ -24,11 +24,11 @@ if TYPE_CHECKING:
 __all__ = ["ConnectionSet", "to_statement_error"]
 
 
-_SCRIPT_ERROR_CODES = ("err", "wrongtype", "noscript", "crossslot", "noperm", "nogroup", "busygroup", "busykey")
+_SCENARIO_BUG_ERROR_CODES = ("err", "wrongtype", "noscript", "crossslot", "noperm", "nogroup", "busygroup", "busykey")
 _BAD_ARGUMENTS_PATTERN = re.compile(r"ERR (unknown (sub)?command|wrong number of arguments|syntax error|value is not)")
 _PROXY_ERROR_PATTERN = re.compile(r"connection|timed? ?out|upstream|backend", re.IGNORECASE)
 """Matches the ``ERR`` replies with which a proxy reports that it lost the server's response."""
-_SCRIPT_NOT_APPLIED_PATTERN = re.compile(
+_LUA_NOT_APPLIED_ERROR_PATTERN = re.compile(
     r"(NOSCRIPT|MOVED|ASK|CROSSSLOT|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|LOADING|BUSY|EXECABORT|READONLY|OOM) "
     r"|NOPERM .*'(eval|evalsha|fcall)' command"
     r"|ERR (Error compiling|Function not found|Number of keys|wrong number of arguments for '(eval|fcall))"
@@ -116,9 +116,9 @@ def to_statement_error(info: CommandInfo, error: Exception, *, is_from_redis: bo
         return StatementError(outcome, error.result.error, error.result.detail, is_script_error=error.is_script_error)
     result, text = classify_error(error), one_line_message(error)
     assert result is not None
-    outcome, is_script_error = result.outcome, result.error in _SCRIPT_ERROR_CODES
+    outcome, is_script_error = result.outcome, result.error in _SCENARIO_BUG_ERROR_CODES
     if info.is_script:
-        outcome = Outcome.FAILED if _SCRIPT_NOT_APPLIED_PATTERN.match(text) else Outcome.UNKNOWN
+        outcome = Outcome.FAILED if _LUA_NOT_APPLIED_ERROR_PATTERN.match(text) else Outcome.UNKNOWN
     elif outcome is Outcome.UNKNOWN:
         is_script_error = bool(_BAD_ARGUMENTS_PATTERN.match(text)) or (
             is_from_redis and not _PROXY_ERROR_PATTERN.search(text)

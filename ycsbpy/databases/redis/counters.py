@@ -7,10 +7,10 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.common.watcher import (
-    ALL_STATS_LABEL,
+    SETTINGS_AND_COUNTERS_LABEL,
     CounterMapping,
     CounterSample,
-    ServerReading,
+    ServerStatsSnapshot,
     format_byte_size,
     select_settings,
     translate_counters,
@@ -49,7 +49,7 @@ _COMMANDS_NOT_COUNTED_AS_REQUESTS = (
 
 These are administrative commands, and helper commands that the driver sends only for some operations.
 """
-_UNTIMED_COMMANDS = ("ping", "info", "config", "command", "cluster")
+_COMMANDS_EXCLUDED_FROM_TIMINGS = ("ping", "info", "config", "command", "cluster")
 """Commands excluded from the timings, because ycsbpy itself sends them before and after a phase."""
 _MASTER_TIMEOUT_S = 2.0
 _REPORTED_SETTINGS = ("maxmemory", "maxmemory-policy", "io-threads", "save")
@@ -82,9 +82,11 @@ async def fetch_info(router: Router, server: Server, *sections: str) -> dict[str
 
 async def read_redis_stats(
     router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool = False
-) -> ServerReading:
+) -> ServerStatsSnapshot:
     if not has_info:  # twemproxy would close the metadata connection
-        return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (a proxy or an ACL rejects INFO)")
+        return ServerStatsSnapshot(
+            missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} (a proxy or an ACL rejects INFO)"
+        )
     masters = router.masters()
     replies = await asyncio.gather(*(_fetch_info_with_timeout(router, master) for master in masters))
     samples, unresponsive = {}, ""
@@ -97,7 +99,7 @@ async def read_redis_stats(
     requests = {"UPDATE": 1 if has_hashes else 2}
     if unresponsive:  # the settings of the other masters say nothing about this one
         missing_reason = f"the counters of {unresponsive} (no response to INFO)"
-        return ServerReading(
+        return ServerStatsSnapshot(
             samples, missing_data_reason=missing_reason, requests_per_record=requests, unresponsive_server=unresponsive
         )
     syncs = _merge_fsync_policies([_fsync_policy(*reply) for reply in replies])
@@ -106,11 +108,13 @@ async def read_redis_stats(
         copies=1,  # Redis waits for replicas only after WAIT, which we do not send; min-replicas-to-write only refuses
         write_settings=syncs.settings,
         settings=_merge_settings(_reported_settings(*reply) for reply in replies),
-        layout=_describe_layout(router, replies[0].info, has_hashes=has_hashes, is_scenario=is_scenario),
+        layout=_describe_data_type_and_topology(
+            router, replies[0].info, has_hashes=has_hashes, is_scenario=is_scenario
+        ),
     )
     if "MemoryDB" in replies[0].info.get("os", ""):  # it acknowledges a write when a log in several zones has it
         setup = Setup(settings=setup.settings, layout=setup.layout)
-    return ServerReading(samples, setup, syncs.unknown_reason, requests_per_record=requests)
+    return ServerStatsSnapshot(samples, setup, syncs.unknown_reason, requests_per_record=requests)
 
 
 async def _fetch_info_with_timeout(router: Router, server: Server) -> _MasterInfoAndConfig:
@@ -146,7 +150,7 @@ def _parse_counters(info: Mapping[str, str]) -> dict[str, float]:
             continue
         if command not in _COMMANDS_NOT_COUNTED_AS_REQUESTS:
             counters["requests"] = counters.get("requests", 0.0) + int(stats[1])
-        if stats[2] and command not in _UNTIMED_COMMANDS:
+        if stats[2] and command not in _COMMANDS_EXCLUDED_FROM_TIMINGS:
             shown = name.removeprefix("cmdstat_").replace("|", " ").upper()
             counters |= {f"commands:{shown}": int(stats[1]), f"command_s:{shown}": int(stats[2]) / 1e6}
     return counters
@@ -196,7 +200,9 @@ def _merge_settings(masters: Iterable[Mapping[str, str]]) -> dict[str, str]:
     return {name: " or ".join(sorted(found)) for name, found in values.items()}
 
 
-def _describe_layout(router: Router, info: Mapping[str, str], *, has_hashes: bool, is_scenario: bool) -> str:
+def _describe_data_type_and_topology(
+    router: Router, info: Mapping[str, str], *, has_hashes: bool, is_scenario: bool
+) -> str:
     records = "hashes" if has_hashes else "strings with JSON"
     if is_scenario:
         records = "keys"

@@ -18,7 +18,7 @@ from ycsbpy.databases.redis.hashes import HashLayout
 from ycsbpy.databases.redis.layouts import parse_count_reply, record_key
 from ycsbpy.databases.redis.native import RedisAdapter
 from ycsbpy.databases.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
-from ycsbpy.databases.redis.roles import check_not_sentinel, info_without_login, master_address_of_replica
+from ycsbpy.databases.redis.roles import check_not_sentinel, fetch_info_ignoring_login_errors, master_address_of_replica
 from ycsbpy.databases.redis.router import REPLICA_ERRORS, Router
 from ycsbpy.databases.redis.scenario_commands import check_command_or_pipeline
 from ycsbpy.databases.redis.scenario_tables import RedisPrefixTables
@@ -88,7 +88,7 @@ class RedisDriver(Driver):
     async def _explain_refused_login(self, error: ClusterError) -> None:
         """After a failed login, raise a more specific error if the server is a Sentinel or a replica."""
         connector = RedisConnector(self._settings, self._settings.addresses[0], self._router.renewals)
-        info = await info_without_login(connector)
+        info = await fetch_info_ignoring_login_errors(connector)
         check_not_sentinel(connector.server_label, info)
         if master := master_address_of_replica(info):
             raise ClusterError(f"{error} (it is a replica of {master})") from error

@@ -37,7 +37,7 @@ _STRAY_RECORD_CLEANUP_WAIT_S = 0.2
 An update of a missing key creates such a record, because ``HSET`` cannot require that the key exists. The updating
 client then deletes it again.
 """
-_MAX_UNDO_ATTEMPTS = 3
+_MAX_HSET_UNDO_ATTEMPTS = 3
 _MAX_TRACKED_STRAY_RECORDS = 10_000
 _POLL_INTERVAL_S = 0.002
 _NO_FIELDS_RESULT = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
@@ -95,10 +95,10 @@ class HashLayout(RecordLayout):
             self._undo_deadlines.pop(key, None)
             self._expects_existing_record = is_old or not self._has_all_fields(values)
             if is_old:
-                results[index] = await self._delete_other_fields(key, values, names)
+                results[index] = await self._delete_leftover_hash_fields(key, values, names)
         return results
 
-    async def _delete_other_fields(self, key: bytes, values: Mapping[str, bytes], names: Any) -> Result:
+    async def _delete_leftover_hash_fields(self, key: bytes, values: Mapping[str, bytes], names: Any) -> Result:
         if names is None:
             names = await self._router.send(LOST_READ_OUTCOME, key, encode_command((b"HKEYS", key)))
         if type(names) is Result:
@@ -138,7 +138,7 @@ class HashLayout(RecordLayout):
         Return the result of each update that failed or found no record, by key.
         """
         unsuccessful: dict[bytes, Result] = {}
-        for _ in range(_MAX_UNDO_ATTEMPTS):
+        for _ in range(_MAX_HSET_UNDO_ATTEMPTS):
             self._existence_checks_left = _EXISTENCE_CHECKS_AFTER_MISS
             if len(self._undo_deadlines) > _MAX_TRACKED_STRAY_RECORDS:
                 self._undo_deadlines.clear()

@@ -35,7 +35,7 @@ _TIMEOUT_PROPERTIES = ("redis.read_timeout", "redis.write_timeout", "redis.pool_
 _SPARE_CONNECTIONS_PER_MASTER = 8
 _NO_RETRY_REASON = "no command is sent twice, because a retry would hide a lost response"
 _MASTERS_ONLY_REASON = "all commands go to the masters"
-_STAY_OPEN_REASON = "connections stay open until the end"
+_IDLE_OPTIONS_UNSUPPORTED_REASON = "connections stay open until the end"
 
 
 def _unsupported_property(name: str, kind: Kind, default: str | None, why: str) -> Property:
@@ -110,8 +110,14 @@ _GO_YCSB_PROPERTIES = tag_as_go_ycsb(
         _unsupported_property(name, Kind.BOOL, "false", _MASTERS_ONLY_REASON)
         for name in ("read_only", "route_by_latency", "route_randomly")
     ),
-    *(_unsupported_property(name, Kind.TEXT, "-1", _STAY_OPEN_REASON) for name in ("max_conn_age", "idle_timeout")),
-    *(_unsupported_property(name, Kind.INT, None, _STAY_OPEN_REASON) for name in ("min_idle_conns", "max_idle_conns")),
+    *(
+        _unsupported_property(name, Kind.TEXT, "-1", _IDLE_OPTIONS_UNSUPPORTED_REASON)
+        for name in ("max_conn_age", "idle_timeout")
+    ),
+    *(
+        _unsupported_property(name, Kind.INT, None, _IDLE_OPTIONS_UNSUPPORTED_REASON)
+        for name in ("min_idle_conns", "max_idle_conns")
+    ),
 )
 PROPERTIES = (
     *_GO_YCSB_PROPERTIES,

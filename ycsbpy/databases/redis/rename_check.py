@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
     from ycsbpy.drivers.scenario_tables import HookPermissions
 
-__all__ = ["RenameCheck"]
+__all__ = ["RenameCommandValidator"]
 
 
-class RenameCheck:
+class RenameCommandValidator:
     """Keeps a scenario from renaming a user's existing Redis key to a name that a later drop would delete.
 
     A drop deletes all keys with the prefixes that the scenario declares as its ``tables``. One instance checks the

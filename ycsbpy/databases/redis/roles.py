@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.redis.connection import RedisConnector
 
-__all__ = ["check_not_sentinel", "info_without_login", "master_address_of_replica", "parse_info_reply"]
+__all__ = ["check_not_sentinel", "fetch_info_ignoring_login_errors", "master_address_of_replica", "parse_info_reply"]
 
 _SENTINEL_MASTER_PATTERN = re.compile(r"name=(?P<name>[^,]*),.*address=(?P<host>[^,]*):(?P<port>[0-9]+)")
 _MAX_LISTED_MASTERS = 3
@@ -29,7 +29,7 @@ def parse_info_reply(reply: object) -> dict[str, str]:
     return dict(re.findall(r"^([\w|]+):(\S+)", reply.decode(errors="replace"), re.MULTILINE))
 
 
-async def info_without_login(connector: RedisConnector) -> dict[str, str]:
+async def fetch_info_ignoring_login_errors(connector: RedisConnector) -> dict[str, str]:
     """Fetch ``INFO`` while ignoring login errors, to find out whether a server that rejected the login is a Sentinel.
 
     A Sentinel rejects ``SELECT`` and the password of its masters, but may still respond to ``INFO``.

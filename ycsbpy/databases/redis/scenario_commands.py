@@ -89,7 +89,7 @@ class CommandInfo:
         return self.name in _SCRIPT_COMMANDS
 
     @property
-    def is_identified_by_name(self) -> bool:
+    def is_cacheable_by_name(self) -> bool:
         """Whether the first word alone identifies the command, so that this ``CommandInfo`` can be cached under that
         word.
 
@@ -164,7 +164,7 @@ class CommandTable:
             if info.is_script:
                 info = replace(info, key_index=3, key_count_index=2)
             elif key_specifications and not key_index:
-                info = _with_movable_key(info, _flat_pairs_to_dict(key_specifications[0]))
+                info = _with_key_position_from_spec(info, _flat_pairs_to_dict(key_specifications[0]))
             self._infos[info.name] = info
             if subcommands:
                 self._with_subcommands.add(info.name)
@@ -244,7 +244,7 @@ def _guess_command_info(name: str) -> CommandInfo:
     return CommandInfo(name, only_reads=name in _COMMON_READ_COMMANDS, key_index=1)
 
 
-def _with_movable_key(info: CommandInfo, specification: dict[bytes, Any]) -> CommandInfo:
+def _with_key_position_from_spec(info: CommandInfo, specification: dict[bytes, Any]) -> CommandInfo:
     search = _flat_pairs_to_dict(_flat_pairs_to_dict(specification[b"begin_search"])[b"spec"])
     keys = _flat_pairs_to_dict(_flat_pairs_to_dict(specification[b"find_keys"])[b"spec"])
     if b"keyword" in search:

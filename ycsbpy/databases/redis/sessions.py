@@ -18,7 +18,7 @@ from ycsbpy._native.channels import encode_argument, encode_command
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.redis.channels import ConnectionSet, to_statement_error
-from ycsbpy.databases.redis.rename_check import RenameCheck
+from ycsbpy.databases.redis.rename_check import RenameCommandValidator
 from ycsbpy.databases.redis.router import classify_error, slot_of
 from ycsbpy.databases.redis.scenario_commands import (
     ATOMICITY_ADVICE,
@@ -114,7 +114,7 @@ class RedisSessions(SessionFactory):
         """The connection sets that no operation is using. Only filled with ``redis.pool_size``."""
         self._unmeasured_connections = ConnectionSet(router, max(self.seconds, UNMEASURED_S))
         self.only_reads = False
-        self.rename_check: RenameCheck | None = None
+        self.rename_check: RenameCommandValidator | None = None
 
     def session(self) -> RedisSession:
         if self.idle_connection_sets:
@@ -136,7 +136,7 @@ class RedisSessions(SessionFactory):
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
         other.connection_sets, other.idle_connection_sets = [self._unmeasured_connections], []
         if (guard := CURRENT_SCHEMA_GUARD.get()) is not None and not guard.permissions.may_remove_user_objects:
-            other.rename_check = RenameCheck(guard.permissions)
+            other.rename_check = RenameCommandValidator(guard.permissions)
         return other
 
     async def connect(self, clients: int) -> None:
@@ -172,7 +172,7 @@ class RedisSessions(SessionFactory):
         elif (
             len(self.command_cache) < _MAX_CACHED_COMMANDS
             and command.stats.count >= MAX_CALL_SITE_SAMPLES  # other source lines may send it too
-            and info.is_identified_by_name
+            and info.is_cacheable_by_name
             and not (self.is_cluster and info.name in _BROADCAST_COMMANDS)
         ):
             self.command_cache[args[0]] = command

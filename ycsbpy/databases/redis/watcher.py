@@ -29,11 +29,11 @@ class RedisWatcher(ServerWatcher):
         self._has_hashes = has_hashes and not is_scenario
 
     async def end(self, summary: Summary) -> Summary:
-        if self._has_hashes and _has_missed_updates(summary):
+        if self._has_hashes and _has_updates_of_missing_records(summary):
             summary = replace(summary, problems=worst_first([*summary.problems, _SLOWER_UPDATES_PROBLEM]))
         return await super().end(summary)
 
 
-def _has_missed_updates(summary: Summary) -> bool:
+def _has_updates_of_missing_records(summary: Summary) -> bool:
     counts = {name: series.count for name, series in summary.series.items()}
     return any(counts.get(kind) and counts.get(f"{kind}-NOT_FOUND") for kind in ("UPDATE", "BATCH_UPDATE"))

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
 from ycsbpy.databases.sql.layout import KeyIndexInfo, TableFeatures, TableLayout, TableName
-from ycsbpy.databases.sql.optional_queries import OptionalQueries
+from ycsbpy.databases.sql.optional_queries import BestEffortQueryRunner
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
 from ycsbpy.drivers.leader_reads import force_leader_reads
@@ -64,7 +64,7 @@ class SqlCatalog(Catalog):
         self._recreate_reasons: dict[str, str] = {}
         """The reason why ``decide_whether_to_truncate`` decided to recreate each table; empty if the table is only
         truncated."""
-        self.optional_queries = OptionalQueries(dialect, calls, admin_pool)
+        self.optional_queries = BestEffortQueryRunner(dialect, calls, admin_pool)
 
     async def notes(self, table: str) -> dict[str, str]:
         metadata_table, about = await self.metadata_location(table)
@@ -126,7 +126,7 @@ class SqlCatalog(Catalog):
         await self.choose_insert_or_upsert(table)
 
     async def analyze(self, table: str) -> None:
-        await self._command_on_table(self._dialect.analyze_command, table)
+        await self._run_command_on_table(self._dialect.analyze_command, table)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         layout = await self.refresh_layout(table)
@@ -135,19 +135,19 @@ class SqlCatalog(Catalog):
         if not layout.is_key_value_table:
             _check_is_ycsb_table(layout, selection)
         if table in self._recreate_reasons:
-            return await self._drop_for_load(table, selection, self._recreate_reasons[table])
-        await self._command_on_table("DROP TABLE IF EXISTS", table)
+            return await self._truncate_or_drop_before_load(table, selection, self._recreate_reasons[table])
+        await self._run_command_on_table("DROP TABLE IF EXISTS", table)
         selection.dropped_whole()
         return []
 
-    async def _drop_for_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
+    async def _truncate_or_drop_before_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
         """Truncate the table before a load, or drop it if ``why_replaced`` gives a reason. Return messages about the
         indexes, partitions and other options that are kept or lost."""
         layout, lost_with_rows = self._statements.layout(table), self._dialect.lost_on_truncate
         parts = printable(", ".join((*layout.custom_features, *layout.features.admin_attributes)), 400)
         remarks = []
         if why_replaced:
-            await self._command_on_table("DROP TABLE IF EXISTS", table)
+            await self._run_command_on_table("DROP TABLE IF EXISTS", table)
             selection.dropped_whole()
             if parts:
                 remarks += [f"warning: lost with the table: {parts}", f"it could not stay, because {why_replaced}"]
@@ -155,7 +155,7 @@ class SqlCatalog(Catalog):
             selection.emptied_whole()
             return []
         else:
-            await self._command_on_table("TRUNCATE TABLE", table)
+            await self._run_command_on_table("TRUNCATE TABLE", table)
             selection.emptied_whole()
             if parts:
                 remarks.append(f"it keeps {parts}")
@@ -331,7 +331,7 @@ class SqlCatalog(Catalog):
         name = await self._resolve_name_cached(table)
         return self._dialect.qualified_name(TableName(NOTES, name.schema)), self._dialect.fold_case(name.name)
 
-    async def _command_on_table(self, command: str, table: str) -> None:
+    async def _run_command_on_table(self, command: str, table: str) -> None:
         await self.run_long_statement(
             f"{command} {self._dialect.qualified_name(await self._resolve_name_cached(table))}"
         )

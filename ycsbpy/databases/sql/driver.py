@@ -19,7 +19,7 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
 from ycsbpy.databases.common.connections import Pool
-from ycsbpy.databases.common.watcher import ServerReading, ServerWatcher
+from ycsbpy.databases.common.watcher import ServerStatsSnapshot, ServerWatcher
 from ycsbpy.databases.sql.catalog import SqlCatalog
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR, NotCommittedError
 from ycsbpy.databases.sql.job_checks import SqlJobChecks
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.server_adapter import ServerAdapter
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
     from ycsbpy.databases.sql.record_statements import FieldNames
-    from ycsbpy.databases.sql.schema.scenario_tables import SqlTables
+    from ycsbpy.databases.sql.schema.scenario_tables import SqlScenarioTableManager
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
     from ycsbpy.drivers.capabilities import JobIntent
     from ycsbpy.ops import Operation, Row
@@ -81,7 +81,7 @@ class SqlDriver(Driver):
     )
 
     scenario_tables_class: ClassVar[str]
-    """The import path of the ``SqlTables`` subclass, which is imported only for scenarios."""
+    """The import path of the ``SqlScenarioTableManager`` subclass, which is imported only for scenarios."""
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
         check_table_and_field_names(config)
@@ -194,8 +194,8 @@ class SqlDriver(Driver):
     def catalog(self) -> SqlCatalog:
         return self._catalog
 
-    def scenario_tables(self, catalog: SqlCatalog) -> SqlTables:
-        tables: SqlTables = pkgutil.resolve_name(self.scenario_tables_class)(self.dialect, catalog)
+    def scenario_tables(self, catalog: SqlCatalog) -> SqlScenarioTableManager:
+        tables: SqlScenarioTableManager = pkgutil.resolve_name(self.scenario_tables_class)(self.dialect, catalog)
         return tables
 
     def create_job_checks(self, intent: JobIntent) -> SqlJobChecks:
@@ -205,7 +205,7 @@ class SqlDriver(Driver):
         return SqlJobChecks(self.dialect, self._catalog, self.statements, intent, is_connected=bool(self._server))
 
     @abstractmethod
-    async def read_server_stats(self) -> ServerReading:
+    async def read_server_stats(self) -> ServerStatsSnapshot:
         """Read the server's settings and counters. Raises ``ClusterError``."""
 
     async def ping(self) -> None:
@@ -214,14 +214,14 @@ class SqlDriver(Driver):
                 self._admin_pool, lambda connection: connection.execute_unprepared("SELECT 1")
             )
 
-    async def read_stats_with_layout(self) -> ServerReading:
+    async def read_stats_with_layout(self) -> ServerStatsSnapshot:
         reading = await self.read_server_stats()
         layout = self.statements.layout(self._table)
         if not self._scenario_table_names and (traits := (*layout.features.default_features, *layout.custom_features)):
             return replace(reading, setup=replace(reading.setup or Setup(), layout=printable(", ".join(traits), 400)))
         return reading
 
-    async def _written_table_layout(self) -> TableLayout:
+    async def _fetch_workload_table_layout(self) -> TableLayout:
         """Return the definition of the table that the workload writes to. The report derives the durability of writes
         from it.
 

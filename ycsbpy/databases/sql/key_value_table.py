@@ -34,7 +34,7 @@ __all__ = ["KeyValueTable", "VersionedRow", "fits_one_statement"]
 
 _MAX_KEY_BYTES = 2048
 """The maximum key length, which is a little below the index limits of PostgreSQL and InnoDB."""
-_TABLE_DEFINITIONS = {
+_COLUMN_DDL_BY_SYNTAX = {
     POSTGRES: f"(k BYTEA PRIMARY KEY, v BYTEA, {VERSION_COLUMN} BIGINT NOT NULL)",
     MYSQL: f"(k VARBINARY({_MAX_KEY_BYTES}) PRIMARY KEY, v LONGBLOB, {VERSION_COLUMN} BIGINT NOT NULL) ENGINE=InnoDB",
 }
@@ -70,7 +70,7 @@ class KeyValueTable:
         """Create the table unless it exists. Raises ``ClusterError``, and ``UsageError`` if it has other columns."""
         layout = await self._catalog.refresh_layout(self._name)
         if not layout.exists:
-            definition = _TABLE_DEFINITIONS[self._dialect.syntax]
+            definition = _COLUMN_DDL_BY_SYNTAX[self._dialect.syntax]
             await self._catalog.create_table_if_missing(f"{self._dialect.qualified_name(layout.name)} {definition}")
             layout = await self._catalog.refresh_layout(self._name)
         self._validate_table(layout)
@@ -127,7 +127,7 @@ class KeyValueTable:
         text = f"SELECT k, v, {VERSION_COLUMN} FROM {{table}}{self._dialect.index_hint} WHERE k IN {{marks}}"
         if locks:
             text += " ORDER BY k FOR UPDATE"
-        rows = await self._send_for_keys(session, text, keys)
+        rows = await self._execute_in_key_batches(session, text, keys)
         return [VersionedRow(key, value, version) for key, value, version in rows if value is not None]
 
     async def scan(
@@ -169,7 +169,7 @@ class KeyValueTable:
         return bool((await self._send_statement(session, text, [value, _random_row_version(), key, expected])).changed)
 
     async def delete(self, session: SqlSession, keys: Sequence[bytes]) -> None:
-        await self._send_for_keys(session, "DELETE FROM {table} WHERE k IN {marks}", keys)
+        await self._execute_in_key_batches(session, "DELETE FROM {table} WHERE k IN {marks}", keys)
 
     async def _insert(self, session: SqlSession, values: Mapping[bytes, bytes | None], on_conflict: str) -> None:
         if (longest := max(map(len, values), default=0)) > _MAX_KEY_BYTES:
@@ -181,7 +181,7 @@ class KeyValueTable:
             parameters = [version, *(each for key in keys for each in (key, values[key]))]
             await self._send_statement(session, text, parameters, _placeholders_for_rows(len(keys)))
 
-    async def _send_for_keys(self, session: SqlSession, text: str, keys: Sequence[bytes]) -> Rows:
+    async def _execute_in_key_batches(self, session: SqlSession, text: str, keys: Sequence[bytes]) -> Rows:
         """Send a statement for a list of keys, in chunks.
 
         Each chunk is padded to a power of two by repeating its last key, which limits the number of prepared

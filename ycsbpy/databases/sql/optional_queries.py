@@ -21,14 +21,14 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
 
-__all__ = ["OptionalQueries"]
+__all__ = ["BestEffortQueryRunner"]
 
 T = TypeVar("T")
 
 _NO_RESPONSE_RESULT = Result(Outcome.FAILED, error="unanswered")
 
 
-class OptionalQueries:
+class BestEffortQueryRunner:
     """Runs best-effort queries, and remembers which ones got no response."""
 
     def __init__(self, dialect: Dialect, calls: CallRunner, pool: Pool[SqlConnection]) -> None:

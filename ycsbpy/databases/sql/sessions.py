@@ -21,7 +21,7 @@ from ycsbpy.databases.sql.statements.mysql_literals import (
     check_character_sets,
     reject_backslash_quotes,
 )
-from ycsbpy.databases.sql.statements.parsing import StatementEffect, cache_size_for, parse
+from ycsbpy.databases.sql.statements.parsing import StatementEffect, parse, parse_cache_capacity
 from ycsbpy.databases.sql.statements.session_changes import changes_session, restarts_transaction
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
 from ycsbpy.drivers.connection_log import connection_log
@@ -218,10 +218,10 @@ class SqlSessionFactory(SessionFactory):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if self._inlines_parameters and parsed.order:
             reject_backslash_quotes(text)
-        if len(self.known) >= cache_size_for(text):
+        if len(self.known) >= parse_cache_capacity(text):
             self.known.clear()
             self.mergeable_inserts.clear()
-        if len(self.parameter_types) >= cache_size_for(text):
+        if len(self.parameter_types) >= parse_cache_capacity(text):
             self.parameter_types.clear()
         counts = self.statements.counter_for_statement(report_label or text)
         if not is_key_value:

@@ -64,7 +64,7 @@ class TidbAbandonedCall(MysqlAbandonedCall):
         has_restarted = is_same_address and not session.port_and_host.endswith(_MASKED_HOSTNAME_SUFFIX)
         if ":" not in session.client_address:  # the clients of a Unix socket all have the same address
             return has_restarted
-        clients_here = await _local_clients_with_id(connection, session)
+        clients_here = await _fetch_client_addresses_on_node(connection, session)
         if session.client_address in clients_here:
             return await _kill_session(connection, session, _NODE_PROCESSLIST)
         if await _is_in_processlist(connection, session, _CLUSTER_PROCESSLIST):
@@ -88,7 +88,7 @@ async def _kill_session(connection: SqlConnection, session: SessionIdentity, tab
     return False
 
 
-async def _local_clients_with_id(connection: SqlConnection, session: SessionIdentity) -> list[str]:
+async def _fetch_client_addresses_on_node(connection: SqlConnection, session: SessionIdentity) -> list[str]:
     """Look up the session's connection id in the connected TiDB node's process list, and return the client address, if
     any.
 

@@ -9,7 +9,7 @@ from time import monotonic
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler
-from ycsbpy.databases.common.watcher import CounterSample, ServerReading, select_settings, translate_counters
+from ycsbpy.databases.common.watcher import CounterSample, ServerStatsSnapshot, select_settings, translate_counters
 from ycsbpy.databases.mysql.counters import fetch_variables
 from ycsbpy.databases.mysql.waits import SESSION_TAG_COLUMN, SESSIONS_QUERY, parse_activity_sample
 from ycsbpy.databases.tidb import statement_summary
@@ -47,7 +47,7 @@ _TRANSACTIONS_QUERY = "SELECT id, session_id FROM information_schema.cluster_tid
 
 async def read_tidb_stats(
     query: Query, strict_query: Query, address: str, table: str, connection: SamplerConnection
-) -> ServerReading:
+) -> ServerStatsSnapshot:
     """Read TiDB's settings and uptime, and set up the collection of statement times, lock waits and DDL jobs.
 
     The responding node is not recorded, because all nodes behind an address serve the same data. If the server rejects
@@ -67,7 +67,7 @@ async def read_tidb_stats(
         "the times of our statements": _StatementSummaryCollector(strict_query, table.lower()),
         "schema changes": DdlJobCollector(strict_query, table.lower()),
     }
-    return ServerReading(
+    return ServerStatsSnapshot(
         {address: sample}, setup, sampler=_create_lock_wait_sampler(connection), collectors=collectors, is_tidb=True
     )
 

@@ -58,7 +58,7 @@ _SUM_COLUMNS = {
 _PLAN_CACHE_COLUMNS = {"plan_misses": "exec_count - plan_cache_hits", "uncacheable": "plan_cache_unqualified"}
 _UNCACHEABLE_REASON_COLUMN = "plan_cache_unqualified_last_reason"
 _VERSION_DEPENDENT_COLUMNS = ("avg_queued_rc_time", "plan_cache_unqualified", _UNCACHEABLE_REASON_COLUMN)
-_RECENT_WINDOWS_SQL = (
+_FROM_RECENT_SUMMARY_SQL = (
     "FROM information_schema.cluster_statements_summary_history "
     "WHERE summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND AND summary_begin_time < NOW() + INTERVAL 1 DAY"
 )
@@ -69,7 +69,7 @@ _PLANS_PER_DIGEST = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
 """Maps SQL patterns to the estimated number of plan cache entries that a matching statement needs. TiDB caches a
 separate plan for each ``IN`` list length and ``LIMIT`` value."""
 
-_LARGE_READ_ROWS = 200
+_MIN_ROWS_FOR_FULL_SCAN_CHECK = 200
 _FULL_SCAN_PATTERN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
 _INTERNAL_TABLE_PATTERN = re.compile(f"^$|information_schema|{NOTES}")
 _WRITE_KEYWORDS = ("insert", "replace", "update", "delete")
@@ -116,12 +116,14 @@ def summary_query(seconds: float, columns: Collection[str]) -> str:
     return (
         "SELECT CONCAT_WS(' ', instance, summary_begin_time, first_seen, schema_name, digest, plan_digest), "
         "digest, plan_digest, LEFT(digest_text, 12000), table_names, schema_name <=> LOWER(DATABASE()), "
-        f"backoff_types, {', '.join(cells)} {_RECENT_WINDOWS_SQL.format(seconds=seconds)} AND digest <> ''"
+        f"backoff_types, {', '.join(cells)} {_FROM_RECENT_SUMMARY_SQL.format(seconds=seconds)} AND digest <> ''"
     )
 
 
 def plans_query(seconds: float, digests: str) -> str:
-    return f"SELECT digest, plan_digest, plan {_RECENT_WINDOWS_SQL.format(seconds=seconds)} AND digest IN ({digests})"
+    return (
+        f"SELECT digest, plan_digest, plan {_FROM_RECENT_SUMMARY_SQL.format(seconds=seconds)} AND digest IN ({digests})"
+    )
 
 
 def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:
@@ -156,7 +158,7 @@ def row_deltas(first: Mapping[str, SummaryRow], last: Mapping[str, SummaryRow]) 
 
 def reads_many_rows(row: SummaryRow) -> bool:
     """Return whether a statement reads enough rows per execution to check its plan for a full scan."""
-    return row.metric_totals["read_rows"] >= _LARGE_READ_ROWS * row.metric_totals["executions"]
+    return row.metric_totals["read_rows"] >= _MIN_ROWS_FOR_FULL_SCAN_CHECK * row.metric_totals["executions"]
 
 
 def fully_scanned_table(plan: str, tables: str) -> str:
@@ -269,7 +271,7 @@ def _add_row_to_counters(counters: defaultdict[str, float], statement_key: str, 
         counters["written_keys"] += sums["written_keys"]
     if row.first_keyword in _BEGIN_KEYWORDS or sums["timestamp_ns"]:
         counters["timestamps"] += sums["executions"]
-    if sums["versions"] - sums["read_rows"] >= _LARGE_READ_ROWS * sums["executions"]:
+    if sums["versions"] - sums["read_rows"] >= _MIN_ROWS_FOR_FULL_SCAN_CHECK * sums["executions"]:
         counters[f"skipped_rows:{statement_key}"] += sums["versions"] - sums["read_rows"]
     if reads_many_rows(row):
         counters[f"read_rows:{statement_key}"] += sums["read_rows"]

@@ -43,7 +43,7 @@ names contain no colon.
 
 _CHECKPOINT_NAME_PATTERN = re.compile(r"load-[0-9a-f]{16}")
 _KEYS_PER_PAGE = 64
-_SIZE_SAMPLE_KEYS = 4
+_VALUE_SIZE_SAMPLE_COUNT = 4
 _ROW_CODEC = RowCodec(["first"], any_names=True)
 
 
@@ -146,7 +146,7 @@ class TikvCatalog(Catalog):
                     own = [key[len(prefix) :] for key in page if not keys.is_non_table_key(key)]
                     chosen = [prefix + key for key in await selection.choose(own, rows)]
                     if chosen and not sizes:
-                        sizes.extend(map(len, (await keys.values(chosen[:_SIZE_SAMPLE_KEYS])).values()))
+                        sizes.extend(map(len, (await keys.values(chosen[:_VALUE_SIZE_SAMPLE_COUNT])).values()))
                     return chosen
 
                 deleted = await keys.delete(*_prefix_range(prefix + selection.start), choose, selection.say)

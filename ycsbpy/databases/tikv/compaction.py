@@ -40,8 +40,8 @@ _TOMBSTONE_COST_BYTES = 1000
 
 Many small records also justify a compaction, because their tombstones slow down scans.
 """
-_NOTIFY_AFTER_S = 1.0
-_SIGNIFICANT_SPACE_FRACTION = 0.1
+_WAITING_MESSAGE_DELAY_S = 1.0
+_MIN_FREED_DISK_FRACTION_TO_AWAIT = 0.1
 _STORE_REPORT_WAIT_S, _DISK_MEASURE_INTERVAL_S = 12, 60
 """The time to wait for a store's heartbeat to PD (sent every 10 s), and the interval at which some TiKV versions
 measure their disk usage."""
@@ -56,11 +56,11 @@ async def reclaim_space(
     approximate size of one deleted value.
     """
     lines = []
-    if (deleted.deleted_key_count - deleted.keys_with_versions) * max(
+    if (deleted.deleted_key_count - deleted.mvcc_deleted_key_count) * max(
         value_bytes, _TOMBSTONE_COST_BYTES
     ) >= _MIN_COMPACTION_BYTES:
         waiting = f"compacting the table's range on {format_count(len(deleted.store_addresses), 'store')} …"
-        timer = asyncio.get_running_loop().call_later(_NOTIFY_AFTER_S, notify, waiting)
+        timer = asyncio.get_running_loop().call_later(_WAITING_MESSAGE_DELAY_S, notify, waiting)
         try:
             failures = await _compact_deleted_range(deleted, settings)
         finally:
@@ -68,10 +68,10 @@ async def reclaim_space(
         lines += _compaction_notices(failures)
         if "" in failures.values():
             await _wait_for_disk_stats(deleted.deleted_key_count * value_bytes, settings, notify)
-    if deleted.keys_with_versions:
+    if deleted.mvcc_deleted_key_count:
         reason = "API V2 keeps them" if settings.type == "raw" else "other keys or locks were between them"
         lines.append(
-            f"the old versions of {format_count(deleted.keys_with_versions, 'key')} stay on the disks ({reason}) "
+            f"the old versions of {format_count(deleted.mvcc_deleted_key_count, 'key')} stay on the disks ({reason}) "
             "until TiDB or another client advances the GC safe point"
         )
     if deleted.deleted_key_count and deleted.region_count > 1:
@@ -90,7 +90,7 @@ async def _wait_for_disk_stats(size: int, settings: TikvSettings, notify: Callab
     """Wait until PD shows the freed disk space, if the amount is significant, so that the next load can use it."""
     with closing(PdDirectory(settings)) as directory, suppress(ClusterError):
         before = await asyncio.to_thread(directory.disks)
-        stale = {disk for disk in before if size > disk.available * _SIGNIFICANT_SPACE_FRACTION}
+        stale = {disk for disk in before if size > disk.available * _MIN_FREED_DISK_FRACTION_TO_AWAIT}
         if not stale:
             return
         notify(f"waiting up to {_STORE_REPORT_WAIT_S + _DISK_MEASURE_INTERVAL_S} s until PD knows the free space …")

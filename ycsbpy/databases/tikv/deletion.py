@@ -45,7 +45,7 @@ MAX_CONCURRENT_REGIONS = 16
 _KEYS_PER_REQUEST = 256
 _LOCK_POLL_INTERVAL_S = 0.1
 _LOCK_WAIT_NOTICE_MS = 2000
-_UNENCODED_PREFIX_BYTES = 8
+_MEMCOMPARABLE_GROUP_BYTES = 8
 """The number of leading bytes that memcomparable encoding leaves unchanged."""
 
 
@@ -60,7 +60,7 @@ class DeletionStats:
     start_key: bytes
     end_key: bytes
     deleted_key_count: int = 0
-    keys_with_versions: int = 0
+    mvcc_deleted_key_count: int = 0
     """The number of keys that were only marked as deleted, so that their old versions remain."""
     region_count: int = 0
     store_addresses: dict[int, str] = field(default_factory=dict)
@@ -127,7 +127,7 @@ class KeyDeleter(ABC):
                 for at in range(0, len(chosen), _KEYS_PER_REQUEST):
                     await self._delete_keys(chosen[at : at + _KEYS_PER_REQUEST])
                 if self._codec.is_txn or self._codec.api_version:
-                    stats.keys_with_versions += len(chosen)
+                    stats.mvcc_deleted_key_count += len(chosen)
                 deleted_to = page_end
             elif ends_region:
                 await self._delete_range(deleted_to, page_end)
@@ -195,7 +195,7 @@ class _RawKeyDeleter(KeyDeleter):
             )
 
         call = StoreRpc("RawScan", kvrpcpb.RawScanResponse, request)
-        response, region = await self._calls.run_with_region(call, start, self._deadline())
+        response, region = await self._calls.run_and_return_region(call, start, self._deadline())
         return [pair.key or _key_from_lock_error(pair) for pair in response.kvs], region
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
@@ -232,7 +232,7 @@ class _TxnKeyDeleter(KeyDeleter):
 
         while True:
             call = StoreRpc("KvScan", kvrpcpb.ScanResponse, request)
-            response, region = await self._regions.run_with_region(call, start, deadline)
+            response, region = await self._regions.run_and_return_region(call, start, deadline)
             if not response.HasField("error"):
                 return [pair.key or _key_from_lock_error(pair) for pair in response.pairs], region
             await self._wait_for_lock(response.error, now, deadline)
@@ -244,7 +244,7 @@ class _TxnKeyDeleter(KeyDeleter):
         ``DeleteRange`` clears all column families, so it would also destroy raw data. And if it removed a lock, the
         Region's resolved timestamp would stop advancing.
         """
-        if not self._codec.api_version and b":" in start[:_UNENCODED_PREFIX_BYTES]:
+        if not self._codec.api_version and b":" in start[:_MEMCOMPARABLE_GROUP_BYTES]:
             async for _, _, stored in self._raw.scan_key_pages(memcomparable(start), memcomparable(end)):
                 if not all(map(is_mvcc_key, stored)):
                     return False
@@ -284,7 +284,7 @@ class _TxnKeyDeleter(KeyDeleter):
             return kvrpcpb.ScanLockRequest(start_key=start, end_key=end, limit=_KEYS_PER_REQUEST, max_version=now)
 
         call = StoreRpc("KvScanLock", kvrpcpb.ScanLockResponse, request)
-        return await self._regions.run_with_region(call, start, self._deadline())
+        return await self._regions.run_and_return_region(call, start, self._deadline())
 
     async def _wait_for_lock(self, error: kvrpcpb.KeyError, now: int, deadline: float) -> None:
         """Resolve the lock in a key error, or sleep briefly if its transaction is still running."""

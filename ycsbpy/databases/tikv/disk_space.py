@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 __all__ = ["DiskSpaceMonitor", "check_free_space", "watch_disks"]
 
 DISK_POLL_INTERVAL_S = 1.0
-_SMALL_LOAD_FRACTION = 0.1
+_SMALL_LOAD_MAX_DISK_FRACTION = 0.1
 """The fraction of a store's usable disk space below which a data load counts as small.
 
 The free-space check is relaxed for a small load, so that it can run on an almost full disk. It may use half of the
@@ -134,7 +134,7 @@ class DiskSpaceMonitor(NullObserver):
         if self._is_forced and disk.available <= limit:
             limit = 0
         usable = disk.available - limit
-        if self._is_forced or self.size * disk.sharers < usable * _SMALL_LOAD_FRACTION:
+        if self._is_forced or self.size * disk.sharers < usable * _SMALL_LOAD_MAX_DISK_FRACTION:
             return min(usual, limit + usable / 2)
         return usual
 

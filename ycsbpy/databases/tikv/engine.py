@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import Engine
     from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 
-__all__ = ["CallEngine", "TikvEngine"]
+__all__ = ["BackgroundEngineRunner", "TikvEngine"]
 
 
 class TikvEngine(NativeEngine):
@@ -49,7 +49,7 @@ class TikvEngine(NativeEngine):
             self._locks.close()
 
 
-class CallEngine:
+class BackgroundEngineRunner:
     """Runs a native engine that serves key-value calls from Python, until ``close``."""
 
     def __init__(self, native: NativeEngine, caller: EngineCallSender) -> None:

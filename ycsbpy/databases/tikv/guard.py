@@ -30,10 +30,10 @@ OWN_CLUSTERS_ENV_VAR = "YCSBPY_OWN_CLUSTERS"
 """The environment variable that lists the PD addresses of disposable clusters. These get the same relaxed safety checks
 as the user's local playgrounds."""
 
-_CHECK_TIMEOUT_S, _WARN_ONLY_TIMEOUT_S = 10.0, 1.0
+_CHECK_TIMEOUT_S, _ADVISORY_CHECK_TIMEOUT_S = 10.0, 1.0
 """Timeouts for the requests of a safety check. A check that can reject the job waits at least ``_CHECK_TIMEOUT_S``. A
-check that can only warn waits ``_WARN_ONLY_TIMEOUT_S``."""
-_NOTIFY_AFTER_S = 3.0
+check that can only warn waits ``_ADVISORY_CHECK_TIMEOUT_S``."""
+_WAITING_MESSAGE_DELAY_S = 3.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,13 +96,13 @@ class ClusterSafetyChecker:
             return
         may_mix = self.is_users_playground() and not splits
         seconds = (
-            _WARN_ONLY_TIMEOUT_S if may_mix or self.is_forced else max(_CHECK_TIMEOUT_S, tikv.timeout_seconds)
+            _ADVISORY_CHECK_TIMEOUT_S if may_mix or self.is_forced else max(_CHECK_TIMEOUT_S, tikv.timeout_seconds)
         )  # for elections
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
         trusts_safe_point = not (self.cluster.is_embedded and self.is_users_playground())
         near = f"{table}:".encode(errors="replace")
         waiting = f"waiting up to {seconds:g} s for Regions that may have transactional data …"
-        timer = asyncio.get_running_loop().call_later(_NOTIFY_AFTER_S, self.notify, waiting)
+        timer = asyncio.get_running_loop().call_later(_WAITING_MESSAGE_DELAY_S, self.notify, waiting)
         try:
             signs = await detect_txn_data(
                 tikv, near, seconds, check_gc_safe_point=trusts_safe_point, directory=self.new_pd_directory()

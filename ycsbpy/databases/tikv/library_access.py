@@ -174,7 +174,7 @@ class TxnAccess(AutoCommit):
     def _begin_read(self) -> Transaction:
         return _Transaction(self, is_latest=not self._read_timestamps)
 
-    async def begin_in_library(self, *, is_pessimistic: bool, is_latest: bool) -> LibraryTransaction:
+    async def begin_underlying_transaction(self, *, is_pessimistic: bool, is_latest: bool) -> LibraryTransaction:
         deadline = asyncio.get_running_loop().time() + self._retry_timeout_s
         return await self._library.begin(deadline, is_pessimistic=is_pessimistic, is_latest=is_latest)
 
@@ -198,7 +198,7 @@ class _Transaction(Transaction):
             if self._has_ended:
                 raise unsupported_call_error("ended")
             try:
-                self._inner = self._inner or await self._access.begin_in_library(
+                self._inner = self._inner or await self._access.begin_underlying_transaction(
                     is_pessimistic=self._is_pessimistic, is_latest=self._is_latest
                 )
                 yield self._inner

@@ -12,7 +12,7 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.tikv.engine import CallEngine, TikvEngine
+from ycsbpy.databases.tikv.engine import BackgroundEngineRunner, TikvEngine
 from ycsbpy.databases.tikv.pd_client import read_pem
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers import access as contract
@@ -80,7 +80,7 @@ class TikvNativeDriver(TikvPythonDriver):
     reads_from_followers: ClassVar[bool] = True
 
     _caller: EngineCallSender | None = None
-    _call_engine: CallEngine | None = None
+    _call_engine: BackgroundEngineRunner | None = None
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
@@ -158,7 +158,7 @@ class TikvNativeDriver(TikvPythonDriver):
     async def serve_with(self, engine: NativeEngine) -> None:
         """Make ``engine`` the native engine that executes key-value calls from Python code, and close the previous
         engine."""
-        before, self._call_engine = self._call_engine, CallEngine(engine, self.caller)
+        before, self._call_engine = self._call_engine, BackgroundEngineRunner(engine, self.caller)
         if before is not None:
             await before.close()
 
@@ -167,7 +167,9 @@ class TikvNativeDriver(TikvPythonDriver):
 
         start, end = map(self.codec.add_prefix, table_range(table, b""))
         if self._call_engine is None:
-            self._call_engine = CallEngine(TikvEngine(self.new_engine(self.caller), self, table), self.caller)
+            self._call_engine = BackgroundEngineRunner(
+                TikvEngine(self.new_engine(self.caller), self, table), self.caller
+            )
         return NativeTableAccess(
             self.caller,
             start,

@@ -37,7 +37,7 @@ _PROBE_TIMEOUT_S = 1.0
 _MAX_CONCURRENT_CALLS = 32
 _REGIONS_PER_PAGE = 1024
 """The maximum number of Regions in one response from PD."""
-_MAX_SEPARATE_SCANS = 16
+_MAX_RANGES_SCANNED_SEPARATELY = 16
 """The maximum number of ranges to query one by one if PD lacks ``BatchScanRegions``. With more, a single query spans
 all ranges."""
 _SPLIT_RETRIES = 8
@@ -154,7 +154,7 @@ class PdDirectory:
             try:
                 return self._batch_scan_regions(bounds, learn)
             except UnimplementedError:  # PD is older than 8.2
-                if len(bounds) > _MAX_SEPARATE_SCANS:
+                if len(bounds) > _MAX_RANGES_SCANNED_SEPARATELY:
                     (first_start, _), (_, last_end) = bounds[0], bounds[-1]
                     bounds = [(first_start, last_end)]
         for start, end in bounds:

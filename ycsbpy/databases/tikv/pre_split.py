@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 __all__ = ["check_pre_split", "pre_split", "split_and_scatter"]
 
-_OPERATOR_TIMEOUT_S = 10.0
+_PD_SPLIT_OPERATOR_TIMEOUT_S = 10.0
 _POLL_INTERVAL_S = 0.2
 _SCATTER_RETRIES = 6
 
@@ -60,7 +60,7 @@ async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) 
         keys = region_boundaries(workload, regions or suggested_region_count(workload, stores))
         first, *boundaries = (driver.codec.add_prefix(record_key(workload.table, key)) for key in (b"", *keys))
         if stores < (replicas := answer_or(lambda: wanted_voters(pd), 0)):
-            made = format_count(_split_by_operators(directory, pd, driver.codec, boundaries) + 1, "Region")
+            made = format_count(_split_regions_via_pd_operators(directory, pd, driver.codec, boundaries) + 1, "Region")
             return (
                 f"split the table into {made}; PD moves none, "
                 f"with {format_count(stores, 'store')} for {replicas} replicas"
@@ -83,13 +83,15 @@ def _regions_of_keys(directory: PdDirectory, keys: Sequence[bytes]) -> Iterator[
         yield key, page[0] if page and page[0].start <= key else None
 
 
-def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, boundaries: Sequence[bytes]) -> int:
+def _split_regions_via_pd_operators(
+    directory: PdDirectory, pd: PdHttp, codec: KeyCodec, boundaries: Sequence[bytes]
+) -> int:
     """Split Regions at the keys in ``boundaries`` with PD's ``split-region`` operator. Return how many of the keys now
     start a Region.
 
     Used for Regions that lack replicas, where PD's ``SplitRegions`` call would wait a minute and then give up.
     """
-    deadline, requested = time.monotonic() + _OPERATOR_TIMEOUT_S, set[int]()
+    deadline, requested = time.monotonic() + _PD_SPLIT_OPERATOR_TIMEOUT_S, set[int]()
     while True:
         missing = defaultdict(list)
         for key, region in _regions_of_keys(directory, boundaries):

@@ -51,7 +51,7 @@ and crashes if that fails."""
 _INITIAL_BACKOFF_S = 0.002
 _MAX_BACKOFF_S = 0.5
 _BUSY_ERRORS = frozenset({"server_is_busy", "disk_full"})
-_BUSY_PAUSE_S = 0.1
+_SERVER_BUSY_BACKOFF_S = 0.1
 _OVERDUE_AFTER_S = 1.0
 """How long to wait for a store's response before asking PD whether the Region has a new leader. PD is then polled at
 this same interval."""
@@ -216,7 +216,7 @@ class RegionClient:
         await run_groups(*groups)
 
     async def run(self, call: StoreRpc[ResponseT], key: bytes, deadline: float) -> ResponseT:
-        response, _ = await self.run_with_region(call, key, deadline)
+        response, _ = await self.run_and_return_region(call, key, deadline)
         return response
 
     async def run_scan(
@@ -225,14 +225,14 @@ class RegionClient:
         """Scan the first Region of a range, or the last with ``reverse``. Return the response and the remaining
         range."""
         if not reverse:
-            response, region = await self.run_with_region(call, start, deadline)
+            response, region = await self.run_and_return_region(call, start, deadline)
             return response, (region.end or end, end)
         call.reverse_scan_end = end
         near = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 8 if end[-1] else b"")
-        response, region = await self.run_with_region(call, near, deadline)
+        response, region = await self.run_and_return_region(call, near, deadline)
         return response, (start, region.start)
 
-    async def run_with_region(
+    async def run_and_return_region(
         self, call: StoreRpc[ResponseT], key: bytes, deadline: float
     ) -> tuple[ResponseT, RegionRoute]:
         """Send a call with retries. Return the response and the Region that served it."""
@@ -266,7 +266,9 @@ class RegionClient:
                 return outcome, region
             failures.append(outcome)
             final = outcome.guarantee is ApplyGuarantee.REQUEST_REFUSED or outcome.name in ("timeout", "store_error")
-            wait = (0.5 + random.random() / 2) * max(pause, _BUSY_PAUSE_S if outcome.name in _BUSY_ERRORS else 0.0)  # noqa: S311
+            wait = (0.5 + random.random() / 2) * max(
+                pause, _SERVER_BUSY_BACKOFF_S if outcome.name in _BUSY_ERRORS else 0.0
+            )  # noqa: S311
             if (
                 final
                 or (call.write and outcome.guarantee is ApplyGuarantee.MAYBE_APPLIED)

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 __all__ = ["TxnDataEvidence", "detect_txn_data"]
 
 _SEARCH_BUDGET_S = 0.7
-_FIRST_PAGE_REGIONS, _REGIONS_PER_PAGE, _MAX_PREFIX_JUMPS = 1024, 8, 24
+_FIRST_PAGE_REGIONS, _REGIONS_PER_PAGE, _MAX_SAMPLED_KEY_PREFIXES = 1024, 8, 24
 _SAMPLING_PREFIX_LENGTHS = (1, 8)
 """The key prefix lengths, in bytes, by which a large cluster is sampled in the search for transactional data.
 
@@ -115,7 +115,7 @@ def _sample_regions(directory: PdDirectory, table_key: bytes) -> list[RegionBoun
         regions.update(directory.bounds(key, _REGIONS_PER_PAGE))
     for length in _SAMPLING_PREFIX_LENGTHS:
         end = first_end
-        for _ in range(_MAX_PREFIX_JUMPS):
+        for _ in range(_MAX_SAMPLED_KEY_PREFIXES):
             page = directory.bounds(end[:length] + b"\xff" * 16, _REGIONS_PER_PAGE)
             regions.update(page)
             if not (end := _next_page_start(page)):

@@ -218,7 +218,7 @@ class _SchemaHookCall:
             )
             rights.rejection_hint = _IGNORE_MANIFEST_ADVICE
         else:
-            rights.save_planned_objects = self._record_planned_objects
+            rights.save_planned_objects = self._save_objects_to_be_created
             rights.rejection_hint = _DROPDATA_ADVICE if created_objects.lacks_object_list else ""
         if hook is SchemaHook.AFTER_LOAD:
             rights.save_ddl_checksums = lambda: inventory.write_created_objects(
@@ -282,7 +282,7 @@ class _SchemaHookCall:
         ):
             await self._inventory.write_created_objects(self._created_objects)
 
-    async def _record_planned_objects(self, objects: Sequence[DatabaseObject]) -> None:
+    async def _save_objects_to_be_created(self, objects: Sequence[DatabaseObject]) -> None:
         self._planned_objects |= dict.fromkeys(objects, KeepOnDropReason.INTERRUPTED)
         await self._inventory.kept_object_store.write(self._planned_objects | self._kept_objects)
 

@@ -15,7 +15,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
 from ycsbpy.databases.postgres.hosts import HostSelector
-from ycsbpy.databases.postgres.login import WrongRoleError
+from ycsbpy.databases.postgres.login import ServerRoleMismatchError
 from ycsbpy.databases.postgres.settings import PostgresSettings
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import ClusterError
@@ -186,7 +186,7 @@ def test_hosts_of_the_wrong_role_take_no_turn():
 
     async def log_in(attempt):
         if attempt.server.host == "primary":
-            raise WrongRoleError(attempt.target_session_attrs)
+            raise ServerRoleMismatchError(attempt.target_session_attrs)
         return attempt.server.host
 
     async def connect_six():

@@ -71,7 +71,7 @@ _TIDB_ROW_DELETING_CLAUSES = frozenset({("ttl", "="), ("ttl_enable", "="), ("fir
 _DATABASE_OPTION_KEYWORDS = frozenset({"default", "character", "charset", "collate"})
 _TWO_WORD_OBJECT_KINDS = {"event": "trigger", "aggregate": "function", "placement": "policy", "resource": "group"}
 _IGNORED_OBJECT_KINDS = frozenset({"prepare", "stats", "binding", "privileges", "language", ""})
-_MAX_NAME_BYTES = 63
+_MAX_POSTGRES_IDENTIFIER_BYTES = 63
 
 
 def object_family(kind: str) -> str:
@@ -109,7 +109,7 @@ class _ActionParser:
     def parse_actions(self) -> Iterator[ObjectAction]:
         if self._skip_if_next("set", "statement"):  # MariaDB's settings for one statement
             self._skip_past("for")
-        self._skip_tidb_prefix()
+        self._skip_batch_or_trace_prefix()
         verb = self._next_word()
         readers = {
             "create": self._parse_create,
@@ -135,7 +135,7 @@ class _ActionParser:
                 ActionKind.DELETES if verb == "merge" and "delete" in self._words else ActionKind.WRITES, "table"
             )
 
-    def _skip_tidb_prefix(self) -> None:
+    def _skip_batch_or_trace_prefix(self) -> None:
         """Skip TiDB's statement prefixes ``BATCH`` and ``TRACE``, which both execute the statement that follows."""
         if self._skip_if_next("trace") and self._skip_if_next("format", "="):
             self._position += 1
@@ -259,7 +259,7 @@ class _ActionParser:
         if self._is_mysql:
             return unquoted(token)
         name = unquoted(token).encode() if token.startswith('"') else token.encode().lower()
-        return name[:_MAX_NAME_BYTES].decode(errors="ignore")
+        return name[:_MAX_POSTGRES_IDENTIFIER_BYTES].decode(errors="ignore")
 
     def _next_word(self) -> str:
         self._position += 1

@@ -29,8 +29,8 @@ __all__ = [
     "SchemaObjects",
     "SessionState",
     "build_drop_sql",
-    "drop_in_passes",
-    "group_for_drop",
+    "drop_until_no_progress",
+    "group_by_drop_statement",
     "object_key",
     "split_table_name",
 ]
@@ -210,7 +210,7 @@ def build_drop_sql(objects: Sequence[DatabaseObject], *, if_exists: bool = True)
     return f"{words} {', '.join(each.reference for each in objects)}"
 
 
-def group_for_drop(objects: Iterable[DatabaseObject]) -> list[list[DatabaseObject]]:
+def group_by_drop_statement(objects: Iterable[DatabaseObject]) -> list[list[DatabaseObject]]:
     """Group and order objects for DROP statements. Tables share one statement because they may reference each other,
     and so do views."""
     groups: dict[object, list[DatabaseObject]] = {}
@@ -219,7 +219,7 @@ def group_for_drop(objects: Iterable[DatabaseObject]) -> list[list[DatabaseObjec
     return sorted(groups.values(), key=lambda group: (*_DROP_ORDER, group[0].kind).index(group[0].kind))
 
 
-async def drop_in_passes(
+async def drop_until_no_progress(
     objects: Sequence[DatabaseObject], try_to_drop: Callable[[Sequence[DatabaseObject]], Awaitable[bool]]
 ) -> list[DatabaseObject]:
     """Drop objects with unknown dependencies in repeated passes, until a pass makes no progress. Return the remaining
@@ -227,7 +227,7 @@ async def drop_in_passes(
     rest = list(objects)
     while rest:
         blocked = []
-        for group in group_for_drop(rest):
+        for group in group_by_drop_statement(rest):
             if not await try_to_drop(group):
                 blocked += [each for each in group if len(group) == 1 or not await try_to_drop([each])]
         if len(blocked) == len(rest):

@@ -49,7 +49,7 @@ class ObjectReference(NamedTuple):
     action: ObjectAction
     search_path: tuple[str, ...] | None
 
-    def as_stub_object(self) -> DatabaseObject:
+    def to_name_only_object(self) -> DatabaseObject:
         """Return a ``DatabaseObject`` built only from the name in the statement, for looking up the real object on the
         server."""
         action, schema = self.action, self.action.schema
@@ -93,7 +93,7 @@ class OwnershipTracker:
         """Fetch the existing objects that statements refer to. An object that the scenario is not known to have created
         is recorded as the user's."""
         found = await self._objects.find_by_names(
-            [reference.as_stub_object() for reference in references], self._database
+            [reference.to_name_only_object() for reference in references], self._database
         )
         for each in found:
             owner = self.owner_of(each)
@@ -110,9 +110,9 @@ class OwnershipTracker:
         _, owner = self._known_objects.get(object_key(found), (None, None))
         if owner is Owner.USER:
             return owner
-        return self._owner_by_history(found, owner)
+        return self._owner_after_sent_ddl(found, owner)
 
-    def _owner_by_history(self, found: DatabaseObject, at_start: Owner | None) -> Owner | None:
+    def _owner_after_sent_ddl(self, found: DatabaseObject, at_start: Owner | None) -> Owner | None:
         return next(
             (owner for reference, owner in reversed(self._history) if self.may_refer_to(reference, found)), at_start
         )
@@ -126,7 +126,7 @@ class OwnershipTracker:
             owners.add(self.owner_of(DatabaseObject("table", found.schema, found.table, found.parent, "")))
         return bool(owners - {None, Owner.USER})
 
-    def record_actions(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
+    def update_owners_after_ddl(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
         """Update who owns each object (the user or the scenario) after a statement has created, renamed or dropped
         objects.
 
@@ -141,10 +141,10 @@ class OwnershipTracker:
             if verb is ActionKind.CREATES and is_certain:
                 self._history.append((reference, Owner.CURRENT_HOOK))
             elif verb in (ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.REPLACES):
-                self._history.append((reference, self._owner_by_metadata_and_history(reference) or Owner.CURRENT_HOOK))
+                self._history.append((reference, self._owner_from_metadata_and_ddl(reference) or Owner.CURRENT_HOOK))
             elif verb is ActionKind.RENAMES_TO:
                 source = references[position - 1]
-                owners = [self._owner_of_name(source), self._owner_by_metadata_and_history(reference)]
+                owners = [self._owner_of_name(source), self._owner_from_metadata_and_ddl(reference)]
                 if is_certain:
                     self._history.append((source, None))
                 else:
@@ -156,16 +156,16 @@ class OwnershipTracker:
                 self.has_altered_user_table = True
 
     def _owner_of_name(self, reference: ObjectReference) -> Owner | None:
-        return Owner.USER if self.refers_to_user_object(reference) else self._owner_by_metadata_and_history(reference)
+        return Owner.USER if self.refers_to_user_object(reference) else self._owner_from_metadata_and_ddl(reference)
 
     def refers_to_user_object(self, reference: ObjectReference) -> bool:
         return Owner.USER in self._known_owners(reference)
 
-    def _owner_by_metadata_and_history(self, reference: ObjectReference) -> Owner | None:
+    def _owner_from_metadata_and_ddl(self, reference: ObjectReference) -> Owner | None:
         """Return who owns the named object, judging only by the stored list of objects that the scenario created and by
         the DDL sent so far. Return ``None`` if neither shows an owner."""
         at_start = min(self._known_owners(reference) - {Owner.USER}, default=None)
-        return self._owner_by_history(reference.as_stub_object(), at_start)
+        return self._owner_after_sent_ddl(reference.to_name_only_object(), at_start)
 
     def _known_owners(self, reference: ObjectReference) -> set[Owner]:
         return {owner for each, owner in self._known_objects.values() if self.may_refer_to(reference, each)}
@@ -173,7 +173,7 @@ class OwnershipTracker:
     async def fetch_changeable_objects(self) -> dict[DatabaseObject, Owner]:
         """Fetch the existing objects that the scenario may change, with their current names, identities and owners."""
         names = [each for each, owner in self._known_objects.values() if owner is not Owner.USER]
-        names += [reference.as_stub_object() for reference, _ in self._history]
+        names += [reference.to_name_only_object() for reference, _ in self._history]
         owners = {each: self.owner_of(each) for each in await self._objects.find_by_names(names, self._database)}
         return {each: owner for each, owner in owners.items() if owner is not None and owner is not Owner.USER}
 

@@ -12,7 +12,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.key_value_table import KeyValueTable
 from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, object_family
 from ycsbpy.databases.sql.schema.batch_log import BatchLog
-from ycsbpy.databases.sql.schema.objects import SHARED_OBJECT_KINDS, build_drop_sql, group_for_drop
+from ycsbpy.databases.sql.schema.objects import SHARED_OBJECT_KINDS, build_drop_sql, group_by_drop_statement
 from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
 from ycsbpy.databases.sql.schema.source_analysis import find_defined_objects
 from ycsbpy.drivers.scenario_tables import ScenarioTableManager
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.scenario_tables import DatabaseObject, DefinedObjects, HookPermissions, LoadLog, SchemaGuard
     from ycsbpy.drivers.sessions import SessionFactory
 
-__all__ = ["SqlTables", "query_as_client"]
+__all__ = ["SqlScenarioTableManager", "query_on_client_connection"]
 
 _MAX_TABLES_PER_QUERY = 50
 _INSERT_IF_ABSENT_PATTERN = re.compile(
@@ -40,7 +40,7 @@ _INSERT_IF_ABSENT_PATTERN = re.compile(
 key. ``INSERT IGNORE`` does not guarantee such a key."""
 
 
-class SqlTables(ScenarioTableManager):
+class SqlScenarioTableManager(ScenarioTableManager):
     has_non_table_objects = True
     _schema_objects_class: ClassVar[type[SchemaObjects]]
 
@@ -148,7 +148,9 @@ class SqlTables(ScenarioTableManager):
         await self._objects.drop(to_drop, all_or_nothing=all_or_nothing)
 
     async def manual_drop_statement(self, names: Sequence[str]) -> str:
-        return "; ".join(map(build_drop_sql, group_for_drop((await self._objects.fetch_tables(names)).values())))
+        return "; ".join(
+            map(build_drop_sql, group_by_drop_statement((await self._objects.fetch_tables(names)).values()))
+        )
 
     async def analyze(self, names: Sequence[str], clients: int, notify: Callable[[str], None]) -> None:
         tables = [table for table in (await self._objects.fetch_tables(names)).values() if table.kind == "table"]
@@ -177,7 +179,7 @@ class SqlTables(ScenarioTableManager):
         await (await BatchLog.for_table(self._dialect, self._catalog, table)).clear()
 
 
-async def query_as_client(clients: SessionFactory, sql: str, *values: object) -> Rows:
+async def query_on_client_connection(clients: SessionFactory, sql: str, *values: object) -> Rows:
     """Run a query on a client connection, without counting it in the report."""
     session = cast("SqlSession", clients.for_operation_kind(0).session())
     try:

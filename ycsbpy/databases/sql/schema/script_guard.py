@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ScriptGuard"]
 
-_WIPING_ACTIONS = frozenset({ActionKind.DROPS, ActionKind.REPLACES, ActionKind.EMPTIES})
+_DROP_REPLACE_TRUNCATE_ACTIONS = frozenset({ActionKind.DROPS, ActionKind.REPLACES, ActionKind.EMPTIES})
 """The actions that destroy an object's entire content."""
 _TABLE_CONTAINER_TYPES = frozenset({"database", "schema", "owned"})
 """The object families whose DROP also drops tables."""
@@ -89,7 +89,7 @@ class ScriptGuard(SchemaGuard):
     ) -> list[AnalyzedStatement]:
         syntax, hook = self._objects.dialect.syntax, self.permissions.hook
         if self._single_statement_parser is None:
-            await self._load_ownership()
+            await self._fetch_object_owners()
             self._single_statement_parser = ScriptAnalyzer(syntax, self._session_state, self._routines)
         reader = (
             ScriptAnalyzer(syntax, self._session_state, self._routines) if is_script else self._single_statement_parser
@@ -110,21 +110,27 @@ class ScriptGuard(SchemaGuard):
         if hook is SchemaHook.BEFORE_DROP:
             return [each for each in statements if await self._should_send_in_before_drop(each, found)]
         for statement in statements:
-            if reason := await self._find_unsafe_partition_move(statement) or await self._find_hidden_rename(statement):
+            if reason := await self._find_unsafe_partition_move(statement) or await self._find_rename_inside_procedure(
+                statement
+            ):
                 raise _rejection_error(statement, reason + self.permissions.rejection_hint, is_script=is_script)
         may_remove_any = hook is SchemaHook.BEFORE_RUN and not is_script
         await self._record_colliding_tables(object_refs, found)
         for statement in statements:
-            if reason := "" if may_remove_any else await self._find_data_loss(statement, found, is_strict=is_strict):
+            if (
+                reason := ""
+                if may_remove_any
+                else await self._find_damage_to_user_data(statement, found, is_strict=is_strict)
+            ):
                 reason += "; take that statement out, or drop the object yourself if nobody needs it"
             if reason := reason or await self._find_write_to_user_table(self._written_tables(statement)):
                 raise _rejection_error(statement, reason + self.permissions.rejection_hint, is_script=is_script)
-        await self._record_planned_objects(object_refs)
+        await self._save_objects_to_be_created(object_refs)
         return [each for each in statements if may_remove_any or not self._should_skip_replication_setting(each)]
 
     async def find_colliding_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
         if self._single_statement_parser is None:
-            await self._load_ownership()
+            await self._fetch_object_owners()
         statements = parse_source_strings(texts, self._objects.dialect.syntax, self._session_state)
         writes = [reference for each in statements for reference in self._written_tables(each)]
         if only_removals:
@@ -137,7 +143,7 @@ class ScriptGuard(SchemaGuard):
             ]
         return await self._find_write_to_user_table(writes)
 
-    async def _load_ownership(self) -> None:
+    async def _fetch_object_owners(self) -> None:
         permissions, objects = self.permissions, self._objects
         self._session_state = await objects.session_state()
         tables = await objects.fetch_tables(permissions.owned_tables)
@@ -165,7 +171,7 @@ class ScriptGuard(SchemaGuard):
             return True
         if action.object_family == "table" and self.permissions.hook is SchemaHook.AFTER_LOAD:
             return True
-        return action.object_family == "function" or not action.name or not reference.as_stub_object().schema
+        return action.object_family == "function" or not action.name or not reference.to_name_only_object().schema
 
     def _should_skip_replication_setting(self, statement: AnalyzedStatement) -> bool:
         """Return whether to skip a statement because it changes a replication setting, such as ``sql_log_bin``.
@@ -202,7 +208,7 @@ class ScriptGuard(SchemaGuard):
             return f"moves your rows from {source} into {target}, where a drop would delete them; copy the rows instead"
         return ""
 
-    async def _find_hidden_rename(self, statement: AnalyzedStatement) -> str:
+    async def _find_rename_inside_procedure(self, statement: AnalyzedStatement) -> str:
         """Return an error message if the statement calls a stored procedure that contains a ``RENAME``; otherwise an
         empty string.
 
@@ -288,9 +294,9 @@ class ScriptGuard(SchemaGuard):
                 )
         return ""
 
-    async def _record_planned_objects(self, object_refs: Sequence[ObjectReference]) -> None:
+    async def _save_objects_to_be_created(self, object_refs: Sequence[ObjectReference]) -> None:
         planned = [
-            each.as_stub_object()
+            each.to_name_only_object()
             for each in object_refs
             if each.action.action_kind in (*CREATING_ACTIONS, ActionKind.RENAMES_TO) and each.action.name
             if (each.action.table or each.action.name) not in self.permissions.declared_tables
@@ -324,7 +330,7 @@ class ScriptGuard(SchemaGuard):
     def _fold_case(self, database: str) -> str:
         return self._objects.dialect.fold_case(database) if self._is_mysql else database
 
-    async def _find_data_loss(
+    async def _find_damage_to_user_data(
         self, statement: AnalyzedStatement, found: Sequence[DatabaseObject], *, is_strict: bool
     ) -> str:
         """Return an error message if a statement may destroy data that the scenario did not create; otherwise an empty
@@ -345,7 +351,7 @@ class ScriptGuard(SchemaGuard):
                 if (
                     (is_strict or action.object_family in _TABLE_CONTAINER_TYPES)
                     and not is_trusted
-                    and action.action_kind in _WIPING_ACTIONS
+                    and action.action_kind in _DROP_REPLACE_TRUNCATE_ACTIONS
                 ):
                     return (
                         f"{action.action_kind.value} the {action.object_family} {action.name}, "
@@ -360,7 +366,7 @@ class ScriptGuard(SchemaGuard):
                 )
                 if not is_allowed and not await self._is_routine_unchanged(action, statement, target):
                     return f"{action.action_kind.value} {target}, {_NOT_OWNED_MESSAGE}"
-                if not is_trusted and (victim := await self._find_cascade_victim(action, target)):
+                if not is_trusted and (victim := await self._find_user_object_in_cascade(action, target)):
                     return f"{action.action_kind.value} {target}, and with it {victim}, {_NOT_OWNED_MESSAGE}"
         return ""
 
@@ -380,11 +386,11 @@ class ScriptGuard(SchemaGuard):
             return tokens[-len(code) :] == code
         return body in map(unquoted, tokens)
 
-    async def _find_cascade_victim(self, action: ObjectAction, target: DatabaseObject) -> str:
+    async def _find_user_object_in_cascade(self, action: ObjectAction, target: DatabaseObject) -> str:
         """Describe an object that the scenario does not own and that ``CASCADE`` may drop or truncate along with
         ``target``. Return an empty string if there is none."""
         if not action.cascades and not (
-            self._is_mysql and target.kind == "schema" and action.action_kind in _WIPING_ACTIONS
+            self._is_mysql and target.kind == "schema" and action.action_kind in _DROP_REPLACE_TRUNCATE_ACTIONS
         ):
             return ""
         dependents = await self._objects.dependents(list(await self._ownership_tracker.fetch_changeable_objects()))
@@ -422,11 +428,11 @@ class ScriptGuard(SchemaGuard):
         mistaken_write = await self._find_write_to_user_table(self._written_tables(statement))
         if permissions.is_schema_done:  # the hook may undo the schema's changes to a user's table
             statement = statement._replace(
-                actions=[each for each in statement.actions if each.action_kind in _WIPING_ACTIONS]
+                actions=[each for each in statement.actions if each.action_kind in _DROP_REPLACE_TRUNCATE_ACTIONS]
             )
             statement = statement._replace(has_destructive_dynamic_sql=False)
         if (
-            reason := await self._find_data_loss(statement, found, is_strict=not permissions.is_schema_done)
+            reason := await self._find_damage_to_user_data(statement, found, is_strict=not permissions.is_schema_done)
             or mistaken_write
         ):
             permissions.notify(f"skipped in before_drop: a statement that {printable(reason, 300)}")
@@ -458,7 +464,7 @@ class ScriptGuard(SchemaGuard):
                 await self.permissions.save_ddl_checksums()
 
     def record_success(self, statement: AnalyzedStatement) -> None:
-        self._ownership_tracker.record_actions(
+        self._ownership_tracker.update_owners_after_ddl(
             object_references(statement), is_certain=not statement.runs_procedural_code
         )
 
@@ -475,7 +481,7 @@ class ScriptGuard(SchemaGuard):
             looked_up = [
                 each for each in object_references(statement) if self._needs_catalog_lookup(each, is_script=is_script)
             ]
-            self._ownership_tracker.record_actions(looked_up, is_certain=False)
+            self._ownership_tracker.update_owners_after_ddl(looked_up, is_certain=False)
             self._has_run_code = True
         self.may_still_be_running |= not is_certain
 

@@ -10,7 +10,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.sql.statements.parsing import COMPARISON_OPERATORS, MYSQL, iter_tokens
-from ycsbpy.databases.sql.statements.postgres_types import LookupRequest
+from ycsbpy.databases.sql.statements.postgres_types import TypeLookupRequest
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator, Sequence
@@ -32,7 +32,7 @@ class _Column(NamedTuple):
     type: str
 
 
-def find_utc_placeholders(text: str) -> Generator[LookupRequest, Sequence[tuple[Any, ...]], set[int]]:
+def find_utc_placeholders(text: str) -> Generator[TypeLookupRequest, Sequence[tuple[Any, ...]], set[int]]:
     """Return the text offsets of the placeholders whose datetimes must stay in UTC.
 
     This generator yields a catalog query, and the connection sends back its rows.
@@ -40,7 +40,7 @@ def find_utc_placeholders(text: str) -> Generator[LookupRequest, Sequence[tuple[
     pieces = list(iter_tokens(text, MYSQL))
     written = [piece[0].strip('`"') for piece in pieces]
     names = ", ".join(f"'{word}'" for word in dict.fromkeys(written) if _IDENTIFIER_PATTERN.fullmatch(word))
-    rows = yield LookupRequest(_COLUMNS_QUERY.format(names=names).encode())
+    rows = yield TypeLookupRequest(_COLUMNS_QUERY.format(names=names).encode())
     columns = [_Column(*(field.decode() if isinstance(field, bytes) else field for field in row)) for row in rows]
     words = [word.lower() for word in written]
     inserted = dict(_inserted_columns(words, columns))

@@ -24,11 +24,11 @@ __all__ = [
     "PlaceholderContext",
     "StatementEffect",
     "Syntax",
-    "cache_size_for",
     "calls_procedure",
     "find_placeholders",
     "iter_tokens",
     "parse",
+    "parse_cache_capacity",
     "reject_unsupported_sql",
 ]
 
@@ -131,7 +131,7 @@ _MAX_PAREN_SEARCH_TOKENS = 200
 _statement_ids = itertools.count(1)
 
 
-def cache_size_for(text: str) -> int:
+def parse_cache_capacity(text: str) -> int:
     """Return the capacity of the statement cache for SQL texts of this length.
 
     Long texts get fewer entries. The capacity is enough for the ``oltp`` scenario with all its tables.
@@ -141,7 +141,7 @@ def cache_size_for(text: str) -> int:
 
 def parse(text: str, syntax: Syntax) -> ParsedStatement:
     """Find a statement's placeholders and effect. Raises ``UsageError`` if the text cannot be sent."""
-    return _CACHED_PARSERS[cache_size_for(text)](text, syntax)
+    return _CACHED_PARSERS[parse_cache_capacity(text)](text, syntax)
 
 
 def _parse(text: str, syntax: Syntax) -> ParsedStatement:

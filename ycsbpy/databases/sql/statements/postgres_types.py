@@ -6,7 +6,7 @@ column, and an ``int`` matches no procedure that takes a ``smallint``. If the se
 infers a better one. For this, the server describes the statement without running it, once per parameter and kind of
 value.
 
-This module does no I/O. Its generators yield a ``LookupRequest``, and the connection sends back the response.
+This module does no I/O. Its generators yield a ``TypeLookupRequest``, and the connection sends back the response.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Generator, Iterable, Iterator, Sequence
 
     ResultT = TypeVar("ResultT")
-    LookupGenerator = Generator["LookupRequest", Sequence[tuple[int, ...]] | str, ResultT]
+    LookupGenerator = Generator["TypeLookupRequest", Sequence[tuple[int, ...]] | str, ResultT]
     """A generator that yields requests, and receives either rows or the error code of a rejected statement."""
 
-__all__ = ["LookupRequest", "ParameterTypes"]
+__all__ = ["ParameterTypes", "TypeLookupRequest"]
 
 # PostgreSQL type OIDs
 _UNSPECIFIED_OID, _BOOL, _BYTEA, _INT8, _INT2, _INT4, _TEXT, _JSON, _POINT = 0, 16, 17, 20, 21, 23, 25, 114, 600
@@ -74,7 +74,7 @@ _TYPE_ERROR_CODES = ("0/42883", "0/42804", "0/42725", "0/42P18", "0/42P08", "0/4
 _SAVEPOINT_NAME = b"ycsbpy_types"
 
 
-class LookupRequest(NamedTuple):
+class TypeLookupRequest(NamedTuple):
     """A statement to send to the server to find out parameter or column types. With ``types``, the server only
     describes the statement; otherwise it executes it."""
 
@@ -123,14 +123,14 @@ class ParameterTypes:
         error.
         """
         if is_in_transaction:  # an error would abort the transaction
-            yield LookupRequest(b"SAVEPOINT " + _SAVEPOINT_NAME)
-        while (kinds := self._next_kinds_to_resolve(values)) is not None:
+            yield TypeLookupRequest(b"SAVEPOINT " + _SAVEPOINT_NAME)
+        while (kinds := self._next_untyped_value_kinds(values)) is not None:
             types = yield from _TypeResolver(self, kinds, is_in_transaction).resolve_types()
             if types is None:
                 break
             self._store_types(kinds, types)
         if is_in_transaction:
-            yield LookupRequest(b"RELEASE SAVEPOINT " + _SAVEPOINT_NAME)
+            yield TypeLookupRequest(b"RELEASE SAVEPOINT " + _SAVEPOINT_NAME)
 
     @staticmethod
     def text_of_list(items: Sequence[object], chosen_type: int) -> str | None:
@@ -143,7 +143,7 @@ class ParameterTypes:
                 return array_literal(items, decodes_bytes=True)
         return None
 
-    def _next_kinds_to_resolve(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
+    def _next_untyped_value_kinds(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
         """Return the input for the next type lookup on the server: one ``ValueKind`` (integer, text, …) per parameter.
         Return ``None`` if all ``values`` already have a PostgreSQL type.
 
@@ -292,11 +292,11 @@ class _TypeResolver:
         return start
 
     def _describe_statement(self, types: Sequence[int]) -> LookupGenerator[_DescribeResult | None]:
-        response = yield LookupRequest(self._statement.text, types)
+        response = yield TypeLookupRequest(self._statement.text, types)
         if not isinstance(response, str):
             [described] = response
             return _DescribeResult(types, described[: len(types)], described[len(types) :])
         self._last_error = response
         if self._is_in_transaction:
-            yield LookupRequest(b"ROLLBACK TO SAVEPOINT " + _SAVEPOINT_NAME)
+            yield TypeLookupRequest(b"ROLLBACK TO SAVEPOINT " + _SAVEPOINT_NAME)
         return None

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 __all__ = ["StatementRewriter"]
 
-_PLAIN_TEMPLATE, _CONVERT_TZ_TEMPLATE, _INTERVAL_TEMPLATE = (
+_PLAIN_PLACEHOLDER_TEMPLATE, _CONVERT_TZ_TEMPLATE, _INTERVAL_TEMPLATE = (
     "{}",
     "CONVERT_TZ({}, '+00:00', @@session.time_zone)",
     "INTERVAL {} MICROSECOND",
@@ -50,7 +50,7 @@ class _BindMode(Enum):
 
 class _RewrittenStatement(NamedTuple):
     statement: SqlStatement
-    first_placeholders: dict[tuple[int, _BindMode], int]
+    first_placeholder_by_parameter: dict[tuple[int, _BindMode], int]
     """Maps each original parameter to the index of its first placeholder in the rewritten SQL.
 
     The key is (parameter index, ``_BindMode``), because one statement can use a list both as a single value and
@@ -107,13 +107,13 @@ class StatementRewriter:
             if isinstance(values[number], list | tuple)
         }
         shapes: list[ParameterShape] = [*self._placeholder_templates(values)]
-        if not lists and shapes.count(_PLAIN_TEMPLATE) == len(shapes):
+        if not lists and shapes.count(_PLAIN_PLACEHOLDER_TEMPLATE) == len(shapes):
             return None
         for number, items in lists.items():
             shapes[number] = tuple(self._placeholder_templates(items))
         shaped = self._cached_rewrite(tuple(shapes))
         new_values: list[object] = []
-        for number, use in shaped.first_placeholders:
+        for number, use in shaped.first_placeholder_by_parameter:
             if use is _BindMode.LIST_ITEMS:
                 new_values += lists[number]
             else:
@@ -129,11 +129,11 @@ class StatementRewriter:
 
     def _placeholder_templates(self, values: Sequence[object]) -> list[str]:
         if not self._is_mysql:
-            return [_PLAIN_TEMPLATE] * len(values)
+            return [_PLAIN_PLACEHOLDER_TEMPLATE] * len(values)
         return [
             _mysql_time_placeholder_template(value)
             if isinstance(value, dt.datetime | dt.timedelta)
-            else _PLAIN_TEMPLATE
+            else _PLAIN_PLACEHOLDER_TEMPLATE
             for value in values
         ]
 
@@ -153,7 +153,7 @@ class StatementRewriter:
             return _RewrittenStatement(self._make(text, None, ()), first_placeholders)
         short = self._cached_rewrite(short_shapes)
         origins: list[int] = []
-        for (number, use), first in short.first_placeholders.items():
+        for (number, use), first in short.first_placeholder_by_parameter.items():
             if use is _BindMode.LIST_ITEMS:
                 origins += (first + item % self._widths[number] for item in range(len(shapes[number])))
             else:
@@ -166,11 +166,11 @@ class StatementRewriter:
         count = written = 0
         for placeholder in self._placeholders:
             shape = shapes[placeholder.parameter_index]
-            use, forms = _bind_mode_at(placeholder, shape)
+            use, forms = _choose_placeholder_binding(placeholder, shape)
             if self._utc_placeholders is None:
                 self.needs_column_types |= _CONVERT_TZ_TEMPLATE in forms
             elif placeholder.start in self._utc_placeholders:
-                forms = [_PLAIN_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else form for form in forms]
+                forms = [_PLAIN_PLACEHOLDER_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else form for form in forms]
             if (placeholder.parameter_index, use) not in first_placeholders:
                 first_placeholders[placeholder.parameter_index, use] = count
                 count += len(forms)
@@ -211,10 +211,10 @@ class StatementRewriter:
 def _mysql_time_placeholder_template(value: dt.datetime | dt.timedelta) -> str:
     if isinstance(value, dt.timedelta):
         return _INTERVAL_TEMPLATE
-    return _PLAIN_TEMPLATE if value.utcoffset() is None else _CONVERT_TZ_TEMPLATE
+    return _PLAIN_PLACEHOLDER_TEMPLATE if value.utcoffset() is None else _CONVERT_TZ_TEMPLATE
 
 
-def _bind_mode_at(placeholder: Placeholder, shape: ParameterShape) -> tuple[_BindMode, Sequence[str]]:
+def _choose_placeholder_binding(placeholder: Placeholder, shape: ParameterShape) -> tuple[_BindMode, Sequence[str]]:
     """Return how to send a value at one placeholder, and the SQL templates that replace the placeholder.
 
     A list in ``IN (…)`` is sent item by item. A ``timedelta`` is sent as microseconds in date arithmetic, and as a
@@ -222,11 +222,13 @@ def _bind_mode_at(placeholder: Placeholder, shape: ParameterShape) -> tuple[_Bin
     """
     if isinstance(shape, tuple) and placeholder.in_list_columns:
         return _BindMode.LIST_ITEMS, [
-            _CONVERT_TZ_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else _PLAIN_TEMPLATE for form in shape
+            _CONVERT_TZ_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else _PLAIN_PLACEHOLDER_TEMPLATE for form in shape
         ]
     if shape == _INTERVAL_TEMPLATE and placeholder.context is PlaceholderContext.ADDED_OR_SUBTRACTED:
         return _BindMode.INTERVAL_AS_MICROSECONDS, [_INTERVAL_TEMPLATE]
-    return _BindMode.SINGLE_VALUE, [_CONVERT_TZ_TEMPLATE if shape == _CONVERT_TZ_TEMPLATE else _PLAIN_TEMPLATE]
+    return _BindMode.SINGLE_VALUE, [
+        _CONVERT_TZ_TEMPLATE if shape == _CONVERT_TZ_TEMPLATE else _PLAIN_PLACEHOLDER_TEMPLATE
+    ]
 
 
 def _flatten_in_list(items: Sequence[Any], width: int) -> Sequence[object]:

@@ -45,7 +45,7 @@ class ScriptStatement(NamedTuple):
     line: int
 
 
-class _Segment(NamedTuple):
+class _StatementFragment(NamedTuple):
     """The text between two delimiters (normally semicolons) in an SQL script: a statement, or a piece of a routine
     body.
 
@@ -87,7 +87,7 @@ def split_script(text: str, syntax: Syntax) -> list[ScriptStatement] | None:
     return steps if commands or is_from_file or len(steps) > 1 else None
 
 
-def _join_segments(text: str, segments: Sequence[_Segment], syntax: Syntax) -> list[ScriptStatement]:
+def _join_segments(text: str, segments: Sequence[_StatementFragment], syntax: Syntax) -> list[ScriptStatement]:
     steps, first, line, counted = [], 0, 1, 0
     while first < len(segments):
         last = _last_segment_index(segments, first, is_mysql=syntax.is_mysql)
@@ -132,7 +132,7 @@ def _token_pattern(syntax: Syntax, delimiter: str, *, has_commands: bool = True)
 
 def _split_at_delimiters(
     text: str, syntax: Syntax, commands: list[str], *, keeps_hints: bool = False
-) -> Iterator[_Segment]:
+) -> Iterator[_StatementFragment]:
     """Yield the script's segments between delimiters, and append client commands such as DELIMITER to ``commands``.
 
     With ``keeps_hints``, a segment can begin with an optimizer hint, which is where pg_hint_plan expects one.
@@ -157,14 +157,16 @@ def _split_at_delimiters(
             _check_psql_command(token_match[0], text.count("\n", 0, token_match.start()) + 1)
         elif token_match["end"] and (depth <= 0 or syntax.is_mysql):
             if start is not None:
-                yield _Segment(start, token_match.start(), "".join(words), statement_may_continue=delimiter == ";")
+                yield _StatementFragment(
+                    start, token_match.start(), "".join(words), statement_may_continue=delimiter == ";"
+                )
             start, words, depth = None, [], 0
         elif not _is_comment(token_match, syntax) or (keeps_hints and token_match[0].startswith("/*+")):
             start = token_match.start() if start is None else start
             words += [token_match["word"].lower() + " "] if token_match["word"] else []
             depth += (token_match[0] == "(") - (token_match[0] == ")")
     if start is not None:
-        yield _Segment(start, len(text), "".join(words), statement_may_continue=False)
+        yield _StatementFragment(start, len(text), "".join(words), statement_may_continue=False)
 
 
 def _is_comment(token_match: re.Match[str], syntax: Syntax) -> bool:
@@ -180,7 +182,7 @@ def _check_psql_command(text: str, line: int) -> None:
         raise ScriptRefusedError(f"db.sql: line {line} of the script has {command}, which only psql can do; {advice}")
 
 
-def _last_segment_index(segments: Sequence[_Segment], first: int, *, is_mysql: bool) -> int:
+def _last_segment_index(segments: Sequence[_StatementFragment], first: int, *, is_mysql: bool) -> int:
     """Find where a statement ends in a script that was split at semicolons. Return the index of its last segment, which
     differs from ``first`` only if the statement has a routine body.
 
