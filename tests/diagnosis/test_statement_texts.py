@@ -130,7 +130,13 @@ def test_the_statement_whose_time_differs_most(old, new, ending):
 def test_only_a_statement_that_the_user_has_written_is_named(text, is_named):
     counts = StatementCounts(1, sum_ns=50)
     call = CallProfile(
-        "add", text, counts, attributed_ns=50, operation_count=1, total_operation_ns=100, fastest_operation_ns=100
+        "add",
+        text,
+        counts,
+        time_in_statement_ns=50,
+        operation_count=1,
+        total_operation_ns=100,
+        fastest_operation_ns=100,
     )
     assert (choose_dominant_call([call], None, ["add"]) is not None) == is_named
 

@@ -61,7 +61,9 @@ def compute_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Break
     if not series:
         return ()
     times = summary.times
-    if TOTAL in times or (not times and not _are_core_operations(series) and any(one.figures for one in stores)):
+    if TOTAL in times or (
+        not times and not _are_standard_ycsb_operations(series) and any(one.figures for one in stores)
+    ):
         name = TOTAL if len(series) > 1 else next(iter(series))
         series = {name: [one for each in series.values() for one in each]}
         times = {name: added(times.values())} if times else {}
@@ -78,7 +80,7 @@ def compute_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Break
     trip_ns = round_trip_ns(summary, ping_times_s(stores))
     return tuple(
         _split_out_network_time(
-            _compute_breakdown(name, each, sums.get(name, {}), stages, _time_outside_calls(summary, name)),
+            _compute_breakdown(name, each, sums.get(name, {}), stages, _scenario_code_and_backoff_ns(summary, name)),
             trip_ns * sum(sums.get(name, {}).get(f"{request_type}.count", 0) for request_type in request_types),
         )
         for name, each in series.items()
@@ -99,7 +101,9 @@ def latency_breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]
     """
     if found := next((each for each in known if each.operation == name), None):
         return found
-    whole = _compute_breakdown(name, _series_of_all_outcomes(summary, name), {}, {}, _time_outside_calls(summary, name))
+    whole = _compute_breakdown(
+        name, _series_of_all_outcomes(summary, name), {}, {}, _scenario_code_and_backoff_ns(summary, name)
+    )
     return replace(whole, parts_ns={"calls" if part == "rest" else part: ns for part, ns in whole.parts_ns.items()})
 
 
@@ -107,7 +111,7 @@ def _series_of_all_outcomes(summary: Summary, name: str) -> list[Series]:
     return [summary.series[name + end] for end in _OUTCOME_SUFFIXES if name + end in summary.series]
 
 
-def _time_outside_calls(summary: Summary, name: str) -> NsByLatencyComponent:
+def _scenario_code_and_backoff_ns(summary: Summary, name: str) -> NsByLatencyComponent:
     """Return the time that a scenario spent in its own code, and in backoff after conflicts."""
     counts = [each for operation, each in summary.calls.items() if name in (operation, TOTAL)]
     return {"scenario": sum(each.own_ns for each in counts), "locks": sum(each.paused_ns for each in counts)}
@@ -122,9 +126,9 @@ def _compute_breakdown(
 ) -> Breakdown:
     count, service = sum(one.count for one in series), sum(one.service.sum_ns for one in series)
     response = count * sum(one.latencies().sum_ns for one in series) / sum(one.latencies().total for one in series)
-    outside = _shrink_to_fit(outside, service)
+    outside = _scale_down_latencies_to_total(outside, service)
     waits = {part: sums.get(f"{part}_ns", 0) for part in ("timestamps", "locks", "retries")}
-    waits = added([outside, _shrink_to_fit(waits, service - sum(outside.values()))])
+    waits = added([outside, _scale_down_latencies_to_total(waits, service - sum(outside.values()))])
     left = service - sum(waits.values())
     requests = []
     for request_type, from_metrics in stages.items():
@@ -135,9 +139,9 @@ def _compute_breakdown(
         seen = sums.get(f"{request_type}.ns")
         if sum(parts.values()) > _MAX_STORE_TO_CLIENT_LATENCY_RATIO * (seen or left):
             parts = {}
-        requests.append(_fit_to_total(parts, seen, "rest") if seen else parts)
+        requests.append(_fit_latencies_to_total(parts, seen, "rest") if seen else parts)
     # The requests of a batch overlap, so their sum can exceed the time of the operation.
-    parts = {"client": response - service, **waits, **_fit_to_total(added(requests), left, "rest")}
+    parts = {"client": response - service, **waits, **_fit_latencies_to_total(added(requests), left, "rest")}
     return Breakdown(name, count, {part: round(parts[part] / count) for part in PARTS if parts.get(part, 0) >= count})
 
 
@@ -161,12 +165,14 @@ def _stage_latencies_from_responses(
     # The detailed responses are a sample, whose mean a single slow response can push above the true mean.
     sampled_ns = sums.get(f"{request_type}.detailed_ns", 0)
     weight = max(responses, sums[f"{request_type}.count"] * sampled_ns / (sums.get(f"{request_type}.ns") or 1))
-    parts = _scale_latencies(_fit_to_total(parts, sums.get(f"{request_type}.store_ns", 0), "store_rest"), 1 / weight)
+    parts = _scale_latencies(
+        _fit_latencies_to_total(parts, sums.get(f"{request_type}.store_ns", 0), "store_rest"), 1 / weight
+    )
     # If the read pool has a queue, TiKV merges gets, and their responses report neither queue nor read time.
     unreported = {stage: from_metrics.get(stage, 0) - parts.get(stage, 0) for stage in ("read_queue", "read")}
     unreported["read"] -= parts.get("block_read", 0)
     unexplained = parts.pop("store_rest", 0)
-    return added([parts, _fit_to_total(unreported, unexplained, "store_rest")])
+    return added([parts, _fit_latencies_to_total(unreported, unexplained, "store_rest")])
 
 
 def stage_latencies_of_request(
@@ -179,7 +185,7 @@ def stage_latencies_of_request(
     rate = sum(store.rate(f"{request_type}.count") for store in stores)
     return added(
         _scale_latencies(
-            _fit_to_total(
+            _fit_latencies_to_total(
                 _stage_latencies_in_store(request_type, store, request_types), store.mean_ns(request_type), "store_rest"
             ),
             store.rate(f"{request_type}.count") / rate,
@@ -214,8 +220,8 @@ def _stage_latencies_in_store(request_type: str, store: Store, request_types: Co
     if request_type in READ_REQUEST_TYPES:
         return {"read_queue": mean("read_queue"), "read": mean(f"{request_type}.work"), "grpc": mean("grpc")}
     raft = {"raft_queue": store.mean_ns("raft_queue"), "sync": store.mean_ns("sync")}
-    raft = _fit_to_total(raft, store.mean_ns("raft") or sum(raft.values()), "replication")
-    raft |= _fit_to_total({"apply_queue": store.mean_ns("apply_queue")}, store.mean_ns("apply"), "apply")
+    raft = _fit_latencies_to_total(raft, store.mean_ns("raft") or sum(raft.values()), "replication")
+    raft |= _fit_latencies_to_total({"apply_queue": store.mean_ns("apply_queue")}, store.mean_ns("apply"), "apply")
     proposed = min(1.0, (store.count("apply") or calls) / calls)  # a write that meets a conflict is not proposed
     parts = {"latch": per_call("latch"), "throttle": per_call("throttle"), "grpc": mean("grpc")}
     parts |= _scale_latencies(raft, proposed)
@@ -231,7 +237,7 @@ def _has_fresh_metrics(store: Store, request_types: Collection[str]) -> bool:
     return not received or sum(map(store.count, request_types)) <= received + 20
 
 
-def _are_core_operations(names: Collection[str]) -> bool:
+def _are_standard_ycsb_operations(names: Collection[str]) -> bool:
     return all(name.removeprefix("BATCH_") in _REQUESTS_BY_OPERATION for name in names)
 
 
@@ -243,7 +249,7 @@ def _estimate_request_counts(
         request_type: sum(store.rate(f"{request_type}.count") for store in stores) * summary.seconds
         for request_type in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
     }
-    if not _are_core_operations(names):
+    if not _are_standard_ycsb_operations(names):
         return {name: {f"{request_type}.count": count for request_type, count in seen.items()} for name in names}
     is_raw = max(seen, key=seen.__getitem__).startswith("raw")
     done = {name: summary.by_kind[name].done for name in names}
@@ -269,16 +275,16 @@ def _scale_latencies(parts: Mapping[str, float], factor: float) -> NsByLatencyCo
     return {name: ns * factor for name, ns in parts.items() if ns > 0}
 
 
-def _shrink_to_fit(parts: Mapping[str, float], whole: float) -> NsByLatencyComponent:
+def _scale_down_latencies_to_total(parts: Mapping[str, float], whole: float) -> NsByLatencyComponent:
     """Scale latency components down proportionally, so that their sum does not exceed ``whole``."""
     return _scale_latencies(parts, min(1.0, whole / (sum(ns for ns in parts.values() if ns > 0) or 1)))
 
 
-def _fit_to_total(parts: Mapping[str, float], whole: float, rest: str) -> NsByLatencyComponent:
+def _fit_latencies_to_total(parts: Mapping[str, float], whole: float, rest: str) -> NsByLatencyComponent:
     """Return a copy of the latencies in ``parts``, adjusted so that their sum equals ``whole``.
 
     If the sum is too large, all values are scaled down. If it is too small, the difference is added under the key
     ``rest``.
     """
-    fitted = _shrink_to_fit(parts, whole)
+    fitted = _scale_down_latencies_to_total(parts, whole)
     return fitted | {rest: fitted.get(rest, 0.0) + max(0.0, whole - sum(fitted.values()))}

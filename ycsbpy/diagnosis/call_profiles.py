@@ -38,7 +38,7 @@ class CallProfile(NamedTuple):
     - ``statement``: the statement's text. It is empty for workloads other than scenarios, where a whole operation
       counts as one call.
     - ``counts``: the statement's call count and summed latency.
-    - ``attributed_ns``: the total time that operations waited for the statement. This is less than the summed latency
+    - ``time_in_statement_ns``: the total time that operations waited for the statement. This is less than the summed latency
       if calls ran concurrently.
     - ``operation_count``, ``total_operation_ns``, ``fastest_operation_ns``: statistics of all operations of this type.
     - ``grouped_statements``: the statements that share this profile because they differ only in a table's number
@@ -48,7 +48,7 @@ class CallProfile(NamedTuple):
     operation: str
     statement: str
     counts: StatementCounts
-    attributed_ns: float
+    time_in_statement_ns: float
     operation_count: int
     total_operation_ns: float
     fastest_operation_ns: float
@@ -56,7 +56,7 @@ class CallProfile(NamedTuple):
 
     @property
     def fraction_of_operation_time(self) -> float:
-        return self.attributed_ns / self.total_operation_ns
+        return self.time_in_statement_ns / self.total_operation_ns
 
     @property
     def mean_ns(self) -> float:
@@ -121,7 +121,7 @@ class BottleneckCause(NamedTuple):
 def profile_calls(summary: Summary) -> list[CallProfile]:
     """Return the timings of all statements in a phase, sorted by descending total time."""
     calls = [call for name in summary.by_kind for call in _profile_operation(summary, name)]
-    return sorted(calls, key=lambda call: -call.attributed_ns)
+    return sorted(calls, key=lambda call: -call.time_in_statement_ns)
 
 
 def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile]:

@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
 __all__ = ["LARGE_RESULT_BYTES", "detect_large_results", "detect_many_round_trips", "detect_slow_network"]
 
-_MIN_TIME_FRACTION = 0.5
-_MIN_REPEATED_CALLS = 20
+_MIN_LATENCY_FRACTION_TO_REPORT = 0.5
+_MIN_STATEMENT_REPEATS_TO_REPORT = 20
 """How often one operation must send the same statement before the diagnosis reports too many round trips."""
-_MIN_TOTAL_CALLS = 100
+_MIN_CALLS_PER_OP_TO_REPORT = 100
 _CONCURRENT_CALLS_TIME_RATIO = 1.5
 """The threshold for detecting concurrent database calls within an operation.
 
@@ -61,19 +61,25 @@ def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[CallProfile]) -> 
         all_calls = counts.calls / call.operation_count  # a pipeline counts as one call
         together = [each for each in run.call_profiles if each.operation == call.operation]
         if (
-            all_calls < _MIN_REPEATED_CALLS
+            all_calls < _MIN_STATEMENT_REPEATS_TO_REPORT
             or sum(each.counts.sum_ns for each in together) > _CONCURRENT_CALLS_TIME_RATIO * call.total_operation_ns
         ):
             continue
-        if call.calls_per_operation >= _MIN_REPEATED_CALLS and call.fraction_of_operation_time >= _MIN_TIME_FRACTION:
-            sends, ns = f"sends {call.name} {min(call.calls_per_operation, all_calls):,.0f} times", call.attributed_ns
+        if (
+            call.calls_per_operation >= _MIN_STATEMENT_REPEATS_TO_REPORT
+            and call.fraction_of_operation_time >= _MIN_LATENCY_FRACTION_TO_REPORT
+        ):
+            sends, ns = (
+                f"sends {call.name} {min(call.calls_per_operation, all_calls):,.0f} times",
+                call.time_in_statement_ns,
+            )
             each_ns = call.mean_ns
-        elif all_calls >= _MIN_TOTAL_CALLS:
-            sends, ns = f"makes {all_calls:,.0f} calls", sum(each.attributed_ns for each in together)
+        elif all_calls >= _MIN_CALLS_PER_OP_TO_REPORT:
+            sends, ns = f"makes {all_calls:,.0f} calls", sum(each.time_in_statement_ns for each in together)
             each_ns = ns / counts.calls
         else:
             continue
-        if ns >= _MIN_TIME_FRACTION * call.total_operation_ns:
+        if ns >= _MIN_LATENCY_FRACTION_TO_REPORT * call.total_operation_ns:
             evidence = f"{call.operation} {sends}, one after the other, and waits {format_latency(each_ns)} for each"
             return BottleneckCause(
                 Finding("round_trips", "Many small calls", evidence, _batching_advice(call), ns / run.operation_count),
@@ -105,13 +111,13 @@ def detect_large_results(
         written = 0 if run.summary.phase == "load" else counts.bytes_written  # a load sends whole batches
         rows, size = counts.keys_found, max(counts.bytes_read, written)
         has_many_rows = rows >= _LARGE_RESULT_ROWS * call.counts.count
-        if call.fraction_of_operation_time < _MIN_TIME_FRACTION or not (
+        if call.fraction_of_operation_time < _MIN_LATENCY_FRACTION_TO_REPORT or not (
             has_many_rows or size >= LARGE_RESULT_BYTES * call.counts.count
         ):
             continue
         if (
             rows * _MAX_NS_PER_ROW + size * _MAX_NS_PER_BYTE
-        ) / call.operation_count < _MIN_TIME_FRACTION * call.fastest_operation_ns:
+        ) / call.operation_count < _MIN_LATENCY_FRACTION_TO_REPORT * call.fastest_operation_ns:
             continue
         amount = f"{size / call.operation_count / 1e6:,.2f} MB"
         if has_many_rows:
@@ -128,6 +134,6 @@ def detect_large_results(
         elif call.statement == "db.scan":
             title, advice = "Long scans", "Give db.scan a smaller limit or range, or keys_only=True"
         return BottleneckCause(
-            Finding("large_results", title, evidence, advice, call.attributed_ns / run.operation_count), call
+            Finding("large_results", title, evidence, advice, call.time_in_statement_ns / run.operation_count), call
         )
     return None

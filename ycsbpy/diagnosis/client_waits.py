@@ -25,8 +25,8 @@ __all__ = [
     "busiest_thread_load",
     "is_builtin_scenario",
     "thread_time_fraction_in_scenario_code",
-    "with_client_waits",
     "with_latency_components",
+    "with_load_generator_delays",
 ]
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
@@ -74,7 +74,7 @@ def thread_time_fraction_in_scenario_code(summary: Summary) -> float:
     )
 
 
-def with_client_waits(
+def with_load_generator_delays(
     breakdowns: Sequence[Breakdown], summary: Summary, unexplained_part: str
 ) -> tuple[Breakdown, ...]:
     """Return copies of the latency breakdowns that also show the delays inside the load generator.

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CONTENTION_ADVICE",
-    "NOTABLE_TIME_FRACTION",
+    "MIN_BOTTLENECK_TIME_FRACTION",
     "SLOW_ROUND_TRIP_NS",
     "SPREAD_WRITES_ADVICE",
     "cache_miss_finding",
@@ -23,7 +23,7 @@ __all__ = [
     "slow_disk_finding",
 ]
 
-NOTABLE_TIME_FRACTION = 0.25
+MIN_BOTTLENECK_TIME_FRACTION = 0.25
 """The reporting threshold for bottlenecks: a bottleneck must account for at least this fraction of an operation type's
 latency."""
 SPREAD_WRITES_ADVICE = "Spread the writes over more keys, or use fewer clients"
@@ -87,7 +87,7 @@ def other_traffic_finding(
     ``affected_ns`` is the latency that depends on the server's load. If other programs send 40 % of the requests, they
     are blamed for 40 % of that latency.
     """
-    if other_clients_rate < max(_MIN_OTHER_CLIENT_REQUESTS_PER_S, NOTABLE_TIME_FRACTION * total_rate):
+    if other_clients_rate < max(_MIN_OTHER_CLIENT_REQUESTS_PER_S, MIN_BOTTLENECK_TIME_FRACTION * total_rate):
         return None
     evidence = f"at least {other_clients_rate:,.0f} of the {total_rate:,.0f} {rate_label} are not ours"
     advice = "Stop the other clients, or read the result as the capacity that they leave free"

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.breakdown import compute_breakdowns, latency_breakdown_of
 from ycsbpy.diagnosis.call_profiles import choose_dominant_call
-from ycsbpy.diagnosis.client_waits import with_client_waits
+from ycsbpy.diagnosis.client_waits import with_load_generator_delays
 from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
 from ycsbpy.diagnosis.plan_cache import find_poorly_cached_statements
 from ycsbpy.diagnosis.rules import find_tikv_causes
@@ -33,12 +33,12 @@ if TYPE_CHECKING:
 __all__ = ["diagnose", "diagnose_from_recorded_metrics", "diagnose_merged_shards"]
 
 _MIN_OPERATIONS_TO_DIAGNOSE = 30
-_MIN_SLOW_CALLS, _MIN_TOTAL_WAIT_S = 3, 2.0
+_MIN_SLOW_CALLS_TO_DIAGNOSE, _MIN_TOTAL_WAIT_TO_DIAGNOSE_S = 3, 2.0
 """The minimum number of database calls, and their minimum total duration, for diagnosing a short but slow phase.
 
 Other phases need at least ``_MIN_OPERATIONS_TO_DIAGNOSE`` operations or calls.
 """
-_MIN_SCRAPED_PHASE_S = 2.0
+_MIN_DURATION_FOR_METRICS_S = 2.0
 """How long a phase must run to get metrics from the TiKV stores. Rates need two scrapes of ``/metrics``, and a shorter
 phase may end after the first."""
 _MAX_UNSATURATED_CPU = 0.7
@@ -58,11 +58,11 @@ def diagnose(
     ``covers_all_shards`` is false if the summary has the results of only one of several workers. ``problem`` is the
     error message to show if the stores' metrics could not be read.
     """
-    parts = with_client_waits(compute_breakdowns(summary, stores), summary, "rest")
-    late = _operations_missing_slo(summary)
+    parts = with_load_generator_delays(compute_breakdowns(summary, stores), summary, "rest")
+    late = _operations_violating_slo(summary)
     missed = tuple(latency_breakdown_of(summary, name, parts) for name in late if name != TOTAL)
     run = PhaseMetrics(
-        summary, parts, stores, keys, covers_all_shards, () if TOTAL in late else _operations_to_explain(missed)
+        summary, parts, stores, keys, covers_all_shards, () if TOTAL in late else _operation_types_to_diagnose(missed)
     )
     diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
     if _is_too_short_to_diagnose(run, few_slow_calls_are_enough=bool(summary.calls)):
@@ -73,7 +73,7 @@ def diagnose(
     return replace(
         diagnosis,
         findings=found,
-        ruled_out=_rule_out_store_cpu(run, found),
+        ruled_out=_describe_store_cpu_headroom(run, found),
         gap=gap,
         _subject=_find_dominant_call(run, causes),
     )
@@ -99,9 +99,11 @@ def diagnose_from_recorded_metrics(
         )
     server = ServerMetrics(undivided, counters, recorded.setup or Setup())
     server = replace(server, activity_times=attribute_server_time(server))
-    parts, late = compute_server_latency_breakdowns(server), _operations_missing_slo(summary)
+    parts, late = compute_server_latency_breakdowns(server), _operations_violating_slo(summary)
     missed = tuple(each for each in parts if each.operation in late)
-    run = replace(undivided, breakdowns=parts, focus_operations=() if TOTAL in late else _operations_to_explain(missed))
+    run = replace(
+        undivided, breakdowns=parts, focus_operations=() if TOTAL in late else _operation_types_to_diagnose(missed)
+    )
     is_short = _is_too_short_to_diagnose(run, few_slow_calls_are_enough=True)
     causes = [] if is_short or counters.restarted else find_server_causes(replace(server, phase=run))
     further = (
@@ -115,7 +117,7 @@ def diagnose_from_recorded_metrics(
         findings=(*server_event_findings(counters), *(cause.finding for cause in causes))[:3],
         breakdowns=parts,
         missed=missed,
-        ruled_out="" if is_short else _rule_out_store_cpu(run, [cause.finding for cause in causes]),
+        ruled_out="" if is_short else _describe_store_cpu_headroom(run, [cause.finding for cause in causes]),
         gap=gap,
         is_short=is_short,
         _subject=None if is_short or counters.restarted else _find_dominant_call(run, causes),
@@ -172,12 +174,13 @@ def _is_too_short_to_diagnose(run: PhaseMetrics, *, few_slow_calls_are_enough: b
     if not run.breakdowns or run.summary.seconds < MIN_DIAGNOSED_DURATION_S or not run.mean_service_ns:
         return True
     has_slow_calls = (
-        few_slow_calls_are_enough and run.mean_operations_in_flight * run.summary.seconds >= _MIN_TOTAL_WAIT_S
+        few_slow_calls_are_enough
+        and run.mean_operations_in_flight * run.summary.seconds >= _MIN_TOTAL_WAIT_TO_DIAGNOSE_S
     )
-    return samples < (_MIN_SLOW_CALLS if has_slow_calls else _MIN_OPERATIONS_TO_DIAGNOSE)
+    return samples < (_MIN_SLOW_CALLS_TO_DIAGNOSE if has_slow_calls else _MIN_OPERATIONS_TO_DIAGNOSE)
 
 
-def _operations_missing_slo(summary: Summary) -> list[str]:
+def _operations_violating_slo(summary: Summary) -> list[str]:
     """Return the operation types that missed a latency or throughput SLO. A missed throughput SLO is returned as
     ``TOTAL``, which stands for all operations."""
     missed = [each.objective for each in summary.objectives if not each.met and each.value is not None]
@@ -186,7 +189,7 @@ def _operations_missing_slo(summary: Summary) -> list[str]:
     return [name for name in (*sorted(ended), TOTAL) if name.upper() in kinds]
 
 
-def _operations_to_explain(missed: Sequence[Breakdown]) -> list[str]:
+def _operation_types_to_diagnose(missed: Sequence[Breakdown]) -> list[str]:
     """Return the operation types on which the diagnosis should focus, or an empty list for all types.
 
     Normally these are the types in ``missed``, which missed an SLO. But if their operations were late mainly because no
@@ -197,7 +200,7 @@ def _operations_to_explain(missed: Sequence[Breakdown]) -> list[str]:
     return [each.operation for each in missed]
 
 
-def _rule_out_store_cpu(run: PhaseMetrics, found: Sequence[Finding]) -> str:
+def _describe_store_cpu_headroom(run: PhaseMetrics, found: Sequence[Finding]) -> str:
     if not run.host_loads or not all(store.seconds for store in run.stores):
         return ""
     host = run.host_loads[0]
@@ -217,8 +220,8 @@ def _describe_unreachable_stores(stores: Sequence[Store]) -> str:
 
 def _describe_missing_metrics(run: PhaseMetrics) -> str:
     if late := [store for store in run.stores if not store.seconds]:
-        if run.summary.seconds < _MIN_SCRAPED_PHASE_S:
-            return f"the stores' metrics need a run of {_MIN_SCRAPED_PHASE_S:g} s"
+        if run.summary.seconds < _MIN_DURATION_FOR_METRICS_S:
+            return f"the stores' metrics need a run of {_MIN_DURATION_FOR_METRICS_S:g} s"
         return f"the metrics of {_format_stores(late)} were read only once"
     lacks = {store.id: names for store in run.stores if (names := _missing_metric_names(store))}
     if not lacks:

@@ -9,7 +9,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.common_findings import (
     CONTENTION_ADVICE,
-    NOTABLE_TIME_FRACTION,
+    MIN_BOTTLENECK_TIME_FRACTION,
     format_possible_causes,
     format_time_fraction,
 )
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = ["detect_conflicts", "detect_frequent_aborts", "may_be_caused_by_slow_calls"]
+__all__ = ["detect_conflicts", "detect_frequent_aborts", "may_have_slow_lock_holders"]
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
 """How long a scenario must compute or sleep inside a transaction before the diagnosis reports that it holds locks
@@ -71,7 +71,7 @@ class _ConflictType(Enum):
 def detect_conflicts(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect operations that wait for locks or are retried after conflicts."""
     kind, facts, advice = _describe_aborts(server)
-    if operation.of("lock_waits") >= NOTABLE_TIME_FRACTION * operation.of("lock_waits", "locks") > 0:
+    if operation.of("lock_waits") >= MIN_BOTTLENECK_TIME_FRACTION * operation.of("lock_waits", "locks") > 0:
         fact, for_locks = _describe_lock_waits(server, operation)
         kind, facts, advice = kind or _ConflictType.LOCKS, [*facts, fact], advice or for_locks
     if kind is None:
@@ -104,7 +104,7 @@ def detect_frequent_aborts(server: ServerMetrics) -> BottleneckCause | None:
     return BottleneckCause(finding)
 
 
-def may_be_caused_by_slow_calls(server: ServerMetrics, operation: Breakdown) -> bool:
+def may_have_slow_lock_holders(server: ServerMetrics, operation: Breakdown) -> bool:
     """Return whether an operation's lock waits could be caused by slow benchmark statements that hold the locks.
 
     This is considered only for row locks and advisory locks, and not if another program holds them.
@@ -140,7 +140,7 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[
         deadlocks = ended - others
     is_frequent = bool(lost) or failed >= max(MIN_SIGNIFICANT_EVENTS, run.operation_count / 10)
     if deadlocks >= max(1, others) and (
-        is_frequent or _max_deadlock_wait_ns(server, deadlocks) >= NOTABLE_TIME_FRACTION * run.total_service_ns
+        is_frequent or _max_deadlock_wait_ns(server, deadlocks) >= MIN_BOTTLENECK_TIME_FRACTION * run.total_service_ns
     ):
         advice = "Let all transactions lock their rows in the same order"
         return _ConflictType.DEADLOCKS, [f"the server ended {format_count(deadlocks, 'deadlock')}", *facts], advice
@@ -158,7 +158,10 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[
     repeated = counters.of("conflicts") * server.benchmark_traffic_fraction
     if server.write_operation_count and repeated >= max(
         MIN_SIGNIFICANT_EVENTS,
-        NOTABLE_TIME_FRACTION * server.write_operation_count * server.accessed_record_count / run.operation_count,
+        MIN_BOTTLENECK_TIME_FRACTION
+        * server.write_operation_count
+        * server.accessed_record_count
+        / run.operation_count,
     ):
         facts.append(f"{format_count(server.write_operation_count, 'write')} met {repeated:,.0f} write conflicts")
     return _ConflictType.CONTENTION if facts else None, facts, ""
@@ -194,7 +197,7 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
     time = run.latency_component(lambda each: each.of("lock_waits") if each is operation else 0.0)
     clients, waiting = run.summary.clients, round(time.mean_ns * run.operation_count / run.summary.elapsed_ns)
     evidence = f"{format_time_fraction(time)} is spent waiting for {_LOCK_LABELS[kind]}"
-    if waiting >= max(2, NOTABLE_TIME_FRACTION * clients):
+    if waiting >= max(2, MIN_BOTTLENECK_TIME_FRACTION * clients):
         evidence = f"{min(waiting, clients):,} of {clients:,} clients wait for {_LOCK_LABELS[kind]}"
     if holder == Activity.FOREIGN:
         session = server.sampled_waits.foreign_session

@@ -265,7 +265,7 @@ class PhaseMetrics:
         return busy / (ticks or 1)
 
     @cached_property
-    def total_and_other_client_rates(self) -> tuple[float, float]:
+    def total_and_external_qps(self) -> tuple[float, float]:
         """The requests per second that the TiKV stores received: in total, and from programs other than this benchmark.
 
         The rate of other programs is a lower bound. Both rates are 0 if they cannot be determined.

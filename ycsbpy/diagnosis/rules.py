@@ -21,7 +21,7 @@ from ycsbpy.diagnosis.client_waits import (
 )
 from ycsbpy.diagnosis.common_findings import (
     CONTENTION_ADVICE,
-    NOTABLE_TIME_FRACTION,
+    MIN_BOTTLENECK_TIME_FRACTION,
     SPREAD_WRITES_ADVICE,
     cache_miss_finding,
     format_time_fraction,
@@ -57,19 +57,19 @@ __all__ = [
 
 SATURATION_THRESHOLD = 0.8
 """The utilisation from which a thread or core counts as saturated, because queues then grow quickly."""
-_SMALL_LOAD_RECORDS = 1000
+_SAMPLE_WORKLOAD_RECORD_COUNT = 1000
 """The record count of YCSB's sample workloads. The diagnosis does not suggest more clients for loading so few
 records."""
 _NS_PER_MS = 1_000_000
 _MIB = 1 << 20
 _STORE_QUEUE_COMPONENTS = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 _CPU_STARVED_FRACTION = 0.6
-_BOTTLENECK_TIME_FRACTION = 0.4
+_DOMINANT_CAUSE_TIME_FRACTION = 0.4
 """The fraction of the mean service time that a bottleneck must cause to count as the main limit on throughput.
 
 If there is such a bottleneck, more clients would not help, so the diagnosis does not suggest them.
 """
-_NOT_FIXED_BY_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu", "full_host", "one_stream")
+_CAUSES_NOT_FIXED_BY_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu", "full_host", "one_stream")
 _SYMPTOM_CAUSE_PAIRS = {
     ("round_trips", "conflicts"),
     ("large_results", "conflicts"),
@@ -90,7 +90,7 @@ def find_tikv_causes(run: PhaseMetrics) -> list[BottleneckCause]:
         run.breakdowns, key=lambda each: (each.operation in run.focus_operations, each.count * each.service_ns)
     )
     causes = [rule(run, run.calls_to_diagnose) for rule in (detect_large_results, detect_many_round_trips)]
-    if costliest.of("network") >= NOTABLE_TIME_FRACTION * costliest.service_ns:
+    if costliest.of("network") >= MIN_BOTTLENECK_TIME_FRACTION * costliest.service_ns:
         causes.append(detect_slow_network(run, costliest, run.round_trip_ns))
     findings = [rule(run) for rule in TIKV_DIAGNOSIS_RULES]
     return top_causes([*filter(None, causes), *map(BottleneckCause, filter(None, findings))], run)
@@ -122,9 +122,9 @@ def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> boo
         return other.rule != FEW_CLIENTS
     if finding.rule == FEW_CLIENTS:  # all clients are busy whenever something else is the limit
         is_large = (
-            other.rule != SLOW_NETWORK_RULE and other.explains_ns >= _BOTTLENECK_TIME_FRACTION * run.mean_service_ns
+            other.rule != SLOW_NETWORK_RULE and other.explains_ns >= _DOMINANT_CAUSE_TIME_FRACTION * run.mean_service_ns
         )
-        return other.rule in _NOT_FIXED_BY_MORE_CLIENTS or is_large
+        return other.rule in _CAUSES_NOT_FIXED_BY_MORE_CLIENTS or is_large
     if finding.rule == "slow_store":
         return other.stores == finding.stores and other.explains_ns >= finding.explains_ns / 2
     return finding.rule == "hot_keys" and other.rule == "conflicts"  # which names the keys
@@ -144,7 +144,7 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
         summary.phase == "load"
         and not summary.target
         and not summary.stopped_by
-        and run.operation_count * summary.batch - summary.short_batch <= _SMALL_LOAD_RECORDS
+        and run.operation_count * summary.batch - summary.short_batch <= _SAMPLE_WORKLOAD_RECORD_COUNT
     ):
         return None
     missed = {verdict.objective.figure for verdict in summary.objectives if not verdict.met}
@@ -173,13 +173,13 @@ def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
     load, scenario_fraction = busiest_thread_load(summary), thread_time_fraction_in_scenario_code(summary)
     is_starved = (
         load.waiting >= _CPU_STARVED_FRACTION
-        and run.time_in_components("core").mean_ns >= NOTABLE_TIME_FRACTION * run.mean_service_ns
+        and run.time_in_components("core").mean_ns >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns
     )
     if not (is_client_bound(summary) or (is_starved and not run.stores)):
         return None
     title, advice = "Client's CPU", f"Give it {advice_for_cpu_bound_client(summary)}"
     evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
-    if scenario_fraction >= max(NOTABLE_TIME_FRACTION, load.cpu + load.waiting) / 2 and not is_builtin_scenario(
+    if scenario_fraction >= max(MIN_BOTTLENECK_TIME_FRACTION, load.cpu + load.waiting) / 2 and not is_builtin_scenario(
         summary
     ):
         title, evidence = "Own code", "while it blocks or computes, the responses of all other clients wait for Python"
@@ -197,7 +197,7 @@ def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
     time = run.time_in_components("timestamps")
     if (
         time.mean_ns < 2 * _NS_PER_MS
-        or time.service_time_fraction < 2 * NOTABLE_TIME_FRACTION
+        or time.service_time_fraction < 2 * MIN_BOTTLENECK_TIME_FRACTION
         or is_client_bound(run.summary)
     ):
         return None
@@ -211,7 +211,7 @@ def detect_other_traffic(run: PhaseMetrics) -> Finding | None:
 
     If they send 40 % of the requests, they are blamed for 40 % of the latency that depends on the stores' CPU.
     """
-    received, others = run.total_and_other_client_rates
+    received, others = run.total_and_external_qps
     return other_traffic_finding(others, received, "requests per second to the stores", _cpu_bound_latency_ns(run))
 
 
@@ -227,13 +227,13 @@ def detect_conflicts(run: PhaseMetrics) -> Finding | None:
         if not run.focus_operations or each.operation in run.focus_operations
     ]
     time = run.time_in_components("latch", "locks")
-    if time.service_time_fraction < NOTABLE_TIME_FRACTION and failed < run.operation_count / 10 and not lost:
+    if time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION and failed < run.operation_count / 10 and not lost:
         return None
     keys = _describe_hot_keys(run)
     title = "Conflicts on hot keys" if keys else "Conflicts and latches"
     evidence = (
         [f"latches, locks and retries take {format_time_fraction(time)}"]
-        if time.service_time_fraction >= NOTABLE_TIME_FRACTION
+        if time.service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION
         else []
     )
     if lost:
@@ -289,13 +289,13 @@ def detect_slow_store(run: PhaseMetrics) -> Finding | None:
     excess, store = max(
         ((_time_fraction_lost_to_store(run, store), store) for store in run.requests_by_store), default=(0.0, 0)
     )
-    if excess < 0.8 * NOTABLE_TIME_FRACTION:
+    if excess < 0.8 * MIN_BOTTLENECK_TIME_FRACTION:
         return None
     served, usual = run.requests_by_store[store], run.expected_latency_ns(store)
     evidence = f"{format_stores(run, [store])} takes {format_latency(served.mean_ns)} for a request"
     if usual:
         evidence += f", the others {format_latency(usual)}"
-    if served.latencies is not None and served.mean_stall_ns > NOTABLE_TIME_FRACTION * served.mean_ns:
+    if served.latencies is not None and served.mean_stall_ns > MIN_BOTTLENECK_TIME_FRACTION * served.mean_ns:
         evidence += f"; it stalls for up to {format_latency(served.latencies.max_ns)}"
     advice = "Check its machine for pauses, CPU limits, its disk and its network"
     ns = excess * (run.mean_service_ns - run.time_in_components("scenario", "timestamps").mean_ns)
@@ -310,7 +310,7 @@ def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
     hosts = _saturated_hosts(run)
     stores = sorted(store for host in hosts for store in host.store_ids)
     ns = _cpu_bound_latency_ns(run) * run.time_fraction_of_stores(stores)
-    if ns < NOTABLE_TIME_FRACTION * run.mean_service_ns:
+    if ns < MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns:
         return None
     evidence = f"{hosts[0].used_cores:.1f} of {hosts[0].cores:g} cores are busy on "
     evidence += f"{'the machine of ' * (len(hosts) == 1)}{format_stores(run, stores)}"
@@ -353,7 +353,7 @@ def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
         full = [store for store in run.stores if _is_pool_saturated(run, store, name)]
         stores, time = [store.id for store in full], run.time_in_components(*pool.affected_latency_components)
         share = run.time_fraction_of_stores(stores)
-        if time.service_time_fraction * share < NOTABLE_TIME_FRACTION:
+        if time.service_time_fraction * share < MIN_BOTTLENECK_TIME_FRACTION:
             continue
         used, size = max((store.rate(f"cpu.{name}"), thread_pool_size(store, name)) for store in full)
         threads = f" with {format_count(size, 'thread')}" if size else ""
@@ -384,7 +384,7 @@ def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
         [store.id for store in full],
         run.time_in_components(*THREAD_POOLS["grpc"].affected_latency_components),
     )
-    if time.service_time_fraction * run.time_fraction_of_stores(stores) < NOTABLE_TIME_FRACTION:
+    if time.service_time_fraction * run.time_fraction_of_stores(stores) < MIN_BOTTLENECK_TIME_FRACTION:
         return None
     worst = max(full, key=lambda store: store.rate("busiest.grpc"))
     evidence = (
@@ -420,7 +420,7 @@ def detect_slow_syncs(run: PhaseMetrics) -> Finding | None:
         sync_ns, where = 0.0 if timed else max(each.of("sync") for each in run.breakdowns), "for an operation"
     time = _sync_wait_time(run)
     # Without a free core, a thread also waits for one after each sync.
-    if sync_ns < SLOW_SYNC_S * 1e9 or time.service_time_fraction < NOTABLE_TIME_FRACTION * (
+    if sync_ns < SLOW_SYNC_S * 1e9 or time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION * (
         2 if _saturated_hosts(run) else 1
     ):
         return None
@@ -439,7 +439,7 @@ def detect_cache_misses(run: PhaseMetrics) -> Finding | None:
             * each.of("read", "block_read", "read_queue")
         )
     )
-    if time.service_time_fraction < NOTABLE_TIME_FRACTION:
+    if time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION:
         return None
     missed = misses / (misses + hits or 1)
     return cache_miss_finding("Block cache misses", "blocks", missed, time, "storage.block-cache.capacity")
@@ -455,7 +455,7 @@ def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
     )
     evidence = (
         [f"the stores hold writes back for {format_time_fraction(time)}"]
-        if time.service_time_fraction >= NOTABLE_TIME_FRACTION
+        if time.service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION
         else []
     )
     if growing:
@@ -520,7 +520,7 @@ def _load_fraction_without_skew_or_other_traffic(run: PhaseMetrics, stores: Sequ
     The latency blamed on a lack of CPU is multiplied by this fraction. That avoids double counting, because other
     programs' traffic and uneven load are reported separately.
     """
-    (received, others), (busiest, excess) = run.total_and_other_client_rates, find_overloaded_store(run)
+    (received, others), (busiest, excess) = run.total_and_external_qps, find_overloaded_store(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)
 
 
@@ -529,7 +529,7 @@ def _are_requests_queueing(run: PhaseMetrics, parallelism: float) -> bool:
     because a single client can keep a thread busy without queueing."""
     return (
         run.mean_operations_in_flight > 2 * parallelism
-        or run.time_in_components(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= 2 * NOTABLE_TIME_FRACTION
+        or run.time_in_components(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= 2 * MIN_BOTTLENECK_TIME_FRACTION
     )
 
 
@@ -571,7 +571,7 @@ def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
     is_slower = 0 < 1.5 * run.expected_latency_ns(busiest) < served.mean_ns - served.mean_stall_ns
     queues = (
         is_slower
-        or run.time_in_components(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= NOTABLE_TIME_FRACTION
+        or run.time_in_components(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION
         or _is_on_saturated_host(run, busiest)
     )
     excess = of_time * (1 - fair / share)
@@ -582,7 +582,7 @@ def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
         return 0, 0.0
     return (
         (busiest, excess)
-        if excess * _cpu_bound_latency_ns(run) >= NOTABLE_TIME_FRACTION * run.mean_service_ns
+        if excess * _cpu_bound_latency_ns(run) >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns
         else (0, 0.0)
     )
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.breakdown import stage_latencies_of_request
-from ycsbpy.diagnosis.client_waits import with_client_waits, with_latency_components
+from ycsbpy.diagnosis.client_waits import with_latency_components, with_load_generator_delays
 from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.measure.call_counts import BEGINNINGS
@@ -36,21 +36,21 @@ def compute_server_latency_breakdowns(server: ServerMetrics) -> tuple[Breakdown,
     times_work = any(name.startswith(("running_s", "command_s")) for name in server.counters.growth)
     has_samples = server.sampled_waits.samples and not server.counters.is_tidb  # TiDB's samples show only locks
     unexplained_part = "unexplained" if has_samples or times_work else "server"
-    return with_client_waits(
-        [_split_call_time(each, server, unexplained_part) for each in server.phase.breakdowns],
+    return with_load_generator_delays(
+        [_break_down_call_latency(each, server, unexplained_part) for each in server.phase.breakdowns],
         server.phase.summary,
         unexplained_part,
     )
 
 
-def _split_call_time(breakdown: Breakdown, server: ServerMetrics, unexplained_part: str) -> Breakdown:
+def _break_down_call_latency(breakdown: Breakdown, server: ServerMetrics, unexplained_part: str) -> Breakdown:
     calls = [call for call in server.phase.call_profiles if call.operation == breakdown.operation]
     parts: defaultdict[str, float] = defaultdict(float)
     for call in calls:
         for activity, ns in server.activity_times[call].items():
             parts[LATENCY_COMPONENT_BY_ACTIVITY[activity]] += ns / breakdown.count
     if server.counters.is_tidb:
-        _split_store_time(parts, server.phase.stores)
+        _split_tikv_time_into_stages(parts, server.phase.stores)
     left_ns = max(0.0, breakdown.of("rest") - sum(parts.values()))
     parts["network"] = min(left_ns, _estimate_round_trips(calls, server) * server.round_trip_ns)
     parts[unexplained_part] = left_ns - parts["network"]
@@ -61,7 +61,7 @@ def _split_call_time(breakdown: Breakdown, server: ServerMetrics, unexplained_pa
     return with_latency_components(breakdown, {**kept, "locks": breakdown.of("locks") + lost_ns, "rest": 0})
 
 
-def _split_store_time(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:
+def _split_tikv_time_into_stages(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:
     """Refine the latency components in ``parts``: split TiDB's waits for TiKV into stages such as queueing, fsync and
     apply.
 
@@ -99,7 +99,8 @@ def _estimate_round_trips(calls: Sequence[CallProfile], server: ServerMetrics) -
             max_trips = sum(each.count for each in counts.statements.values()) / first.operation_count
         min_trips = min(
             max_trips,
-            sum(call.attributed_ns / call.mean_ns for call in calls if call.attributed_ns) / first.operation_count,
+            sum(call.time_in_statement_ns / call.mean_ns for call in calls if call.time_in_statement_ns)
+            / first.operation_count,
         )  # calls at once
     if server.round_trip_ns < SLOW_ROUND_TRIP_NS:
         return min_trips

@@ -33,11 +33,11 @@ MIN_SIGNIFICANT_EVENTS = 10
 _MIN_LOCK_HOLDER_SAMPLES = 3
 _SATURATED_CPU_FRACTION = 0.95
 _SLOW_SYNC_WHEN_SATURATED_S = 0.01
-_EXTRA_REQUESTS_PER_CLIENT, _EXTRA_REQUESTS_PER_FAILURE = 8, 4
+_SETUP_REQUESTS_PER_CONNECTION, _EXTRA_REQUESTS_PER_FAILURE = 8, 4
 """The maximum extra requests that ycsbpy sends to set up one connection, and after one error or missing record. These
 must not be mistaken for other clients' traffic."""
 _METADATA_REQUESTS_PER_S, _REQUESTS_PER_SAMPLE = 6, 2
-_EXTRA_REQUESTS_PER_GENERATOR = 50
+_OVERHEAD_REQUESTS_PER_PROCESS = 50
 """An allowance for the metadata queries and checks that each ycsbpy process sends, so that they are not mistaken for
 another program's traffic."""
 
@@ -84,10 +84,10 @@ class ServerMetrics:
         workers. 0 if unknown."""
         requests = self.counters.of("requests")
         if self.phase.covers_all_shards:
-            return 1 - self.count_from_other_clients("requests") / (requests or 1)
+            return 1 - self.request_count_of_other_programs("requests") / (requests or 1)
         return min(1.0, self.phase.operation_count / requests) if requests else 0.0
 
-    def count_from_other_clients(self, counter: str) -> float:
+    def request_count_of_other_programs(self, counter: str) -> float:
         """Return a lower bound for the number of requests that other programs sent to the server.
 
         ``counter`` is ``"requests"`` to count all requests, or ``"writes"`` to count only writes.
@@ -105,8 +105,8 @@ class ServerMetrics:
         ours += _EXTRA_REQUESTS_PER_FAILURE * failures * summary.batch
         ours *= 1 + 2 * counters.lag_s / summary.seconds  # the step before this one may have had twice the rate
         ours += _REQUESTS_PER_SAMPLE * counters.waits.samples if counters.waits and counter == "requests" else 0
-        ours += _EXTRA_REQUESTS_PER_CLIENT * summary.clients * max(1, counters.servers)
-        ours += (_EXTRA_REQUESTS_PER_GENERATOR + _METADATA_REQUESTS_PER_S * counters.seconds) * max(
+        ours += _SETUP_REQUESTS_PER_CONNECTION * summary.clients * max(1, counters.servers)
+        ours += (_OVERHEAD_REQUESTS_PER_PROCESS + _METADATA_REQUESTS_PER_S * counters.seconds) * max(
             1, len(summary.load_generators)
         )
         return max(0.0, counters.of(counter) - ours)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.diagnosis import call_rules, lock_rules, tidb_rules, wait_rules, work_rules
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.client_waits import busiest_thread_load
-from ycsbpy.diagnosis.common_findings import NOTABLE_TIME_FRACTION, other_traffic_finding
+from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, other_traffic_finding
 from ycsbpy.diagnosis.rules import detect_client_cpu, detect_too_few_clients
 from ycsbpy.measure.diagnosis import (
     CLIENT_WAIT_COMPONENTS,
@@ -63,7 +63,7 @@ def _detect_client_cpu(server: ServerMetrics, _: Breakdown) -> BottleneckCause |
 
 _LOCK_LATENCY_COMPONENTS = ("lock_waits", "locks")
 _RESULT_SIZE_AND_ROUND_TRIP_RULES = (_detect_large_results, _detect_many_round_trips)
-_SERVER_WORK_RULES = (
+_EXPENSIVE_STATEMENT_RULES = (
     work_rules.detect_slow_command,
     work_rules.detect_wasteful_scans,
     wait_rules.detect_untimed_cache_misses,
@@ -72,7 +72,7 @@ _SERVER_WORK_RULES = (
 _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
     CLIENT_WAIT_COMPONENTS: (work_rules.detect_slow_command, *_RESULT_SIZE_AND_ROUND_TRIP_RULES, _detect_client_cpu),
     ("network",): (_detect_many_round_trips, _detect_slow_network),
-    ("running",): (*_SERVER_WORK_RULES, work_rules.detect_slow_statement, _detect_many_round_trips),
+    ("running",): (*_EXPENSIVE_STATEMENT_RULES, work_rules.detect_slow_statement, _detect_many_round_trips),
     _LOCK_LATENCY_COMPONENTS: (lock_rules.detect_conflicts,),
     ("log",): (wait_rules.detect_slow_syncs, *_RESULT_SIZE_AND_ROUND_TRIP_RULES),
     ("replicas",): (wait_rules.detect_slow_replicas, *_RESULT_SIZE_AND_ROUND_TRIP_RULES),
@@ -82,7 +82,7 @@ _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
         wait_rules.detect_latch_contention,
         *_RESULT_SIZE_AND_ROUND_TRIP_RULES,
     ),
-    ("sleep",): (work_rules.report_sleep,),
+    ("sleep",): (work_rules.report_sleeping_statement,),
     ("other_waits",): (_detect_large_results, work_rules.detect_slow_statement),
     tidb_rules.CLUSTER_LATENCY_COMPONENTS: (
         work_rules.detect_wasteful_scans,
@@ -94,7 +94,11 @@ _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
     ("timestamps",): (tidb_rules.detect_slow_timestamps,),
     ("retries",): (tidb_rules.detect_cluster_bottleneck, tidb_rules.report_backoff),
     ("quota",): (tidb_rules.report_throttling,),
-    UNEXPLAINED_LATENCY_KEYS: (wait_rules.detect_exhausted_pooler, *_SERVER_WORK_RULES, _detect_many_round_trips),
+    UNEXPLAINED_LATENCY_KEYS: (
+        wait_rules.detect_exhausted_pooler,
+        *_EXPENSIVE_STATEMENT_RULES,
+        _detect_many_round_trips,
+    ),
     ("scenario",): (),
 }
 """Maps latency components, such as ``network``, to the diagnosis rules that can explain time spent there. The rules are
@@ -116,7 +120,7 @@ class _LatencyComponentTime(NamedTuple):
         other source look small. At most half of the service time is subtracted.
         """
         service_ns = self.breakdown.service_ns
-        return self.breakdown.of(*self.component_names) >= NOTABLE_TIME_FRACTION * max(
+        return self.breakdown.of(*self.component_names) >= MIN_BOTTLENECK_TIME_FRACTION * max(
             service_ns / 2, service_ns - self.breakdown.of("core")
         )
 
@@ -159,7 +163,7 @@ def find_server_causes(server: ServerMetrics) -> list[BottleneckCause]:
     ]
     components = [one for one in _latency_component_times(relevant) if one.is_worth_diagnosing]
     if not run.has_responses:  # nothing can be tuned, but a lock may be the reason
-        return _explain_largest_component(
+        return _diagnose_latency_components(
             [
                 one
                 for one in components
@@ -167,7 +171,7 @@ def find_server_causes(server: ServerMetrics) -> list[BottleneckCause]:
             ],
             server,
         )[-1:]
-    causes = _explain_largest_component(components, server)
+    causes = _diagnose_latency_components(components, server)
     if not any(cause.finding.rule == "conflicts" for cause in causes):
         causes += filter(None, [lock_rules.detect_frequent_aborts(server)])
     if traffic := detect_other_traffic(server):
@@ -194,7 +198,7 @@ def _latency_component_times(operations: Iterable[Breakdown]) -> list[_LatencyCo
     return sorted(components, key=lambda component: -component.total_ns)
 
 
-def _explain_largest_component(
+def _diagnose_latency_components(
     components: Sequence[_LatencyComponentTime], server: ServerMetrics
 ) -> list[BottleneckCause]:
     """Apply the diagnosis rules to the latency components, largest first, until a bottleneck is found. Return the
@@ -237,7 +241,7 @@ def _explain_long_held_locks(locks: _LatencyComponentTime, server: ServerMetrics
     empty if no rule finds a cause.
     """
     holder = server.lock_holder_activity
-    if not lock_rules.may_be_caused_by_slow_calls(server, locks.breakdown):
+    if not lock_rules.may_have_slow_lock_holders(server, locks.breakdown):
         return []
     components = [
         component
@@ -272,7 +276,7 @@ def detect_other_traffic(server: ServerMetrics) -> Finding | None:
     ).mean_ns
     for counter in ("requests", "writes") if run.covers_all_shards and counters.seconds else ():
         others, received = (
-            server.count_from_other_clients(counter) / counters.seconds,
+            server.request_count_of_other_programs(counter) / counters.seconds,
             counters.of(counter) / counters.seconds,
         )
         if found := other_traffic_finding(others, received, f"{counter} per second to the server", in_server_ns / 2):
@@ -302,6 +306,6 @@ def detect_busy_machine(server: ServerMetrics) -> Finding | None:
     ):
         return None
     evidence = f"the server shares this machine with the client, and it is {server.machine_cpu_fraction:.0%} busy"
-    if run.time_in_components("core").mean_ns >= NOTABLE_TIME_FRACTION * run.mean_service_ns:
+    if run.time_in_components("core").mean_ns >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns:
         evidence += f"; the client waits for a core {busiest_thread_load(run.summary).waiting:.0%} of the time"
     return Finding("other_programs", BUSY_MACHINE_TITLE, evidence, "Give the server a machine of its own")

@@ -28,7 +28,7 @@ __all__ = [
     "attribute_server_time",
     "calls_matching_fingerprint",
     "find_call_sending_command",
-    "is_driver_command",
+    "is_ycsb_redis_command",
     "mean_fsync_ns",
 ]
 
@@ -40,7 +40,7 @@ Fewer samples could be chance."""
 _WRITE_ACTIVITIES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.REPLICA)
 _WRITE_ONLY_CALLS = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
 _READ_ONLY_CALLS = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
-_RECORD_COMMAND_PATTERN = re.compile(r"H?M?[GS]ET(ALL)?|DEL|UNLINK")
+_YCSB_REDIS_COMMAND_PATTERN = re.compile(r"H?M?[GS]ET(ALL)?|DEL|UNLINK")
 _ACTIVITY_BY_TIME_COUNTER = {
     **{
         f"{activity}_s": activity
@@ -64,13 +64,13 @@ def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
     _attribute_redis_command_time(times_by_call, server)
     for counter, activity in _ACTIVITY_BY_TIME_COUNTER.items():
         if seconds := server.counters.of(counter):
-            _attribute_time_counter(
+            _distribute_time_over_statements(
                 times_by_call, server, activity, seconds * NS_PER_SECOND * server.benchmark_traffic_fraction
             )
     if not any(times[Activity.SYNC] or times[Activity.LOG] for times in times_by_call.values()):
         _attribute_log_syncs(times_by_call, server)
     for call, times in times_by_call.items():
-        fitted = min(1.0, call.attributed_ns / (sum(times.values()) or 1))
+        fitted = min(1.0, call.time_in_statement_ns / (sum(times.values()) or 1))
         times.update({activity: ns * fitted for activity, ns in times.items()})
     return times_by_call
 
@@ -87,7 +87,7 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
     for fingerprint in sorted(executions, key=lambda fingerprint: {"select": 1, "begin": 2}.get(fingerprint, 0)):
         times_s = {activity: counters.of(f"{activity}_s:{fingerprint}") for activity in LATENCY_COMPONENT_BY_ACTIVITY}
         calls = calls_matching_fingerprint(server.phase.call_profiles, fingerprint)
-        left = {call: max(0.0, call.attributed_ns - sum(times_by_call[call].values())) for call in calls}
+        left = {call: max(0.0, call.time_in_statement_ns - sum(times_by_call[call].values())) for call in calls}
         benchmark_fraction = min(
             1.0, sum(_max_statement_executions(server, call, fingerprint) for call in calls) / executions[fingerprint]
         )
@@ -141,7 +141,7 @@ def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerM
         if hits[LATENCY_COMPONENT_BY_ACTIVITY[wait.activity]] >= _MIN_SESSION_SAMPLES:
             calls = _calls_that_may_have_waited(server.phase.call_profiles, wait.activity, wait.statement)
             for call, ns in _split_by_weight(
-                wait.seconds * NS_PER_SECOND, {call: call.attributed_ns for call in calls}
+                wait.seconds * NS_PER_SECOND, {call: call.time_in_statement_ns for call in calls}
             ).items():
                 sampled[call][wait.activity] += ns
     for call, times in times_by_call.items():
@@ -150,7 +150,7 @@ def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerM
         times.update({activity: times[activity] + ns for activity, ns in missed.items()})
 
 
-def _attribute_time_counter(
+def _distribute_time_over_statements(
     times_by_call: ActivityTimesByCall, server: ServerMetrics, activity: Activity, ns: float
 ) -> None:
     """Divide the server's total time in one activity, such as lock waits, among the statements in ``times_by_call``.
@@ -161,19 +161,23 @@ def _attribute_time_counter(
     """
     calls = _calls_that_may_have_waited(server.phase.call_profiles, activity, "")
     if ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(
-        call.attributed_ns for call in calls
+        call.time_in_statement_ns for call in calls
     ):  # it is the time of other clients
         return
     missed_ns = max(0.0, ns - sum(times_by_call[call][activity] for call in calls))
     unclear = {
-        call: max(0.0, call.attributed_ns - sum(times_by_call[call].values()) + times_by_call[call][Activity.RUNNING])
+        call: max(
+            0.0, call.time_in_statement_ns - sum(times_by_call[call].values()) + times_by_call[call][Activity.RUNNING]
+        )
         for call in calls
     }
     for call, part_ns in _split_by_weight(missed_ns, unclear).items():
-        _reassign_running_time(times_by_call[call], activity, part_ns, server)
+        _move_running_time_to_activity(times_by_call[call], activity, part_ns, server)
 
 
-def _reassign_running_time(times: dict[str, float], activity: Activity, ns: float, server: ServerMetrics) -> None:
+def _move_running_time_to_activity(
+    times: dict[str, float], activity: Activity, ns: float, server: ServerMetrics
+) -> None:
     if (server.sampled_waits.samples or server.counters.is_tidb) and activity is not Activity.RUNNING:
         times[Activity.RUNNING] = max(0.0, times[Activity.RUNNING] - ns)
     times[activity] += ns
@@ -185,7 +189,7 @@ def mean_fsync_ns(server: ServerMetrics) -> float:
     count = counters.of("syncs")
     if "syncs" not in counters.growth and server.phase.covers_all_shards:
         count = min(
-            counters.of("most_syncs"), server.write_operation_count + server.count_from_other_clients("requests")
+            counters.of("most_syncs"), server.write_operation_count + server.request_count_of_other_programs("requests")
         )
     return counters.of("sync_s") / count * NS_PER_SECOND if count >= MIN_SIGNIFICANT_EVENTS else 0.0
 
@@ -203,8 +207,8 @@ def _attribute_log_syncs(times_by_call: ActivityTimesByCall, server: ServerMetri
     for call, times in times_by_call.items():
         may_commit = call.is_commit or call.operation not in (*READING_KINDS, *with_commit)
         if may_commit and sync_ns <= MAX_SERVER_TO_CLIENT_TIME_RATIO * call.mean_ns:
-            _reassign_running_time(
-                times, Activity.SYNC, min(call.attributed_ns, (1 + busy) * sync_ns * call.counts.count), server
+            _move_running_time_to_activity(
+                times, Activity.SYNC, min(call.time_in_statement_ns, (1 + busy) * sync_ns * call.counts.count), server
             )
 
 
@@ -218,29 +222,31 @@ def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: Se
     for name, (count, seconds) in server.redis_command_stats.items():
         if call := find_call_sending_command(run.call_profiles, name):
             times_by_call[call][Activity.RUNNING] += seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
-        elif is_driver_command(server, name):
+        elif is_ycsb_redis_command(server, name):
             for call, ns in _split_by_weight(
                 seconds * NS_PER_SECOND * server.benchmark_traffic_fraction,
-                {one: one.attributed_ns for one in times_by_call},
+                {one: one.time_in_statement_ns for one in times_by_call},
             ).items():
                 times_by_call[call][Activity.RUNNING] += ns
         present = min(run.summary.clients, run.mean_operations_in_flight + rate * seconds / count / 2)
         all_calls_ns += seconds * NS_PER_SECOND * max(1.0, present / max(1, counters.servers))
     if server.redis_command_stats and run.covers_all_shards:
-        left = {call: max(0.0, call.attributed_ns - times[Activity.RUNNING]) for call, times in times_by_call.items()}
+        left = {
+            call: max(0.0, call.time_in_statement_ns - times[Activity.RUNNING]) for call, times in times_by_call.items()
+        }
         queued_ns = max(0.0, all_calls_ns - sum(times[Activity.RUNNING] for times in times_by_call.values()))
         for call, ns in _split_by_weight(min(queued_ns, sum(left.values())), left).items():
             times_by_call[call][Activity.LATCH] += ns
 
 
-def is_driver_command(server: ServerMetrics, command: str) -> bool:
+def is_ycsb_redis_command(server: ServerMetrics, command: str) -> bool:
     """Return whether a command in Redis's statistics may come from ycsbpy's standard record operations.
 
     This is true for commands such as ``HSET`` and ``GET``, unless the workload is a scenario that sends its own
     commands.
     """
     has_own_commands = any(counts.statements and not counts.key_calls for counts in server.phase.summary.calls.values())
-    return not has_own_commands and _RECORD_COMMAND_PATTERN.fullmatch(command) is not None
+    return not has_own_commands and _YCSB_REDIS_COMMAND_PATTERN.fullmatch(command) is not None
 
 
 def find_call_sending_command(calls: Sequence[CallProfile], name: str) -> CallProfile | None:

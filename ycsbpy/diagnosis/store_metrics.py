@@ -187,7 +187,7 @@ class _ScrapeTotals(NamedTuple):
     """A store's cumulative metrics at one scrape."""
 
     scraped_at_s: float
-    observed_s: float
+    monitored_duration_s: float
     cpu_s: float
     fsync_count: float
     total_fsync_s: float
@@ -308,7 +308,7 @@ class MetricDeltas:
 
 
 def _timeline_point(first: _ScrapeTotals, last: _ScrapeTotals, phase_start_s: float) -> StorePoint:
-    seconds, syncs = last.observed_s - first.observed_s, last.fsync_count - first.fsync_count
+    seconds, syncs = last.monitored_duration_s - first.monitored_duration_s, last.fsync_count - first.fsync_count
     return StorePoint(
         round((first.scraped_at_s + last.scraped_at_s) / 2 - phase_start_s, 1),
         round(max(0.0, last.cpu_s - first.cpu_s) / seconds, 2) if seconds and last.cpu_s else None,

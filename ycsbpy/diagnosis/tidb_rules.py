@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis import rules
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
-from ycsbpy.diagnosis.common_findings import NOTABLE_TIME_FRACTION, format_possible_causes, format_time_fraction
+from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, format_possible_causes, format_time_fraction
 from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES
 from ycsbpy.diagnosis.work_rules import is_slow_statement, rows_per_call
@@ -47,18 +47,18 @@ CLUSTER_LATENCY_COMPONENTS = ("tidb", *TIDB_STORE_WAIT_COMPONENTS, *IN_STORES)
 They are diagnosed as one group. TiDB does not time all of its TiKV requests, so some TiKV time appears as TiDB time.
 """
 
-_COMPARED_REQUEST_TYPES = (*READ_REQUEST_TYPES, "kv_prewrite", "kv_commit")
+_SLOW_STORE_CHECK_REQUEST_TYPES = (*READ_REQUEST_TYPES, "kv_prewrite", "kv_commit")
 """The request types whose latency is compared between stores to find a slow store. Lock requests are excluded, because
 their latency depends on other transactions."""
 _SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 50_000_000
-_BUSY_THRESHOLD_FACTOR, _BUSY_CPU_FRACTION = 4, 0.85
+_BUSY_HOST_LATENCY_MULTIPLIER, _BUSY_CPU_FRACTION = 4, 0.85
 """The multiplier for the "slow" latency thresholds on a busy machine, and the CPU utilisation that counts as busy.
 
 Higher latencies are normal on a busy machine, because TiDB, PD and TiKV each wait for a core.
 """
 _LOCKING_STATEMENT_PATTERN = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
 _MAX_SMALL_COMMIT_KEYS = 30
-_MIN_SKIPPED_VERSIONS = 3000
+_MIN_OLD_MVCC_VERSIONS_TO_REPORT = 3000
 _MIN_HOTSPOT_LOAD_FRACTION = 0.8
 _SLOW_STATEMENT_FACTOR = 10
 """How many times longer a statement must take on TiDB than on other databases to be reported as slow. TiDB's statements
@@ -70,7 +70,7 @@ def _latency_component(server: ServerMetrics, operation: Breakdown, *parts: str)
 
 
 def _latency_threshold_factor(server: ServerMetrics) -> int:
-    return _BUSY_THRESHOLD_FACTOR if server.machine_cpu_fraction >= _BUSY_CPU_FRACTION else 1
+    return _BUSY_HOST_LATENCY_MULTIPLIER if server.machine_cpu_fraction >= _BUSY_CPU_FRACTION else 1
 
 
 def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
@@ -87,11 +87,11 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
     fastest_ns = min(call.fastest_operation_ns for call in server.call_profiles_of(operation))
     may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
     if each_ns < _SLOW_TIMESTAMP_NS * _latency_threshold_factor(server) or (
-        time.service_time_fraction < NOTABLE_TIME_FRACTION / 2 and not may_be_hidden
+        time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION / 2 and not may_be_hidden
     ):
         return None
     evidence = f"TiDB waits {format_latency(each_ns)} for a timestamp from PD"
-    if time.service_time_fraction >= NOTABLE_TIME_FRACTION / 2:
+    if time.service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION / 2:
         evidence += f", which explains {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader, the network to it, and whether TiDB lacks cores"
     return BottleneckCause(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
@@ -125,8 +125,8 @@ def detect_old_mvcc_versions(server: ServerMetrics, operation: Breakdown) -> Bot
     call = max(server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, Activity.STORE_READ))
     skipped = rows_per_call(server, call, "skipped_rows")
     if (
-        skipped < _MIN_SKIPPED_VERSIONS
-        or server.activity_time_ns(call, Activity.STORE_READ) < NOTABLE_TIME_FRACTION * call.total_operation_ns
+        skipped < _MIN_OLD_MVCC_VERSIONS_TO_REPORT
+        or server.activity_time_ns(call, Activity.STORE_READ) < MIN_BOTTLENECK_TIME_FRACTION * call.total_operation_ns
     ):
         return None
     evidence = f"the stores skip about {float(f'{skipped:.2g}'):,.0f} deleted or old versions for each call"
@@ -168,7 +168,7 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     each_ns = sum(counters.growth_by_name("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
     is_small = counters.of("written_keys") <= _MAX_SMALL_COMMIT_KEYS * commits
     if (
-        time.service_time_fraction < NOTABLE_TIME_FRACTION
+        time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION
         or not is_small
         or each_ns < _SLOW_COMMIT_NS * _latency_threshold_factor(server)
     ):
@@ -183,7 +183,7 @@ def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottl
     busy = (Activity.RUNNING, Activity.STORE_READ)
     call = max(server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, *busy))
     ns = server.activity_time_ns(call, *busy)
-    if ns < NOTABLE_TIME_FRACTION * call.total_operation_ns or not is_slow_statement(
+    if ns < MIN_BOTTLENECK_TIME_FRACTION * call.total_operation_ns or not is_slow_statement(
         server, call, ns / _SLOW_STATEMENT_FACTOR
     ):
         return None
@@ -234,19 +234,23 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
     all_ns = sum(
         store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}")
         for store in run.stores
-        for kind in _COMPARED_REQUEST_TYPES
+        for kind in _SLOW_STORE_CHECK_REQUEST_TYPES
     )
     worst = None
     for store in run.stores:
         others = [other for other in run.stores if other is not store]
-        kinds = [kind for kind in _COMPARED_REQUEST_TYPES if store.count(f"tidb.{kind}") >= MIN_SIGNIFICANT_EVENTS / 2]
+        kinds = [
+            kind
+            for kind in _SLOW_STORE_CHECK_REQUEST_TYPES
+            if store.count(f"tidb.{kind}") >= MIN_SIGNIFICANT_EVENTS / 2
+        ]
         count = sum(store.count(f"tidb.{kind}") for kind in kinds) or math.inf
         seen_ns = sum(store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for kind in kinds)
         usual_ns = sum(_expected_latency_ns(store, others, kind) * store.count(f"tidb.{kind}") for kind in kinds)
         share = (seen_ns - usual_ns) / (all_ns or 1)
         if (
             seen_ns > factor * usual_ns
-            and share >= NOTABLE_TIME_FRACTION
+            and share >= MIN_BOTTLENECK_TIME_FRACTION
             and (worst is None or share * run.mean_service_ns > worst.explains_ns)
         ):
             evidence = (
@@ -271,7 +275,7 @@ def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> fl
     network_ns = [
         max(0.0, other.mean_ns(f"tidb.{each}") - other.mean_ns(each))
         for other in others
-        for each in _COMPARED_REQUEST_TYPES
+        for each in _SLOW_STORE_CHECK_REQUEST_TYPES
         if other.count(f"tidb.{each}") and other.count(each)
     ]
     return store.mean_ns(kind) + median(network_ns) if network_ns and store.count(kind) else store.mean_ns(seen)

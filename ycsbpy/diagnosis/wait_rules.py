@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.common_findings import (
-    NOTABLE_TIME_FRACTION,
+    MIN_BOTTLENECK_TIME_FRACTION,
     cache_miss_finding,
     format_possible_causes,
     format_time_fraction,
@@ -37,12 +37,12 @@ __all__ = [
 ]
 
 _MAJORITY_FRACTION = 0.5
-_COLD_START_PAGES = 500
+_MIN_CACHE_MISSES_TO_REPORT = 500
 """The minimum number of cache misses to report. Even with enough cache, a server reads about this many system pages
 after startup or for new connections."""
 
 
-def _latency_component(server: ServerMetrics, operation: Breakdown, part: str) -> LatencyComponent:
+def _time_lost_to_wait_type(server: ServerMetrics, operation: Breakdown, part: str) -> LatencyComponent:
     """Return the time that an operation type loses to one type of server wait, such as ``log`` or ``disk``.
 
     Indirect losses are included. For example, if lock holders were mostly waiting for the disk, the time spent waiting
@@ -71,7 +71,7 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Bottleneck
     """
     if server.setup.syncs is False:
         return None
-    time, counters = _latency_component(server, operation, "log"), server.counters
+    time, counters = _time_lost_to_wait_type(server, operation, "log"), server.counters
     sampled_ns = server.sampled_waits.seconds_in_activities(Activity.SYNC) * NS_PER_SECOND
     if sync_ns := mean_fsync_ns(server) or (sampled_ns / counters.of("syncs") if counters.of("syncs") else 0.0):
         finding = slow_disk_finding("log", sync_ns, "" if "syncs" in counters.growth else "or more", time)
@@ -98,7 +98,7 @@ def detect_slow_replicas(server: ServerMetrics, operation: Breakdown) -> Bottlen
     if wait_ns < 2 * server.slow_sync_threshold_ns:  # a replica has to receive the write, and to sync it
         return None
     whom = "a replica" if server.setup.copies > 1 else "a replica or the log"
-    share = format_time_fraction(_latency_component(server, operation, "replicas"))
+    share = format_time_fraction(_time_lost_to_wait_type(server, operation, "replicas"))
     evidence = f"a commit waits {format_latency(wait_ns)} for {whom}, which explains {share}"
     advice = "Check the replicas' disks and the network to them, or wait for fewer replicas"
     return BottleneckCause(Finding("slow_replicas", "Slow replica", evidence, advice))
@@ -106,7 +106,7 @@ def detect_slow_replicas(server: ServerMetrics, operation: Breakdown) -> Bottlen
 
 def report_cache_misses(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report the time that statements wait for pages to be read from disk."""
-    time = _latency_component(server, operation, "disk")
+    time = _time_lost_to_wait_type(server, operation, "disk")
     return BottleneckCause(
         cache_miss_finding("Cache misses", "pages", _cache_miss_ratio(server), time, server.counters.cache_setting)
     )
@@ -121,7 +121,7 @@ def detect_untimed_cache_misses(server: ServerMetrics, _: Breakdown) -> Bottlene
     if "miss_s" in counters.growth or not _cache_miss_ratio(server):
         return None
     if counters.of("untimed_misses") * server.benchmark_traffic_fraction < max(
-        _COLD_START_PAGES, NOTABLE_TIME_FRACTION * server.accessed_record_count
+        _MIN_CACHE_MISSES_TO_REPORT, MIN_BOTTLENECK_TIME_FRACTION * server.accessed_record_count
     ):
         return None
     return BottleneckCause(
@@ -141,7 +141,7 @@ def detect_latch_contention(server: ServerMetrics, operation: Breakdown) -> Bott
 
     Nothing is reported if the machine's CPU is saturated, because latches are then held longer only for lack of CPU.
     """
-    time = _latency_component(server, operation, "queues")
+    time = _time_lost_to_wait_type(server, operation, "queues")
     if (
         not server.sampled_waits.samples
         or time.service_time_fraction < _MAJORITY_FRACTION
@@ -161,7 +161,7 @@ def detect_exhausted_pooler(server: ServerMetrics, _: Breakdown) -> BottleneckCa
     queued = min(run.summary.clients, round(run.mean_operations_in_flight)) - sessions
     evidence = f"about {queued:,} of {run.summary.clients:,} clients wait for its {format_count(sessions, 'session')}"
     advice = "Give it more sessions (default_pool_size) if the server has room, or use fewer clients"
-    if waits.seconds_in_activities(*LOCK_ACTIVITIES) >= NOTABLE_TIME_FRACTION * sessions * run.summary.seconds:
+    if waits.seconds_in_activities(*LOCK_ACTIVITIES) >= MIN_BOTTLENECK_TIME_FRACTION * sessions * run.summary.seconds:
         evidence += ", which wait for locks"
         advice = "More sessions would only wait too; run without the pooler to see the locks"
     return BottleneckCause(Finding("full_pooler", "Full pooler", evidence, advice))

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.call_rules import LARGE_RESULT_BYTES
-from ycsbpy.diagnosis.common_findings import NOTABLE_TIME_FRACTION, format_possible_causes
+from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, format_possible_causes
 from ycsbpy.diagnosis.phase_metrics import sum_stall_latencies_ns
 from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
-from ycsbpy.diagnosis.server_time import calls_matching_fingerprint, find_call_sending_command, is_driver_command
+from ycsbpy.diagnosis.server_time import calls_matching_fingerprint, find_call_sending_command, is_ycsb_redis_command
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNEXPLAINED_LATENCY_KEYS, UNEXPLAINED_TIME_RULE, Finding
 from ycsbpy.measure.stalls import has_outage, total_stall_ns
@@ -37,7 +37,7 @@ __all__ = [
     "detect_unexplained_time",
     "detect_wasteful_scans",
     "is_slow_statement",
-    "report_sleep",
+    "report_sleeping_statement",
     "rows_per_call",
 ]
 
@@ -101,7 +101,8 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Bottle
     calls = [
         call
         for call in calls
-        if _time_excluding_waits_ns(server, call) >= NOTABLE_TIME_FRACTION * _time_excluding_waits_ns(server, *calls)
+        if _time_excluding_waits_ns(server, call)
+        >= MIN_BOTTLENECK_TIME_FRACTION * _time_excluding_waits_ns(server, *calls)
     ]
     if counters.is_tidb:
         return next(filter(None, (_detect_tidb_scan(server, call) for call in calls)), None)
@@ -109,7 +110,9 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Bottle
     scanned = [_RowsRead(rows, counts.get(table, 0.0), table) for table, rows in rows_by_table.items()]
     for reads in (*sorted(scanned, reverse=True), _RowsRead(counters.of("indexed_rows"), None)):
         fitting = [
-            call for call in calls if server.phase.covers_all_shards and _call_explains_rows_read(server, call, reads)
+            call
+            for call in calls
+            if server.phase.covers_all_shards and _is_source_of_excess_row_reads(server, call, reads)
         ]
         if call := next((call for call in fitting if _mentions_table(call, reads.table)), next(iter(fitting), None)):
             return _report_wasteful_reads(server, call, reads)
@@ -172,7 +175,7 @@ def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> BottleneckCau
 def _time_excluding_waits_ns(server: ServerMetrics, *calls: CallProfile) -> float:
     """Return an upper bound for the time that the server worked on these calls: their total time minus known waits."""
     return sum(
-        call.attributed_ns - server.activity_time_ns(call, *(set(Activity) - set(_QUERY_EXECUTION_ACTIVITIES)))
+        call.time_in_statement_ns - server.activity_time_ns(call, *(set(Activity) - set(_QUERY_EXECUTION_ACTIVITIES)))
         for call in calls
     )
 
@@ -183,7 +186,7 @@ def _mentions_table(call: CallProfile, table: str) -> bool:
     return bool(table) and (is_named or call.statement.endswith(TRUNCATION_SUFFIX))
 
 
-def _call_explains_rows_read(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> bool:
+def _is_source_of_excess_row_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> bool:
     """Return whether ``call`` is the likely source of the excessive row reads that the server counted (``reads``).
 
     The server must have read far more rows than the statement returned or changed. The statement must also have run
@@ -204,7 +207,7 @@ def _call_explains_rows_read(server: ServerMetrics, call: CallProfile, reads: _R
     )
     if worked_ns < rows / count * _MIN_SCAN_NS_PER_ROW or fastest_ns > rows / count * _MAX_SCAN_NS_PER_ROW:
         return False
-    if "innodb_buffer_pool_size" in server.setup.settings and not _call_caused_mysql_scans(
+    if "innodb_buffer_pool_size" in server.setup.settings and not _could_have_caused_mysql_scans(
         server, call, rows / count, fastest_ns
     ):
         return False
@@ -213,7 +216,7 @@ def _call_explains_rows_read(server: ServerMetrics, call: CallProfile, reads: _R
     return reads.full_scan_count is None or reads.full_scan_count >= _MAJORITY_FRACTION * count or is_uncounted
 
 
-def _call_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: float, fastest_ns: float) -> bool:
+def _could_have_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: float, fastest_ns: float) -> bool:
     """Return whether a statement ran long enough to have scanned ``rows`` rows per call on MySQL.
 
     This check is needed because MySQL's scan counters also include other sessions. It uses the duration of the fastest
@@ -224,7 +227,7 @@ def _call_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: flo
         return False  # it uses the primary key of a table without triggers
     working_ns = server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES)
     if _is_write(call) and server.sampled_waits.samples:  # the fastest write has also waited for locks and syncs
-        fastest_ns *= working_ns / (call.attributed_ns or 1)
+        fastest_ns *= working_ns / (call.time_in_statement_ns or 1)
     ns = max(fastest_ns, working_ns / call.counts.count) if is_slow_statement(server, call, working_ns) else fastest_ns
     return ns >= rows * (_MIN_NS_PER_LOCKED_ROW if _is_write(call) else _MIN_INNODB_NS_PER_ROW)
 
@@ -410,7 +413,7 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottle
     )
 
 
-def report_sleep(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
+def report_sleeping_statement(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report a statement that sleeps in the server, directly or in a trigger or function."""
     call = max(server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, Activity.SLEEP))
     each_ns = server.activity_time_ns(call, Activity.SLEEP) / call.counts.count
@@ -424,8 +427,8 @@ def report_sleep(server: ServerMetrics, operation: Breakdown) -> BottleneckCause
 def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect slow calls that no measurement explains."""
     summary, calls = server.phase.summary, server.call_profiles_of(operation)
-    call = max(calls, key=lambda call: call.attributed_ns - server.activity_time_ns(call, *Activity))
-    ns = min(call.attributed_ns, operation.of(*UNEXPLAINED_LATENCY_KEYS) * operation.count)
+    call = max(calls, key=lambda call: call.time_in_statement_ns - server.activity_time_ns(call, *Activity))
+    ns = min(call.time_in_statement_ns, operation.of(*UNEXPLAINED_LATENCY_KEYS) * operation.count)
     if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
         return None
     if stalls := _describe_stalls(server, operation):
@@ -480,7 +483,7 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Bottlene
     call = find_call_sending_command(run.call_profiles, name)
     is_own_time = (
         call in server.call_profiles_of(operation)
-        and operation.of("running") >= NOTABLE_TIME_FRACTION * operation.service_ns
+        and operation.of("running") >= MIN_BOTTLENECK_TIME_FRACTION * operation.service_ns
     )
     if not (load >= _NOTABLE_REDIS_TIME_FRACTION or is_own_time) or (
         mean_ns < _SLOW_COMMAND_NS and load < _MAJORITY_FRACTION
@@ -488,7 +491,7 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Bottlene
         return None
     evidence = f"{name} takes Redis {format_latency(mean_ns)} each time, and all other commands wait meanwhile"
     advice = _ADVICE_BY_COMMAND.get(name, "Let it handle less at a time")
-    if call is None and is_driver_command(server, name):
+    if call is None and is_ycsb_redis_command(server, name):
         advice = "Use smaller values, or fewer fields (fieldlength, fieldcount)"
     elif call is None:
         evidence = f"{name} takes Redis {format_latency(mean_ns)} each time, and fills {load:.0%} of its time"
