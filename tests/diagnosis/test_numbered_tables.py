@@ -6,7 +6,7 @@ import pytest
 from planted_causes import recorded
 
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
-from ycsbpy.drivers.sessions import StatementTally
+from ycsbpy.drivers.sessions import StatementCountersByText
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
 from ycsbpy.measure.statement_groups import sum_statement_groups
@@ -45,7 +45,7 @@ def test_a_slow_table_stays_apart_unless_it_had_one_stall(max_ns, apart):
 
 @pytest.mark.parametrize(("tables", "values", "kept"), [(32, 9, 288), (1, 300, 200), (25_100, 1, 25_000)])
 def test_the_limit_counts_a_group_once(tables, values, kept):
-    tally = StatementTally()
+    tally = StatementCountersByText()
     for table in range(tables):
         for value in range(values):
             tally.counter_for_statement(f"SELECT {value} FROM sbtest{table}")

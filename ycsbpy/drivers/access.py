@@ -27,7 +27,7 @@ __all__ = [
     "WRITE_CONFLICT",
     "Access",
     "AccessError",
-    "AutoCommit",
+    "AutoCommitKeyValueApi",
     "KeyValueCalls",
     "Pair",
     "Transaction",
@@ -183,7 +183,7 @@ class Access(KeyValueCalls, Protocol):
         return self
 
 
-class AutoCommit(Access):
+class AutoCommitKeyValueApi(Access):
     """Runs each single call in its own transaction, for databases that have only transactions. Conflicts are retried
     for ``seconds``."""
 

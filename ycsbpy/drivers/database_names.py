@@ -13,7 +13,7 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.drivers.server_names import SERVERS
 from ycsbpy.errors import UsageError
 
-__all__ = ["database_hint", "split_database"]
+__all__ = ["split_database", "unknown_database_hint"]
 
 
 def split_database(text: str) -> tuple[str, dict[str, str]]:
@@ -38,7 +38,7 @@ def split_database(text: str) -> tuple[str, dict[str, str]]:
     raise UsageError(f"{scheme}:// is not the URL of a database{_scheme_hint(scheme)}")
 
 
-def database_hint(name: str) -> str:
+def unknown_database_hint(name: str) -> str:
     """Return a suffix for the "unknown database" error that suggests the right name, such as ``pg`` for ``psql``.
     Return an empty string if there is no suggestion."""
     meant = [server for server in SERVERS if name.lower() in (*server.aliases, *server.names_in_other_tools)]
@@ -59,4 +59,4 @@ def _scheme_hint(scheme: str) -> str:
     for server in SERVERS:
         if advice := server.unsupported_scheme_hints.get(scheme):
             return f"; {advice}"
-    return database_hint(scheme.removeprefix("jdbc:")) or f"; write one of {'://, '.join(known)}://"
+    return unknown_database_hint(scheme.removeprefix("jdbc:")) or f"; write one of {'://, '.join(known)}://"

@@ -11,7 +11,7 @@ import time
 from itertools import islice, takewhile
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import AccessError, AutoCommit, Transaction, WriteOverlay, unsupported_call_error
+from ycsbpy.drivers.access import AccessError, AutoCommitKeyValueApi, Transaction, WriteOverlay, unsupported_call_error
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome
 from ycsbpy.processes.memory_limit import MemoryGuard
@@ -66,7 +66,7 @@ class MemoryKeyValueStore:
             self._order.remove(key)
 
 
-class MemoryAccess(AutoCommit):
+class MemoryAccess(AutoCommitKeyValueApi):
     """The key-value API for one in-memory table. It supports transactions as well as TTLs and compare-and-swap."""
 
     def __init__(self, pairs: MemoryKeyValueStore, *, atomic: bool) -> None:

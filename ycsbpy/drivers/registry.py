@@ -24,7 +24,7 @@ from ycsbpy.config.values import Kind
 from ycsbpy.deprecated import RENAMED_DRIVERS, current_driver_name
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.database_names import database_hint
+from ycsbpy.drivers.database_names import unknown_database_hint
 from ycsbpy.drivers.server_names import SERVER_DRIVERS, SERVERS, missing_library_message, missing_packages_message
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
@@ -130,7 +130,7 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     the value that the user set, if any. Raises the same errors as ``driver_class``.
     """
     if database != DATABASE_TIKV:
-        return [*driver_specific_properties(driver_class(database)), *_other_tools_properties(database)]
+        return [*driver_specific_properties(driver_class(database)), *_list_unsupported_properties(database)]
     others = sorted(_entry_points())
     if not others:
         return []
@@ -151,7 +151,7 @@ def login_files() -> list[tuple[str, Path | str]]:
     return [file for server in SERVERS for file in server.login_files()]
 
 
-def _other_tools_properties(database: str) -> list[UnsupportedDriverProperty]:
+def _list_unsupported_properties(database: str) -> list[UnsupportedDriverProperty]:
     if (server := SERVER_DRIVERS.get(database)) is None:
         return []
     others = server.unsupported_property_hints.items()
@@ -165,7 +165,7 @@ def _unknown_driver_error(name: str) -> UsageError:
             f"{name} is not built in: go-ycsb's embedded stores, cloud services and rarer databases need a plugin; "
             "install one, or write one as the manual's page on plugins shows"
         )
-    if hint := database_hint(name):
+    if hint := unknown_database_hint(name):
         return UsageError(f'unknown database "{name}"{hint}')
     is_connection_string = "=" in name and " " in name
     if ":" in name or "@" in name or is_connection_string:  # not echoed: it may contain a password

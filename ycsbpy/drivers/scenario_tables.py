@@ -23,11 +23,11 @@ if TYPE_CHECKING:
 __all__ = [
     "COMPUTED_TEXT_PLACEHOLDER",
     "CURRENT_SCHEMA_GUARD",
+    "CommittedBatchLog",
     "DatabaseObject",
-    "DefinedObjects",
     "HookPermissions",
-    "LoadLog",
-    "OwnedObjects",
+    "ObjectsNamedInDdl",
+    "ScenarioOwnedObjects",
     "ScenarioTableManager",
     "SchemaGuard",
     "SchemaHook",
@@ -64,7 +64,7 @@ class DatabaseObject(NamedTuple):
         return f"the {self.kind} {self.reference}"
 
 
-class DefinedObjects(NamedTuple):
+class ObjectsNamedInDdl(NamedTuple):
     """The existing objects whose names appear as targets of a script's ``CREATE`` and ``RENAME`` statements."""
 
     created: Sequence[DatabaseObject] = ()
@@ -73,7 +73,7 @@ class DefinedObjects(NamedTuple):
     have been the user's."""
 
 
-class OwnedObjects(NamedTuple):
+class ScenarioOwnedObjects(NamedTuple):
     """The tables, views and other database objects that a scenario has created, as found after a hook such as
     ``schema`` has run."""
 
@@ -170,10 +170,10 @@ class SchemaGuard:
         """
         return ""
 
-    async def owned_objects(self, *, has_failed: bool) -> OwnedObjects:
+    async def owned_objects(self, *, has_failed: bool) -> ScenarioOwnedObjects:
         """Return the tables and other database objects that the scenario has created so far. Call this after the
         guarded hook has ended."""
-        return OwnedObjects(
+        return ScenarioOwnedObjects(
             self.permissions.declared_tables, self.permissions.owned_objects, self.permissions.replaceable_objects
         )
 
@@ -183,7 +183,7 @@ CURRENT_SCHEMA_GUARD: ContextVar[SchemaGuard | None] = ContextVar("guard", defau
 
 
 @dataclass(frozen=True, slots=True)
-class LoadLog:
+class CommittedBatchLog:
     """The log of the load batches that an SQL server has committed, from which an interrupted load resumes.
 
     A batch's log entry is written in the same transaction as its rows, so the log is accurate even after a crash.
@@ -197,7 +197,7 @@ class LoadLog:
     batch_end_sql: Callable[[range], tuple[str, Sequence[object]]]
     """A function that returns the SQL and parameters which record a range of records as loaded. The statement is sent
     last in the transaction that inserts those records; ``batch_start_sql`` builds the one that is sent first."""
-    reload: Callable[[], Awaitable[LoadLog]]
+    reload: Callable[[], Awaitable[CommittedBatchLog]]
     compact: Callable[[], Awaitable[None]]
     """Shrinks the stored log by merging adjacent record ranges."""
 
@@ -283,9 +283,9 @@ class ScenarioTableManager(ABC):
         """Return the views among ``candidates`` that depend on the given tables and objects."""
         return []
 
-    async def find_defined_objects(self, texts: Sequence[str]) -> DefinedObjects:
+    async def find_defined_objects(self, texts: Sequence[str]) -> ObjectsNamedInDdl:
         """Find the existing objects that the SQL in ``texts`` would create or rename, without executing it."""
-        return DefinedObjects()
+        return ObjectsNamedInDdl()
 
     async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
         """Return the metadata entry ``name`` of every table except ``table``, if the database can list them."""
@@ -351,7 +351,7 @@ class ScenarioTableManager(ABC):
     async def idempotency_predicate(self) -> Callable[[Any], bool]:
         """Return a predicate that tests whether a statement or command is idempotent."""
 
-    async def read_load_log(self, table: str) -> LoadLog | None:
+    async def read_load_log(self, table: str) -> CommittedBatchLog | None:
         """Return the log of committed batches from which a load of ``table`` resumes, or ``None`` if the database keeps
         no such log."""
         return None

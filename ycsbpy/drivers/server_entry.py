@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.database_url import DatabaseUrl
 
-__all__ = ["ServerEntry", "UrlSyntax", "install_command"]
+__all__ = ["DatabaseRegistryEntry", "UrlSyntax", "install_command"]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,7 +30,7 @@ class UrlSyntax:
 
 
 @dataclass(frozen=True, kw_only=True)
-class ServerEntry:
+class DatabaseRegistryEntry:
     """The registry entry of a database. Every command imports these entries, so they must not import client
     libraries."""
 

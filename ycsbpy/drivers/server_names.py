@@ -8,7 +8,7 @@ from pkgutil import resolve_name
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from ycsbpy.drivers.server_entry import ServerEntry
+    from ycsbpy.drivers.server_entry import DatabaseRegistryEntry
 
 __all__ = ["SERVERS", "SERVER_DRIVERS", "aliases", "missing_library_message", "missing_packages_message"]
 
@@ -19,7 +19,7 @@ _SERVER_IMPORT_PATHS = (
     "ycsbpy.databases.etcd.entry:ETCD",
     "ycsbpy.databases.mongodb.entry:MONGODB",
 )
-SERVERS: tuple[ServerEntry, ...] = tuple(map(resolve_name, _SERVER_IMPORT_PATHS))
+SERVERS: tuple[DatabaseRegistryEntry, ...] = tuple(map(resolve_name, _SERVER_IMPORT_PATHS))
 SERVER_DRIVERS = {name: server for server in SERVERS for name in (server.name, *server.aliases)}
 """The database entries by go-ycsb name and alias. A plugin with the same name takes precedence, because it may predate
 the built-in driver."""

@@ -34,8 +34,8 @@ __all__ = [
     "ExampleStatement",
     "Session",
     "SessionFactory",
+    "StatementCountersByText",
     "StatementError",
-    "StatementTally",
 ]
 
 ExampleStatement = tuple[str, tuple[object, ...]]
@@ -68,7 +68,7 @@ class StatementError(AccessError):
         self.may_have_written = outcome == Outcome.UNKNOWN
 
 
-class StatementTally(dict[str, StatementCounter]):
+class StatementCountersByText(dict[str, StatementCounter]):
     """Per-statement statistics for one operation kind, keyed by statement text.
 
     After 200 distinct statements, all further ones are counted together. Statements that differ only in a table's
@@ -165,7 +165,7 @@ class SessionFactory(ABC):
 
     seconds: float
     """The timeout of one call, and of a transaction including its retries."""
-    statements: StatementTally
+    statements: StatementCountersByText
     has_scenario_tables = False
     """Whether the scenario declares its own tables with ``tables=``.
 

@@ -124,7 +124,7 @@ class WriteOverlay:
                 page = await scan_snapshot(
                     requested.start, requested.end or b"", limit, reverse=reverse, keys_only=keys_only
                 )
-                self._record_overwritten(requested, page)
+                self._remember_overwritten_range(requested, page)
             is_last = len(page) < limit
             passed = rest
             if not is_last:
@@ -156,7 +156,7 @@ class WriteOverlay:
             self._order = _SortedWrites(SortedKeys(present), SortedKeys(deleted))
         return self._order
 
-    def _record_overwritten(self, requested: _ScanRange, page: Pairs) -> None:
+    def _remember_overwritten_range(self, requested: _ScanRange, page: Pairs) -> None:
         replaced = list(takewhile(self.values.__contains__, (key for key, _ in page)))
         if any(self.values[key] is None for key in replaced):
             passed, _ = requested.split_after(replaced[-1])

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
 
     from ycsbpy._native.workload import Draw
-    from ycsbpy.drivers.scenario_tables import LoadLog
+    from ycsbpy.drivers.scenario_tables import CommittedBatchLog
     from ycsbpy.scenario.db import Db, TableHandle
     from ycsbpy.scenario.definition import Function, Step
 
@@ -96,7 +96,7 @@ class BatchLoader:
     step_first_record: int
     """The offset of this load step's records within the whole load. For example, it is 100 if the earlier steps load
     100 records. Committed batches are logged with this offset added."""
-    committed_batch_log: LoadLog | None
+    committed_batch_log: CommittedBatchLog | None
     before_batch: Callable[[], Awaitable[None]]
     _attempts_by_batch: dict[int, _BatchAttempts] = field(default_factory=dict)
     _txns_since_conflict: int = 0
@@ -201,7 +201,7 @@ class BatchLoader:
     def _record_range_of_batch(self, first: int) -> range:
         return range(first, min(first + self.batch_size, self.record_range.stop))
 
-    async def _reload_log_after_txn_ends(self, session: Any, log: LoadLog, first: int) -> LoadLog:
+    async def _reload_log_after_txn_ends(self, session: Any, log: CommittedBatchLog, first: int) -> CommittedBatchLog:
         """Find out which records are committed after a transaction of the load has failed, and return the refreshed
         progress log.
 
@@ -224,7 +224,7 @@ class BatchLoader:
             raise UsageError("a statement has committed a part of a batch, so the batch cannot be retried")
         return log
 
-    def _uncommitted_ranges(self, batch: range, log: LoadLog | None) -> list[range]:
+    def _uncommitted_ranges(self, batch: range, log: CommittedBatchLog | None) -> list[range]:
         """Return the record ranges of ``batch`` that still have to be written. ``log`` lists the records already
         committed; without it, the whole batch is returned."""
         if log is None:

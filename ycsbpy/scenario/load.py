@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.scenario_tables import LoadLog, ScenarioTableManager
+    from ycsbpy.drivers.scenario_tables import CommittedBatchLog, ScenarioTableManager
     from ycsbpy.ops import Result
     from ycsbpy.scenario.db import TableHandle
     from ycsbpy.scenario.definition import Function, Scenario, Step
@@ -91,7 +91,7 @@ class ScenarioLoad(ScenarioWorkload):
     ``Operation.number`` is the first record that the operation writes, counted from the start of its load step.
     """
 
-    _committed_batch_log: LoadLog | None = None
+    _committed_batch_log: CommittedBatchLog | None = None
     _is_idempotent: Callable[[object], bool] | None = None
     _can_roll_back = True
     """False if a failed transaction may leave rows behind, as it does in MyISAM."""

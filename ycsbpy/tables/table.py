@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.scenario_tables import LoadLog
+    from ycsbpy.drivers.scenario_tables import CommittedBatchLog
     from ycsbpy.formats import Format
     from ycsbpy.tables.records.failover_watch import FailoverWatch
 
@@ -55,7 +55,7 @@ class Table:
         self.is_read_only = False
         """Whether a run has found the server to be read-only. Metadata writes are then skipped, because their errors
         would be mistaken for a failover."""
-        self.batch_log_reader: Callable[[str], Awaitable[LoadLog | None]] | None = None
+        self.batch_log_reader: Callable[[str], Awaitable[CommittedBatchLog | None]] | None = None
         """The function that reads the log of committed load batches. Set only for scenarios that keep such a log."""
         self.was_empty = False
         """Whether the table is known to have held no unrelated data before the scenario's schema was created."""
@@ -128,7 +128,7 @@ class Table:
         with suppress(ClusterError):
             await self.catalog.delete_note(self.name, name)
 
-    async def read_batch_log(self) -> LoadLog | None:
+    async def read_batch_log(self) -> CommittedBatchLog | None:
         """Read the log of committed load batches, or return ``None`` if there is none. Raises ``ClusterError``."""
         return (
             await self.batch_log_reader(self.name) if self.batch_log_reader is not None and self.uses_metadata else None

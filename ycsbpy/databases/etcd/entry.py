@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from ycsbpy.drivers.server_entry import ServerEntry
+from ycsbpy.drivers.server_entry import DatabaseRegistryEntry
 
 __all__ = ["ETCD"]
 
-ETCD = ServerEntry(
+ETCD = DatabaseRegistryEntry(
     name="etcd",
     title="etcd",
     driver="ycsbpy.databases.etcd.driver:EtcdDriver",

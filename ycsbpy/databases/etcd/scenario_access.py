@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
 from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, split_into_transactions
 from ycsbpy.databases.etcd.members import Channel
-from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommit, unsupported_call_error
+from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommitKeyValueApi, unsupported_call_error
 from ycsbpy.drivers.buffered_transaction import (
     BufferedTransaction,
     validate_and_sort_keys,
@@ -138,7 +138,7 @@ class _TableClient:
         return {pair.key[len(self.prefix) :]: pair for pair in pairs}
 
 
-class EtcdAccess(AutoCommit):
+class EtcdAccess(AutoCommitKeyValueApi):
     """A scenario's key-value access to one etcd table. Supports both transactions and raw calls."""
 
     def __init__(

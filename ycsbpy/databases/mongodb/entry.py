@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.server_entry import ServerEntry, UrlSyntax
+from ycsbpy.drivers.server_entry import DatabaseRegistryEntry, UrlSyntax
 
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
@@ -19,7 +19,7 @@ def _properties_from_url(url: DatabaseUrl) -> dict[str, str]:
     return {"url": url.text, "db": url.db}
 
 
-MONGODB = ServerEntry(
+MONGODB = DatabaseRegistryEntry(
     name="mongodb",
     title="MongoDB",
     driver="ycsbpy.databases.mongodb.driver:MongoDriver",

@@ -39,8 +39,8 @@ from ycsbpy.drivers.sessions import (
     UNMEASURED_S,
     Session,
     SessionFactory,
+    StatementCountersByText,
     StatementError,
-    StatementTally,
 )
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
@@ -90,7 +90,7 @@ class MongoSessions(SessionFactory):
         self.shared, self._table_database = shared, table_database
         self.database = table_database.workload_handle
         self.calls, self.seconds = shared.measured_calls, shared.measured_calls.timeout_s
-        self.statements = StatementTally()
+        self.statements = StatementCountersByText()
         self.only_reads, self.resumes_load = False, shared.resumes_load
 
     def session(self) -> _MongoSession:
@@ -98,7 +98,7 @@ class MongoSessions(SessionFactory):
 
     def for_operation_kind(self, kind: int) -> Self:
         other = copy.copy(self)
-        other.statements = StatementTally()
+        other.statements = StatementCountersByText()
         return other
 
     def copy_for_hooks(self, *, only_reads: bool) -> Self:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import Origin
 from ycsbpy.databases.sql.urls import read_url
-from ycsbpy.drivers.server_entry import ServerEntry, UrlSyntax
+from ycsbpy.drivers.server_entry import DatabaseRegistryEntry, UrlSyntax
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ def _read_mysql_url(url: DatabaseUrl) -> dict[str, str]:
     }
 
 
-MYSQL = ServerEntry(
+MYSQL = DatabaseRegistryEntry(
     name="mysql",
     aliases=("tidb", "mariadb"),
     title="MySQL, MariaDB and TiDB",

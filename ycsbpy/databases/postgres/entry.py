@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.origins import Origin
 from ycsbpy.databases.postgres import libpq
 from ycsbpy.databases.sql.urls import read_url
-from ycsbpy.drivers.server_entry import ServerEntry, UrlSyntax
+from ycsbpy.drivers.server_entry import DatabaseRegistryEntry, UrlSyntax
 
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
@@ -29,7 +29,7 @@ def _read_postgresql_url(url: DatabaseUrl) -> dict[str, str]:
     return {"host": ""} | libpq.merge_ports_into_hosts(values, Origin.URL)
 
 
-POSTGRESQL = ServerEntry(
+POSTGRESQL = DatabaseRegistryEntry(
     name="pg",
     aliases=("postgresql", "cockroach", "cdb"),
     title="PostgreSQL and CockroachDB",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.database_url import drop_empty_values
-from ycsbpy.drivers.server_entry import ServerEntry, UrlSyntax
+from ycsbpy.drivers.server_entry import DatabaseRegistryEntry, UrlSyntax
 
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
@@ -20,7 +20,7 @@ def _properties_from_url(url: DatabaseUrl) -> dict[str, str]:
     return values | url.options
 
 
-REDIS = ServerEntry(
+REDIS = DatabaseRegistryEntry(
     name="redis",
     title="Redis",
     driver="ycsbpy.databases.redis.driver:RedisDriver",

@@ -33,8 +33,8 @@ from ycsbpy.drivers.sessions import (
     UNMEASURED_S,
     Session,
     SessionFactory,
+    StatementCountersByText,
     StatementError,
-    StatementTally,
 )
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.ops import Outcome
@@ -102,7 +102,7 @@ class RedisSessions(SessionFactory):
         self.router, self.command_table = router, CommandTable()
         self.is_cluster, self.redirects = settings.is_cluster, settings.max_redirects
         self.seconds = self.connect_seconds = settings.call_timeout_s
-        self.statements = StatementTally()
+        self.statements = StatementCountersByText()
         self.command_cache: dict[object, _CommandType] = {}
         """The cache of validated commands, keyed by the name as the user wrote it."""
         self.multi_exec_cache: dict[object, _CommandType] = {}
@@ -128,7 +128,7 @@ class RedisSessions(SessionFactory):
 
     def for_operation_kind(self, kind: int) -> Self:
         other = copy.copy(self)
-        other.statements, other.command_cache, other.multi_exec_cache = StatementTally(), {}, {}
+        other.statements, other.command_cache, other.multi_exec_cache = StatementCountersByText(), {}, {}
         return other
 
     def copy_for_hooks(self, *, only_reads: bool) -> Self:

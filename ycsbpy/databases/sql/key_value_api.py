@@ -17,7 +17,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar, cast
 
 from ycsbpy.databases.sql.key_value_table import fits_one_statement
-from ycsbpy.drivers.access import AccessError, AutoCommit, unsupported_call_error
+from ycsbpy.drivers.access import AccessError, AutoCommitKeyValueApi, unsupported_call_error
 from ycsbpy.drivers.buffered_transaction import (
     BufferedTransaction,
     validate_and_sort_keys,
@@ -37,7 +37,7 @@ __all__ = ["SqlKeyValueApi"]
 ResultT = TypeVar("ResultT")
 
 
-class SqlKeyValueApi(AutoCommit):
+class SqlKeyValueApi(AutoCommitKeyValueApi):
     """The key-value API for one operation. Each call is one SQL statement, or a transaction if it is too large."""
 
     def __init__(self, session: SqlSession, table: KeyValueTable, *, atomic: bool) -> None:

@@ -31,8 +31,8 @@ from ycsbpy.drivers.sessions import (
     UNMEASURED_S,
     Session,
     SessionFactory,
+    StatementCountersByText,
     StatementError,
-    StatementTally,
 )
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.ops import Outcome
@@ -103,7 +103,7 @@ class SqlSessionFactory(SessionFactory):
             make_key_value_api,
         )
         self.seconds = self.connect_seconds = dialect.login.timeout_s
-        self.statements = StatementTally()
+        self.statements = StatementCountersByText()
         self.known: dict[str, SqlStatement] = {}
         self.mergeable_inserts: dict[str, Any] = {}
         """A load's mergeable inserts, keyed by SQL text."""
@@ -120,7 +120,12 @@ class SqlSessionFactory(SessionFactory):
 
     def for_operation_kind(self, kind: int) -> Self:
         other = copy.copy(self)
-        other.statements, other.known, other.mergeable_inserts, other.insert_targets = StatementTally(), {}, {}, {}
+        other.statements, other.known, other.mergeable_inserts, other.insert_targets = (
+            StatementCountersByText(),
+            {},
+            {},
+            {},
+        )
         other.first_session_change = ""
         return other
 

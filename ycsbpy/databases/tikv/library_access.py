@@ -16,7 +16,7 @@ from ycsbpy.drivers.access import (
     CONFLICT_ERRORS,
     Access,
     AccessError,
-    AutoCommit,
+    AutoCommitKeyValueApi,
     Pair,
     Transaction,
     unsupported_call_error,
@@ -149,7 +149,7 @@ class RawAccess(Access):
         raise unsupported_call_error("begin")
 
 
-class TxnAccess(AutoCommit):
+class TxnAccess(AutoCommitKeyValueApi):
     """Key-value access to one table through TiKV's transactional API."""
 
     def __init__(

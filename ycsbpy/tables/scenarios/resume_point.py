@@ -23,7 +23,7 @@ from ycsbpy.tables.scenarios.catalog import ScenarioCatalog
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ycsbpy.drivers.scenario_tables import LoadLog
+    from ycsbpy.drivers.scenario_tables import CommittedBatchLog
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import ErrorCount, Summary
     from ycsbpy.runner.stop import StopSignal
@@ -110,7 +110,7 @@ async def _scenario_tables_exist(table: Table) -> bool:
 
 
 async def _resume_from_batch_log(
-    table: Table, config: ScenarioConfig, log: LoadLog, this_part: ShardLoadRange, start: int
+    table: Table, config: ScenarioConfig, log: CommittedBatchLog, this_part: ShardLoadRange, start: int
 ) -> int:
     if not await _scenario_tables_exist(table):
         return this_part.first  # the load creates the tables again, and empties the log
@@ -132,7 +132,7 @@ async def _resume_from_batch_log(
     return start
 
 
-def _has_skipped_records(log: LoadLog, steps: Sequence[LoadStepRange]) -> bool:
+def _has_skipped_records(log: CommittedBatchLog, steps: Sequence[LoadStepRange]) -> bool:
     """Return whether the log of committed batches shows that a load step has started although an earlier step is
     incomplete."""
     begun = [

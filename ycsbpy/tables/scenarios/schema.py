@@ -21,7 +21,7 @@ from ycsbpy.tables.scenarios.ownership import use_schema_guard
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
-    from ycsbpy.drivers.scenario_tables import DatabaseObject, OwnedObjects, SchemaGuard
+    from ycsbpy.drivers.scenario_tables import DatabaseObject, ScenarioOwnedObjects, SchemaGuard
     from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.tables.metadata.created_objects import CreatedObjects
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
@@ -358,7 +358,7 @@ class _SchemaHookCall:
             },
         )
 
-    def _updated_kept_objects(self, owned_objects: OwnedObjects) -> ObjectsKeptOnDrop:
+    def _updated_kept_objects(self, owned_objects: ScenarioOwnedObjects) -> ObjectsKeptOnDrop:
         reasons = {each.reference: reason for each, reason in self._kept_objects.items()}
         kept = {
             each: reason

@@ -14,7 +14,7 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.sql.dialect import NO_TABLE_ERROR
-from ycsbpy.drivers.scenario_tables import LoadLog
+from ycsbpy.drivers.scenario_tables import CommittedBatchLog
 from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
@@ -45,13 +45,13 @@ class BatchLog(NamedTuple):
         metadata_table, name = await catalog.metadata_location(table)
         return cls(dialect, catalog, metadata_table, f"blocks of {hashlib.sha256(name.encode()).hexdigest()[:32]}")
 
-    async def read(self) -> LoadLog:
+    async def read(self) -> CommittedBatchLog:
         entries = await self._read_page()
         if len(entries) == _LOG_ROWS_PER_QUERY:
             entries = await self.catalog.run_long_task(self._read_all_pages)
         insert = f"INSERT INTO {self.metadata_table} (about, name, note) VALUES ($1, $2, $3)"
         update = f"UPDATE {self.metadata_table} SET note = $3 WHERE about = $1 AND name = $2"
-        return LoadLog(
+        return CommittedBatchLog(
             _merge_ranges(entries),
             has_partial_batch=not all(entries),
             batch_start_sql=lambda first: (insert, (self.metadata_key, str(first), str(first))),

@@ -27,7 +27,13 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.schema.objects import SchemaObjects
     from ycsbpy.databases.sql.sessions import SqlSession
-    from ycsbpy.drivers.scenario_tables import DatabaseObject, DefinedObjects, HookPermissions, LoadLog, SchemaGuard
+    from ycsbpy.drivers.scenario_tables import (
+        CommittedBatchLog,
+        DatabaseObject,
+        HookPermissions,
+        ObjectsNamedInDdl,
+        SchemaGuard,
+    )
     from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = ["SqlScenarioTableManager", "query_on_client_connection"]
@@ -102,7 +108,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
                 return [view, *await self.dependent_views(others, (), [*to_drop, view])]
         return []
 
-    async def find_defined_objects(self, texts: Sequence[str]) -> DefinedObjects:
+    async def find_defined_objects(self, texts: Sequence[str]) -> ObjectsNamedInDdl:
         return await find_defined_objects(texts, self._objects)
 
     async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
@@ -169,7 +175,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
         await self._catalog.run_long_statement(f"DROP TABLE IF EXISTS {name}")
         await self._catalog.refresh_layout(table)
 
-    async def read_load_log(self, table: str) -> LoadLog:
+    async def read_load_log(self, table: str) -> CommittedBatchLog:
         return await (await BatchLog.for_table(self._dialect, self._catalog, table)).read()
 
     async def idempotency_predicate(self) -> Callable[[Any], bool]:

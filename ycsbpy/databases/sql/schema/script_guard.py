@@ -21,7 +21,7 @@ from ycsbpy.databases.sql.schema.source_analysis import parse_source_strings
 from ycsbpy.databases.sql.statements.scripts import tokens_of
 from ycsbpy.drivers.scenario_tables import (
     COMPUTED_TEXT_PLACEHOLDER,
-    OwnedObjects,
+    ScenarioOwnedObjects,
     SchemaGuard,
     SchemaHook,
     ScriptRefusedError,
@@ -509,7 +509,7 @@ class ScriptGuard(SchemaGuard):
 
     # -- after the function
 
-    async def owned_objects(self, *, has_failed: bool) -> OwnedObjects:
+    async def owned_objects(self, *, has_failed: bool) -> ScenarioOwnedObjects:
         if self._single_statement_parser is None:
             return await super().owned_objects(has_failed=has_failed)
         named = await self._objects.fetch_tables(self.permissions.declared_tables)
@@ -528,10 +528,10 @@ class ScriptGuard(SchemaGuard):
                 by_owner[owner].append(each)
         owned, kept, new = by_owner[Owner.SCENARIO], by_owner[Owner.USER_REPLACEABLE], by_owner[Owner.CURRENT_HOOK]
         if not self.permissions.hook.runs_during_load:
-            return OwnedObjects(list(tables), owned, kept, created_by_before_run=new)
+            return ScenarioOwnedObjects(list(tables), owned, kept, created_by_before_run=new)
         if await self._objects.add_ownership_markers(new):
             new = list((await self._objects.refetch(new)).values())
-        return OwnedObjects(list(tables), [*owned, *new], kept)
+        return ScenarioOwnedObjects(list(tables), [*owned, *new], kept)
 
     def _is_scenario_table(self, table: DatabaseObject, *, has_failed: bool) -> bool:
         """Return whether the scenario, rather than the user, created this table.

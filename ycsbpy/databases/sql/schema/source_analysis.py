@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.sql.schema.actions import ActionKind, object_family
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
-from ycsbpy.drivers.scenario_tables import COMPUTED_TEXT_PLACEHOLDER, DefinedObjects
+from ycsbpy.drivers.scenario_tables import COMPUTED_TEXT_PLACEHOLDER, ObjectsNamedInDdl
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionSta
             )
 
 
-async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> DefinedObjects:
+async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> ObjectsNamedInDdl:
     """Find the existing objects that the SQL strings from a scenario's source code would create or rename.
 
     If an object's whole name is computed at run time, any string in ``texts`` is taken as a possible name.
@@ -50,7 +50,7 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
     creations = [each for each in actions if each.action_kind in CREATING_ACTIONS]
     new_names = _rename_targets(actions)
     if not (named := [*creations, *new_names]):
-        return DefinedObjects()
+        return ObjectsNamedInDdl()
 
     def is_named(found: DatabaseObject, action: ObjectAction) -> bool:
         is_all_computed = COMPUTED_TEXT_PLACEHOLDER in action.name and not action.name.replace(
@@ -72,7 +72,7 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
 
     all_schemas = schemas | {each.name if each.object_family == "schema" else each.schema for each in named}
     existing = await objects.find({each.object_family for each in named}, [""], all_schemas - {""})
-    return DefinedObjects(
+    return ObjectsNamedInDdl(
         created=[found for found in existing if any(is_named(found, each) for each in creations)],
         renamed=[found for found in existing if any(is_named(found, each) for each in new_names)],
     )
