@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan, SweepRun
     from ycsbpy.report.sweep.state import SweepState
 
-__all__ = ["DataPlan", "config_for_load", "disable_read_only_settings"]
+__all__ = ["SweepDatasetPlanner", "config_for_load", "disable_read_only_settings"]
 
 _TIKV_LOCATION_PROPERTIES = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
 _LOAD_PROPERTY_PREFIXES = ("presplit", "giveupafter", "core_workload_insertion")
@@ -43,7 +43,7 @@ _MYSQL_READ_ONLY_PROPERTIES = {"mysql.session.tx_read_only", "mysql.session.tran
 _PG_READ_ONLY_PATTERN = re.compile(r"(?<=default.transaction.read.only=)\S+", re.IGNORECASE)
 
 
-class DataPlan:
+class SweepDatasetPlanner:
     """Decides which tables each variant of a sweep runs on: the user's existing tables, or newly loaded ones.
 
     It also chooses the size of the new tables, so that all compared servers have the same amount of data.
@@ -88,7 +88,7 @@ class DataPlan:
             self._existing.clear()
         for case in (case for found in self._existing.values() for case in found):
             self._check_equal_table_sizes(case)
-            self._check_all_or_no_servers_reload(case)
+            self._check_servers_reload_equally(case)
             self._check_can_load(case, self.inherit_table_properties(case, config_of(case)))
 
     def refresh_existing_data(self, case: SweepCase, config: Config) -> None:
@@ -98,7 +98,7 @@ class DataPlan:
         """
         if self._plan.options.before or self._representative_case[case] not in self._existing[self.dataset_key[case]]:
             self._find_existing_data(case, config)
-            self._check_all_or_no_servers_reload(case)
+            self._check_servers_reload_equally(case)
 
     def inherit_table_properties(self, case: SweepCase, config: Config) -> Config:
         """Return ``config`` with unset properties, such as ``recordcount``, taken from the user's existing tables.
@@ -195,7 +195,7 @@ class DataPlan:
                 remedy = f"load them alike, or set {' and '.join(names)} with -p"
             raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
 
-    def _check_all_or_no_servers_reload(self, case: SweepCase) -> None:
+    def _check_servers_reload_equally(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if only some of the compared servers would get freshly loaded tables between runs.
 
         The sweep cannot reload the user's own tables, so they would keep the changes of every run.
@@ -277,7 +277,7 @@ def _name_variants_by_differences(*cases: SweepCase) -> list[str]:
 
 
 def _table_location_settings(case: SweepCase) -> list[object]:
-    return [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.table_selecting_settings]
+    return [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.settings_that_identify_table]
 
 
 def _dataset_settings(config: Config) -> tuple[Manifest, object, object]:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 __all__ = ["default_output_folder", "legacy_checksums"]
 
-_BATCH_SIZES_IN_0_5 = {"scenario tpcb": "10000"}
+_LEGACY_BATCH_SIZE_BY_WORKLOAD = {"scenario tpcb": "10000"}
 
 
 def legacy_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
@@ -54,7 +54,7 @@ def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
 
     That version included a built-in scenario's preset ``batch.size`` in the checksum.
     """
-    config, size = case.config, _BATCH_SIZES_IN_0_5.get(case.config.text("workload"))
+    config, size = case.config, _LEGACY_BATCH_SIZE_BY_WORKLOAD.get(case.config.text("workload"))
     if case.scenario_identity is None or size is None or is_set_by_user(config, "batch.size"):
         return plan.checksum(case)
     settings = config.with_value("batch.size", size, "version 0.5.0").non_default()

@@ -79,14 +79,14 @@ _CONNECTION_SETTING_PATTERN = re.compile(
 """Matches driver settings that only affect the connection, such as timeouts and TLS.
 
 Sweep variants that differ only in such settings can share one loaded table. Settings that also match
-``_LAYOUT_SETTING_PATTERN`` are the exception.
+``_TABLE_STORAGE_SETTING_PATTERN`` are the exception.
 """
-_LAYOUT_SETTING_PATTERN = re.compile(
+_TABLE_STORAGE_SETTING_PATTERN = re.compile(
     r"storage_engine|cluster(ed)?_index|row_id_bits|row_format|pre_split|scatter|compression|collation|primary_key"
     r"|search_path|role|tablespace|access_method|datatype|^mysql\.db=.*\?"
 )
 """Settings that may decide where or how a load stores its rows."""
-_SIZE_PRESERVING_OPERATIONS = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
+_ROW_COUNT_PRESERVING_OPERATIONS = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
 _VARIED_SETTING_ALIASES = {
     "db": _DATABASE_VARIABLE,
     "threads": "threadcount",
@@ -201,7 +201,7 @@ class SweepCase:
         ]
 
     @cached_property
-    def table_selecting_settings(self) -> list[str]:
+    def settings_that_identify_table(self) -> list[str]:
         """The driver settings that may change which table is used or how it is stored, such as the host or the storage
         engine."""
         if not self.server_identity:
@@ -213,13 +213,13 @@ class SweepCase:
             *(
                 each
                 for each in settings
-                if not _CONNECTION_SETTING_PATTERN.match(each) or _LAYOUT_SETTING_PATTERN.search(each)
+                if not _CONNECTION_SETTING_PATTERN.match(each) or _TABLE_STORAGE_SETTING_PATTERN.search(each)
             ),
         ]
 
     @property
-    def table_layout_settings(self) -> list[str]:
-        return list(filter(_LAYOUT_SETTING_PATTERN.search, self.table_selecting_settings))
+    def table_storage_settings(self) -> list[str]:
+        return list(filter(_TABLE_STORAGE_SETTING_PATTERN.search, self.settings_that_identify_table))
 
     @property
     def before_hook_env_values(self) -> list[str]:
@@ -266,7 +266,7 @@ class SweepCase:
         """Whether a run may add or remove records. Scenarios are assumed to, unless they declare otherwise."""
         operations = set(self.job.workload.operation_names(Phase.RUN))
         if not isinstance(self.config, ScenarioConfig):
-            return not operations <= _SIZE_PRESERVING_OPERATIONS
+            return not operations <= _ROW_COUNT_PRESERVING_OPERATIONS
         growing = self.config.scenario._traits.inserting_operations  # noqa: SLF001  hidden from users
         return growing is None or bool(operations.intersection(growing) or self.row_deleting_operations)
 
@@ -320,7 +320,7 @@ class SweepPlan:
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
         databases = [split_database(_format_varied_value(value))[0] for value in variables.get(_DATABASE_VARIABLE, ())]
         driver_property_names = {entry.name for name in databases for entry in driver_properties(name)}
-        cases = _number_masked_duplicates(
+        cases = _disambiguate_masked_secrets(
             [_build_variant(values, files, configure, options, driver_property_names) for values in combinations]
         )
         by_settings: dict[str, SweepCase] = {}
@@ -472,7 +472,7 @@ def _build_variant(
         raise UsageError(f"{variant_name(shown)}: {error}") from error
 
 
-def _number_masked_duplicates(cases: Sequence[SweepCase]) -> list[SweepCase]:
+def _disambiguate_masked_secrets(cases: Sequence[SweepCase]) -> list[SweepCase]:
     """Append numbers to varied secret values that would otherwise look the same: ``*** (1)``, ``*** (2)``."""
     alike: dict[tuple[str, str], dict[str, int]] = {}
     for case in cases:

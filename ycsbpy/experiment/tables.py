@@ -1,4 +1,4 @@
-"""Gives each run of a sweep the table that ``DataPlan`` has chosen, and loads and drops the sweep's own tables."""
+"""Gives each run of a sweep the table that ``SweepDatasetPlanner`` has chosen, and loads and drops the sweep's own tables."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from ycsbpy.commands.drop import drop
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.experiment.data_plan import DataPlan, config_for_load, disable_read_only_settings
+from ycsbpy.experiment.data_plan import SweepDatasetPlanner, config_for_load, disable_read_only_settings
 from ycsbpy.experiment.existing_data import check_table_names_unused, has_table_metadata
 from ycsbpy.jobs.build import LoadAlreadyComplete, build_resume_job
 from ycsbpy.jobs.execute import error_for_exit_code
@@ -49,7 +49,7 @@ class SweepTables:
         self._options = plan.options
         self._folder, self._state = folder, folder.state
         self._run_job, self._notify = run_job, notify
-        self.data_plan = DataPlan(plan, folder.state)
+        self.data_plan = SweepDatasetPlanner(plan, folder.state)
         self.table_key = dict(self.data_plan.table_key)
         self.case_by_table = {key: case for case, key in self.table_key.items()}
         """For each table key, one variant that uses the table."""
@@ -140,7 +140,7 @@ class SweepTables:
             if (
                 own is None
                 and self.data_plan.dataset_key[other] == self.data_plan.dataset_key[case]
-                and other.table_layout_settings == case.table_layout_settings
+                and other.table_storage_settings == case.table_storage_settings
             ):
                 self._notify("another address of this database has the scenario's tables already, so both share them")
                 self.table_key |= {each: key for each in self.table_key if self.table_key[each] == self.table_key[case]}

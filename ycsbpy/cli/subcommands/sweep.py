@@ -22,7 +22,7 @@ from ycsbpy.cli.flags.options import (
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.terminal.signals import exit_immediately
 from ycsbpy.config.masking import safe_text
-from ycsbpy.experiment.data_plan import DataPlan
+from ycsbpy.experiment.data_plan import SweepDatasetPlanner
 from ycsbpy.experiment.execute import run_sweep
 from ycsbpy.experiment.folder import SweepFolder
 from ycsbpy.experiment.legacy import default_output_folder
@@ -144,7 +144,7 @@ def sweep(
             "\n".join(
                 [
                     *plan.describe(found.remaining_runs),
-                    *DataPlan(plan, found.state).describe_loads(found.remaining_runs),
+                    *SweepDatasetPlanner(plan, found.state).describe_loads(found.remaining_runs),
                 ]
             )
         )
