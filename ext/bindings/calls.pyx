@@ -434,17 +434,17 @@ cdef class Transaction:
     def get(self, key, *, bint to_write=False):
         self.check_open()
         require_bytes(key, "key")
-        if self.has_local_value(key):
-            return make_completed_call(self.local_value(key))
+        if self.is_key_written_or_locked(key):
+            return make_completed_call(self.written_or_locked_value(key))
         return self.send(self.access.build_get_call(self.choose_lock_or_get(to_write), key))
 
     def get_many(self, keys, *, bint to_write=False):
         self.check_open()
         local_values, others = {}, []
         for key in validate_keys(keys):
-            if not self.has_local_value(key):
+            if not self.is_key_written_or_locked(key):
                 others.append(key)
-            elif (value := self.local_value(key)) is not None:
+            elif (value := self.written_or_locked_value(key)) is not None:
                 local_values[key] = value
         return self.send(self.access.build_multi_get_call(self.choose_lock_or_get(to_write), others, local_values))
 
@@ -510,10 +510,10 @@ cdef class Transaction:
         if self.local_values is not None:
             self.local_values.update(values)
 
-    cdef bint has_local_value(self, key) except -1:
+    cdef bint is_key_written_or_locked(self, key) except -1:
         return key in self.writes or key in self.locked
 
-    cdef object local_value(self, key):
+    cdef object written_or_locked_value(self, key):
         return self.writes[key] if key in self.writes else self.locked[key]
 
     cdef CallKind choose_lock_or_get(self, bint to_write) noexcept:
@@ -580,7 +580,7 @@ cdef class Transaction:
                 key = row_key_without_prefix(call, row)
                 self.locked[key] = row_value_or_none(call, row)
                 if self.local_values is not None:
-                    self.local_values.update({key: self.local_value(key)})
+                    self.local_values.update({key: self.written_or_locked_value(key)})
         waiting, self.waiting = self.waiting, None
         for pending in waiting:
             self.send(pending)

@@ -159,7 +159,7 @@ cdef extern from "common/generators/live_keys.hpp" namespace "ycsbpy" nogil:
         uint64_t oldest_live_record() except +
         uint64_t limit()
         uint64_t issued_insert_count()
-        uint64_t contiguous_finished_inserts()
+        uint64_t first_unfinished_insert_number()
         uint64_t failed_insert_hits()
         vector[pair[uint64_t, uint64_t]] failed(uint64_t, uint64_t) except +
         vector[pair[uint64_t, uint64_t]] records_written_by_inserts(uint64_t, uint64_t) except +
@@ -169,7 +169,7 @@ cdef extern from "common/generators/live_keys.hpp" namespace "ycsbpy" nogil:
 cdef extern from "common/generators/loaded_records.hpp" namespace "ycsbpy" nogil:
     cdef cppclass LoadProgressTracker:
         uint64_t count()
-        uint64_t contiguous_finished_inserts()
+        uint64_t first_unfinished_insert_number()
         vector[pair[uint64_t, uint64_t]] failed(uint64_t, uint64_t) except +
         void acknowledge(uint64_t, bool) except +
 

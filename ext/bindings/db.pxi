@@ -96,7 +96,7 @@ cdef inline size_t bytes_length(data) noexcept:
     return PyBytes_GET_SIZE(data) if isinstance(data, bytes) else 0
 
 
-cdef size_t size_of_pairs(pairs) except? 0:
+cdef size_t total_key_value_bytes(pairs) except? 0:
     cdef size_t size = 0
     for key, value in pairs.items():
         size += bytes_length(key) + bytes_length(value)
@@ -128,36 +128,36 @@ cdef class DbCalls:
         self._calls = calls
 
     def get(self, key, *, lock=True):
-        return self.track_key_call("db.get", self._calls.get(key, to_write=lock), VALUE, key, 0)
+        return self.track_key_value_call("db.get", self._calls.get(key, to_write=lock), VALUE, key, 0)
 
     def get_many(self, keys, *, lock=True):
         keys = tuple(keys)
-        return self.track_key_call("db.get_many", self._calls.get_many(keys, to_write=lock), VALUES, keys, 0)
+        return self.track_key_value_call("db.get_many", self._calls.get_many(keys, to_write=lock), VALUES, keys, 0)
 
     def put(self, key, value, *, ttl=None):
-        return self.track_key_call(
+        return self.track_key_value_call(
             "db.put", self._calls.put(key, value, ttl=ttl), WRITE, bytes_length(key) + bytes_length(value), 1
         )
 
     def put_many(self, pairs, *, ttl=None):
         cdef dict plain = pairs if type(pairs) is dict else dict(pairs)
-        return self.track_key_call("db.put_many", self._calls.put_many(plain, ttl=ttl), WRITE, size_of_pairs(plain), 1)
+        return self.track_key_value_call("db.put_many", self._calls.put_many(plain, ttl=ttl), WRITE, total_key_value_bytes(plain), 1)
 
     def delete(self, key):
-        return self.track_key_call("db.delete", self._calls.delete(key), WRITE, bytes_length(key), 1)
+        return self.track_key_value_call("db.delete", self._calls.delete(key), WRITE, bytes_length(key), 1)
 
     def delete_many(self, keys):
         cdef dict different = dict.fromkeys(keys)
         call = self._calls.delete_many(list(different))
-        return self.track_key_call("db.delete_many", call, WRITE, size_of_pairs(different), 1)
+        return self.track_key_value_call("db.delete_many", call, WRITE, total_key_value_bytes(different), 1)
 
     def compare_and_swap(self, key, expected, value, *, ttl=None):
         call = (self._outer or self)._calls.compare_and_swap(key, expected, value, ttl=ttl)
-        return self.track_key_call("db.compare_and_swap", call, SWAP, bytes_length(key) + bytes_length(value), 1)
+        return self.track_key_value_call("db.compare_and_swap", call, SWAP, bytes_length(key) + bytes_length(value), 1)
 
     def sql(self, text, /, *values):
         if self._try_merge is not None and (size := self._try_merge(text, values)) is not None:
-            return self.track_merged_insert(size)
+            return self.track_buffered_insert(size)
         try:
             request = self._calls.sql(text, values)
         except AttributeError:
@@ -172,7 +172,7 @@ cdef class DbCalls:
         return self.track_call(call, REPLY, None, 0)
 
     def _track_scan(self, call):
-        return self.track_key_call("db.scan", call, PAIRS, None, 0)
+        return self.track_key_value_call("db.scan", call, PAIRS, None, 0)
 
     def _track_multi_call_helper(self, calls, writes):
         return self.track_call(calls, COMPOSITE, None, writes)
@@ -180,7 +180,7 @@ cdef class DbCalls:
     def _run_transaction(self, work, tuple arguments not None, dict mode not None):
         return make_transaction(self, work, arguments, mode)
 
-    cdef _BufferedInsertAwaitable track_merged_insert(self, size_t size):
+    cdef _BufferedInsertAwaitable track_buffered_insert(self, size_t size):
         cdef _BufferedInsertAwaitable call = _BufferedInsertAwaitable.__new__(_BufferedInsertAwaitable)
         call.db = self
         self._pending_calls += 1
@@ -188,7 +188,7 @@ cdef class DbCalls:
         self.count_bytes_written(size)
         return call
 
-    cdef _CountedCall track_key_call(self, str name, awaitable, CallCategory category, subject, int writes):
+    cdef _CountedCall track_key_value_call(self, str name, awaitable, CallCategory category, subject, int writes):
         cdef _CountedCall call = self.track_call(awaitable, category, subject, writes)
         call.counts = self.call_counters().counters_for_method(name)
         if call.counts.needs_locations:
@@ -214,7 +214,7 @@ cdef class DbCalls:
             sums.bytes_read += bytes_length(subject) + bytes_length(response)
         elif category == VALUES:
             sums.keys_found += len(response)
-            sums.bytes_read += size_of_pairs(response)
+            sums.bytes_read += total_key_value_bytes(response)
             if len(response) < len(subject):
                 sums.keys_absent += len(set(subject)) - len(response)
         elif category == PAIRS:
@@ -461,6 +461,6 @@ cdef _RetryingTransaction make_transaction(DbCalls outer, work, tuple arguments,
     return transaction
 
 
-set_send_slot(<PyTypeObject*> _CountedCall, send_to_delegating)
-set_send_slot(<PyTypeObject*> _RetryingTransaction, send_to_delegating)
+set_send_slot(<PyTypeObject*> _CountedCall, resume_delegating_coroutine)
+set_send_slot(<PyTypeObject*> _RetryingTransaction, resume_delegating_coroutine)
 set_send_slot(<PyTypeObject*> _BufferedInsertAwaitable, send_to_merged_insert)

@@ -104,7 +104,7 @@ cdef class _DelegatingCoroutine:
         return value
 
 
-cdef PySendResult send_to_delegating(relay, sent, PyObject** given) except PYGEN_ERROR:
+cdef PySendResult resume_delegating_coroutine(relay, sent, PyObject** given) except PYGEN_ERROR:
     given[0] = NULL
     value = (<_DelegatingCoroutine> relay).resume(sent, None)
     Py_INCREF(value)

@@ -166,7 +166,7 @@ cdef class SqlChannel(Channel):
             return self.send_current_statement()
         self.cannot_commit = True
         if statement.types is None or statement.types.lookup is None:
-            self.look_up_types()
+            self.look_up_parameter_types()
         else:
             self.wait_for_type_lookup(statement.types)
 
@@ -185,13 +185,13 @@ cdef class SqlChannel(Channel):
         if request.assign_parameter_types():
             self.send_current_statement()
         else:
-            self.look_up_types()
+            self.look_up_parameter_types()
 
-    cdef look_up_types(self):
+    cdef look_up_parameter_types(self):
         types = self.current.statement.types
         if types is not None and types.lookup is None:
             self.lookup = types.lookup = self.loop.create_future()
-        self.type_queries = self.current.make_type_queries(self.was_in_transaction)
+        self.type_queries = self.current.make_type_lookup_queries(self.was_in_transaction)
         self.send_next_type_query(None)
 
     cdef end_type_lookup(self):
@@ -243,7 +243,7 @@ cdef class SqlChannel(Channel):
             codec.describe(as_string_view(text))
         self.send_output()
 
-    cdef bint handle_type_reply(self, Reply* reply) except -1:
+    cdef bint handle_type_lookup_reply(self, Reply* reply) except -1:
         """Process the server's reply to a parameter type lookup, and return whether the lookup continues.
 
         It continues after a syntax or type error. Any other error fails the user's statement.
@@ -271,7 +271,7 @@ cdef class SqlChannel(Channel):
         cdef Reply* reply = &self.codec.get().reply
         if request is None or not reply.is_complete:
             return
-        if self.type_queries is not None and self.handle_type_reply(reply):
+        if self.type_queries is not None and self.handle_type_lookup_reply(reply):
             return
         if self.codec.get().statements_evicted != 0:
             self.errors.statements_evicted(self.server, self.codec.get().statements_evicted)

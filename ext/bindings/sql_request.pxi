@@ -38,7 +38,7 @@ cdef inline bint is_naive_datetime(value) except -1:
     return type(value) is datetime and value.tzinfo is None
 
 
-cdef bint has_uncommon_value(tuple values) except -1:
+cdef bint has_non_basic_value_type(tuple values) except -1:
     for value in values:
         kind = type(value)
         if kind is int or kind is str or value is None or kind is float or kind is bytes or kind is Decimal:
@@ -99,7 +99,7 @@ cdef class SqlStatement:
             )
         cdef SqlRequest request
         if (
-            self.rewriter is not None and has_uncommon_value(values)
+            self.rewriter is not None and has_non_basic_value_type(values)
             and (shaped := self.rewriter.fit(values)) is not None
         ):
             request = (<SqlStatement?> shaped[0]).request(shaped[1], timeout_ns, guard)
@@ -194,7 +194,7 @@ cdef class SqlRequest(_Future):
     cdef bint assign_parameter_types(self) except -1:
         """Assign the known PostgreSQL types to the parameters. Return whether every parameter has a type."""
         if self.deferred_values is not None:
-            return self.rewrite_for_columns()
+            return self.try_rewrite_for_column_types()
         cdef SqlStatement statement = self.statement
         cdef Parameter* parameter
         cdef size_t position
@@ -211,7 +211,7 @@ cdef class SqlRequest(_Future):
                 self.set_text_parameter(parameter, self.keep_alive(text))
         return is_complete
 
-    cdef bint rewrite_for_columns(self) except -1:
+    cdef bint try_rewrite_for_column_types(self) except -1:
         """Rewrite a MySQL statement whose SQL depends on both its parameter values and the column types.
 
         Return false if the column types must be fetched from the server first.
@@ -224,7 +224,7 @@ cdef class SqlRequest(_Future):
         self.deferred_values = None
         return True
 
-    cdef object make_type_queries(self, bint is_in_transaction):
+    cdef object make_type_lookup_queries(self, bint is_in_transaction):
         if self.deferred_values is not None:
             return self.origin.rewriter.fetch_column_types()
         cdef size_t position

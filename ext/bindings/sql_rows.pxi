@@ -209,7 +209,7 @@ cdef bint append_copy_field(string& data, value, dict writers) except -1:
     return True
 
 
-cdef inline char escape_letter(char character) noexcept:
+cdef inline char backslash_escape_letter(char character) noexcept:
     if character == b"\t":
         return b"t"
     if character == b"\n":
@@ -227,7 +227,7 @@ cdef int append_escaped(string& data, string_view text) except -1:
         if character == b"\\" or character == b"\t" or character == b"\n" or character == b"\r":
             data.append(text.data() + start, position - start)
             data.push_back(b"\\")
-            data.push_back(escape_letter(character))
+            data.push_back(backslash_escape_letter(character))
             start = position + 1
     data.append(text.data() + start, text.size() - start)
     return 0

@@ -139,5 +139,5 @@ cdef class RecordLoadLoop(_DelegatingCoroutine):
         raise error
 
 
-set_send_slot(<PyTypeObject*> _OperationExecution, send_to_delegating)
-set_send_slot(<PyTypeObject*> RecordLoadLoop, send_to_delegating)
+set_send_slot(<PyTypeObject*> _OperationExecution, resume_delegating_coroutine)
+set_send_slot(<PyTypeObject*> RecordLoadLoop, resume_delegating_coroutine)

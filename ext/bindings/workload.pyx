@@ -296,14 +296,14 @@ cdef class OperationSource:
 
     @property
     def finished_load_inserts(self):
-        return self.require_native().loaded().contiguous_finished_inserts()
+        return self.require_native().loaded().first_unfinished_insert_number()
 
     def failed_load_inserts(self, uint64_t start, uint64_t stop):
         return _to_ranges(self.require_native().loaded().failed(start, stop))
 
     @property
     def finished_inserts(self):
-        return self.require_native().keys().contiguous_finished_inserts()
+        return self.require_native().keys().first_unfinished_insert_number()
 
     def failed_inserts(self, uint64_t start, uint64_t stop):
         return _to_ranges(self.require_native().keys().failed(start, stop))
@@ -484,9 +484,9 @@ cdef class ReadResultDecoder:
                 row = decode_fields(value, self._names, fields, True)
         except ValueError as error:
             return self._bad_row(error)
-        return self.make_found_result(row)
+        return self.make_successful_read_result(row)
 
-    cdef object make_found_result(self, dict row):
+    cdef object make_successful_read_result(self, dict row):
         """Return a successful read result that holds `row`. This is a faster ``NamedTuple._replace``."""
         cdef Py_ssize_t position, size = len(self._found)
         result = PyType_GenericAlloc(<PyTypeObject*> self._result_type, size)

@@ -69,14 +69,14 @@ class Rig {
             row.key.assign(room.data(), _source.write_key(row.op.record, room.data()));
         }
         _client.op = _client.batch->rows[0].op;
-        _client.begin_first_call(_context);
+        _client.begin_operation_call(_context);
         _is_waiting = true;
         guarded([&] { _session->begin(_client.call); });
     }
 
     /// What the session has written since this was last called.
     std::string sent() {
-        _session->before_sending();
+        _session->flush_to_output_buffer();
         const std::string bytes(http2::as_text(_session->out.view()));
         _session->out.clear();
         return bytes;
@@ -90,7 +90,7 @@ class Rig {
             const std::size_t used = _session->receive(http2::as_text(exactly.view()), 1);
             CHECK(used <= _rest.size());
             _rest.erase(0, used);
-            _session->before_sending();
+            _session->flush_to_output_buffer();
         });
     }
 
@@ -132,7 +132,8 @@ class Rig {
         }
         for (const auto ended : std::exchange(_session->ended, {})) {
             CHECK(std::exchange(_is_waiting, false) && ended.call == &_client.call);
-            CHECK(ended.retry_pool != servers::kNoPool || _client.call.finished_rows() == _client.call.rows.size());
+            CHECK(ended.retry_pool != servers::kNoPool ||
+                  _client.call.finished_row_count() == _client.call.rows.size());
         }
         if (error != nullptr) {
             lose(error);

@@ -346,7 +346,7 @@ class Harness {
 
     /// Open a stream with a call of the method `path` on it: "call <peer> <unary 0/1> <message limit>".
     [[nodiscard]] static std::string call(Peer& peer, const Words& words, std::string_view path) {
-        const hpack::Block head = grpc::request_head({path, "localhost", "grpc-c++-ycsbpy/test"});
+        const hpack::Block head = grpc::encode_request_headers({path, "localhost", "grpc-c++-ycsbpy/test"});
         const std::uint32_t id = peer.connection.open(head, 0);
         if (id != 0) {
             auto made = std::make_unique<grpc::Call>(number32(words[3]));

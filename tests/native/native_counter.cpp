@@ -176,7 +176,7 @@ void threads_delete_each_key_once() {
     for (int i = 0; i < 4; ++i) {
         threads.emplace_back([&] {
             for (int k = 0; k < 2500; ++k) {
-                deleted[keys.next_delete_record()].fetch_add(1);
+                deleted[keys.take_record_to_delete()].fetch_add(1);
                 const LiveKeys::Range live = keys.range();
                 CHECK(live.front <= live.limit);
             }
@@ -188,7 +188,7 @@ void threads_delete_each_key_once() {
     for (int i = 0; i < 10'000; ++i) {
         CHECK(deleted[i].load() == 1);
     }
-    CHECK(keys.range().size() == 0 && keys.next_delete_record() == 10'000 && keys.next_delete_record() == 10'000);
+    CHECK(keys.range().size() == 0 && keys.take_record_to_delete() == 10'000 && keys.take_record_to_delete() == 10'000);
 }
 
 /// The numbers of a shard's inserts are the same for all threads, whichever of them counts a block first.

@@ -29,7 +29,8 @@ string headers(unsigned stream, const http2::hpack::Block& block, bool ends) {
 }
 
 string body(unsigned stream, const string& message) {
-    return headers(stream, grpc::response_head(), false) + frame(0, 0, stream, big_endian(message.size(), 5) + message);
+    return headers(stream, grpc::encode_response_headers(), false) +
+           frame(0, 0, stream, big_endian(message.size(), 5) + message);
 }
 
 string field(unsigned number, const string& bytes) {
@@ -170,7 +171,7 @@ void replies_that_are_not_understood() {
     CHECK(result(OpKind::insert, error(1, StatusCode::ok, "")) == "unknown: bad_reply");
     CHECK(result(OpKind::insert, answer(3, "")) == "unknown: bad_reply");
     CHECK(result(OpKind::insert, "HTTP/1.1 400 Bad Request\r\n\r\n") == "unknown: bad_reply");
-    const string huge = headers(1, grpc::response_head(), false) + frame(0, 0, 1, big_endian(0xFFFFFFFF, 5));
+    const string huge = headers(1, grpc::encode_response_headers(), false) + frame(0, 0, 1, big_endian(0xFFFFFFFF, 5));
     CHECK(result(OpKind::read, huge) == "failed: bad_reply");
     CHECK(result(OpKind::insert, frame(3, 0, 1, big_endian(2, 4))) == "unknown: connection_lost");
 }
@@ -183,7 +184,7 @@ bool begins_again(const string& reply, std::uint32_t restarts = 0) {
     CHECK(!rig.sent().empty());
     rig.feed(reply);
     CHECK(rig.is_closed() && rig.call().rows[0].outcome == kit::Outcome::failed);
-    return rig.call().finished_rows() == 0;
+    return rig.call().finished_row_count() == 0;
 }
 
 void a_session_ends_after_its_calls() {

@@ -125,7 +125,7 @@ void filling_writes_exactly_its_bytes_in_both_ways() {
         const std::uint64_t state = random();
         const std::uint64_t gamma = random() | 1;
         std::vector<char> portable(length);  // exactly as long: a byte more is an error under a sanitizer
-        CHECK(values::fill_portable(state, gamma, portable.data(), length) == portable.data() + length);
+        CHECK(values::fill_random_scalar(state, gamma, portable.data(), length) == portable.data() + length);
         SplitMix64 rng(state, gamma);
         for (std::size_t i = 0; i < length; i += 8) {
             const std::uint64_t draw = rng.next();

@@ -113,7 +113,7 @@ void settle(Peer& a, Peer& b, std::vector<std::byte>& wire) {
 }
 
 hpack::Block request() {
-    return grpc::request_head({"/s/m", "here", "agent"});
+    return grpc::encode_request_headers({"/s/m", "here", "agent"});
 }
 
 std::vector<std::byte> bytes_of(std::size_t size) {
@@ -175,7 +175,7 @@ void handlers_may_disconnect() {
         CHECK(pair.client.connection.send(id, payload, id));
     }
     pair.server.data = [&](StreamRef stream, Bytes, bool) {
-        CHECK(pair.server.connection.send_head(stream.id, grpc::response_head()));
+        CHECK(pair.server.connection.send_head(stream.id, grpc::encode_response_headers()));
         CHECK(pair.server.connection.send(stream.id, payload, stream.id));
     };
     pair.client.data = [&](StreamRef, Bytes, bool) { pair.client.connection.disconnect(); };
@@ -209,7 +209,7 @@ void a_reset_between_two_pieces_of_a_frame() {
     const auto payload = bytes_of(10'000);
     const auto id = pair.client.connection.open(request(), 0, true);
     pair.settle_all();
-    CHECK(pair.server.connection.send_head(id, grpc::response_head()));
+    CHECK(pair.server.connection.send_head(id, grpc::encode_response_headers()));
     CHECK(pair.server.connection.send(id, payload, 1));
     std::array<iovec, 16> places;
     const std::size_t used = pair.server.connection.gather(places);
@@ -238,7 +238,7 @@ void a_long_stream_takes_no_memory() {
         grpc::write_prefix(message.data(), static_cast<std::uint32_t>(message.size() - grpc::kPrefixSize));
     }
     pair.server.head = [&](StreamRef stream, Bytes, bool) {
-        CHECK(pair.server.connection.send_head(stream.id, grpc::response_head()));
+        CHECK(pair.server.connection.send_head(stream.id, grpc::encode_response_headers()));
     };
     pair.server.data = [&](StreamRef stream, Bytes bytes, bool) {
         CHECK(reader.feed(bytes, [&](Bytes) { ++read; }));
@@ -262,7 +262,7 @@ void a_long_stream_takes_no_memory() {
 void short_calls_take_no_memory() {
     Pair pair;
     const hpack::Block head = request();
-    const hpack::Block answer = grpc::response_head();
+    const hpack::Block answer = grpc::encode_response_headers();
     const hpack::Block end = grpc::trailers(grpc::StatusCode::ok);
     std::vector<std::byte> message = bytes_of(105);
     grpc::write_prefix(message.data(), 100);
@@ -330,8 +330,8 @@ void every_state_has_an_answer_to_every_input() {
     }
     CHECK(allowed == static_cast<int>(detail::kStreamTransitions.size()));
     for (std::size_t t = 0; t < kFrameTypeCount; ++t) {
-        CHECK(check_phase(Phase::closed, static_cast<FrameType>(t)).reason != nullptr);
-        CHECK(check_phase(Phase::preface, static_cast<FrameType>(t)).reason != nullptr);
+        CHECK(check_frame_type_allowed(Phase::closed, static_cast<FrameType>(t)).reason != nullptr);
+        CHECK(check_frame_type_allowed(Phase::preface, static_cast<FrameType>(t)).reason != nullptr);
     }
     static_assert(next(MessageState::body, MessageInput::trailers) == MessageState::ended);
     static_assert(!next(MessageState::ended, MessageInput::data) && !next(MessageState::head, MessageInput::data));

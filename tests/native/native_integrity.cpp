@@ -66,7 +66,7 @@ void keeps_the_possible_last_writes(std::uint64_t seed, std::uint64_t records, i
     expected.add(SavedWriteLog(kFile));
     for (std::uint64_t record = 100; record != 100 + records; ++record) {
         std::set<std::uint64_t> kept;
-        for (const IntegrityHeader& stamp : expected.allowed_writes(record).writes) {
+        for (const IntegrityHeader& stamp : expected.possible_last_writes(record).writes) {
             CHECK(stamp.writer == 7 && stamp.record == record);
             kept.insert(stamp.number);
         }
@@ -115,7 +115,7 @@ void later_runs_replace_earlier_ones() {
     };
     const auto writers = [&] {
         std::vector<std::uint64_t> all;
-        for (const IntegrityHeader& stamp : expected.allowed_writes(5).writes) {
+        for (const IntegrityHeader& stamp : expected.possible_last_writes(5).writes) {
             all.push_back(stamp.writer);
         }
         return all;
@@ -128,7 +128,7 @@ void later_runs_replace_earlier_ones() {
     CHECK((writers() == std::vector<std::uint64_t>{3, 4}));
     add(2, 250, 260, false);  // its outcome is unknown, so it may still take effect
     CHECK((writers() == std::vector<std::uint64_t>{2, 3, 4}));
-    CHECK(!expected.allowed_writes(6).is_written && expected.allowed_writes(6).writes.empty());
+    CHECK(!expected.possible_last_writes(6).is_written && expected.possible_last_writes(6).writes.empty());
 }
 
 std::string row_of(std::size_t fields, std::size_t length) {

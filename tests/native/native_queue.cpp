@@ -111,7 +111,7 @@ class Trial {
         for (std::uint32_t running = kClients; running != 0;) {
             std::vector<std::uint32_t> may_begin;
             if (without_operation.empty()) {
-                while (!reader.has_wakeup()) {
+                while (!reader.has_clients_to_resume()) {
                     sleep_until_readable(reader.waker().fd());
                     reader.waker().take();
                 }

@@ -63,7 +63,7 @@ class BasicAcknowledgedCounter {
             record_failed_insert(offset);  // before the bit, so that readers see the failure when the prefix passes it
         }
         const std::uint64_t word = offset / 64;
-        if (fits_in_ring(word)) {
+        if (fits_in_completion_bitmap(word)) {
             set_completion_bits(word, completion_bit_mask(offset));
         } else {
             store_in_overflow_map(offset);
@@ -102,7 +102,9 @@ class BasicAcknowledgedCounter {
 
     /// Whether the completion bitmap has space yet for the 64 inserts from number `word * 64` on. The bitmap is a ring
     /// buffer, so the inserts that last used this space must all have completed.
-    [[nodiscard]] bool fits_in_ring(std::uint64_t word) const noexcept { return word < _prefix.load() / 64 + kWords; }
+    [[nodiscard]] bool fits_in_completion_bitmap(std::uint64_t word) const noexcept {
+        return word < _prefix.load() / 64 + kWords;
+    }
 
     void set_completion_bits(std::uint64_t word, std::uint64_t bits) noexcept {
         std::atomic<std::uint64_t>& slot = _ring[word % kWords];
@@ -126,7 +128,7 @@ class BasicAcknowledgedCounter {
     void advance_completed_prefix() {
         for (;;) {
             if (_spilled_words.load() != 0) {
-                move_spilled_to_ring();
+                move_overflow_to_bitmap();
             }
             std::uint64_t completed_prefix_length = _prefix.load();
             const std::uint64_t ended = count_completed_from(completed_prefix_length);
@@ -141,7 +143,7 @@ class BasicAcknowledgedCounter {
     void store_in_overflow_map(std::uint64_t offset) {
         const std::lock_guard lock(_spill_mutex);
         const std::uint64_t word = offset / 64;
-        if (fits_in_ring(word)) {
+        if (fits_in_completion_bitmap(word)) {
             set_completion_bits(word, completion_bit_mask(offset));
             return;
         }
@@ -152,9 +154,9 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    void move_spilled_to_ring() {
+    void move_overflow_to_bitmap() {
         const std::lock_guard lock(_spill_mutex);
-        while (!_spill.empty() && fits_in_ring(_spill.begin()->first)) {
+        while (!_spill.empty() && fits_in_completion_bitmap(_spill.begin()->first)) {
             set_completion_bits(_spill.begin()->first, _spill.begin()->second);
             _spill.erase(_spill.begin());
             _spilled_words.fetch_sub(1);

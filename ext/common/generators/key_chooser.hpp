@@ -110,14 +110,14 @@ class KeyChooser {
     /// Choose a record as YCSB's ScrambledZipfianGenerator does: sample a popularity rank, and hash it.
     [[nodiscard]] std::uint64_t sample_scrambled_zipfian(SplitMix64& rng, LiveKeys::Range live) noexcept {
         resize_key_space(live);
-        return sample_until_live(live, [&] { return _slot_modulo.of(fnv64(_ycsb_zipfian.rank(rng.next()))); });
+        return sample_existing_record(live, [&] { return _slot_modulo.of(fnv64(_ycsb_zipfian.rank(rng.next()))); });
     }
 
     /// Choose a record with exact Zipf probabilities. Popularity ranks are permuted instead of hashed, so no two ranks
     /// select the same record.
     [[nodiscard]] std::uint64_t sample_exact_zipfian(SplitMix64& rng, LiveKeys::Range live) noexcept {
         resize_key_space(live);
-        return sample_until_live(live, [&] {
+        return sample_existing_record(live, [&] {
             const std::uint64_t rank = _exact_zipf.rank(rng, _slots.count()) - 1;
             return rank < permutation_size() ? _permutation.of(rank) : rank;
         });
@@ -143,7 +143,7 @@ class KeyChooser {
     /// `sample_slot` proposes an index, which is rejected if its record is not inserted yet. After `kMaxAttempts`
     /// rejections, the last proposal is taken modulo the number of records.
     template <class SampleSlot>
-    [[nodiscard]] std::uint64_t sample_until_live(LiveKeys::Range live, SampleSlot&& sample_slot) const noexcept {
+    [[nodiscard]] std::uint64_t sample_existing_record(LiveKeys::Range live, SampleSlot&& sample_slot) const noexcept {
         std::uint64_t slot = 0;
         for (int tries = 0; tries < kMaxAttempts; ++tries) {
             slot = sample_slot();
@@ -166,7 +166,7 @@ class KeyChooser {
     }
 
     RequestDistribution _distribution;
-    PopularitySlots _slots;
+    ZipfianKeySpace _slots;
     FastModulo _slot_modulo;
     std::uint64_t _loaded_count;
     std::uint64_t _hot_count;

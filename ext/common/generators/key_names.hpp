@@ -84,11 +84,11 @@ class DecimalDigits {
     char* write(char* out) const noexcept {
         const unsigned lead = static_cast<unsigned>(8 * (0 - _count) % 64);  // bits of leading zeros in the first word
         if (_count > 16) {
-            store_ascii_digits(out, shift_across(_high, _middle, lead));
-            store_ascii_digits(out + 8, shift_across(_middle, _low, lead));
+            store_ascii_digits(out, funnel_shift_right(_high, _middle, lead));
+            store_ascii_digits(out + 8, funnel_shift_right(_middle, _low, lead));
             store_ascii_digits(out + 16, _low >> lead);
         } else if (_count > 8) {
-            store_ascii_digits(out, shift_across(_middle, _low, lead));
+            store_ascii_digits(out, funnel_shift_right(_middle, _low, lead));
             store_ascii_digits(out + 8, _low >> lead);
         } else {
             store_ascii_digits(out, _low >> lead);
@@ -99,8 +99,8 @@ class DecimalDigits {
   private:
     /// Shift the 128-bit value `next:first` right by `lead` bits, and return the low 64 bits. Used to drop a formatted
     /// number's leading zeros. Shifting is faster than storing both words and reloading them at an offset.
-    [[nodiscard]] static constexpr std::uint64_t shift_across(std::uint64_t first, std::uint64_t next,
-                                                              unsigned lead) noexcept {
+    [[nodiscard]] static constexpr std::uint64_t funnel_shift_right(std::uint64_t first, std::uint64_t next,
+                                                                    unsigned lead) noexcept {
         return (first >> lead) | ((next << 1) << (63 - lead));
     }
     static void store_ascii_digits(char* out, std::uint64_t digits) noexcept {

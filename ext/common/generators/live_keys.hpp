@@ -50,7 +50,7 @@ class LiveKeys {
     [[nodiscard]] std::uint64_t loaded() const noexcept { return _loaded; }
 
     [[nodiscard]] std::uint64_t record_at(std::uint64_t position) {
-        return position < _loaded ? loaded_record_at(position)
+        return position < _loaded ? loaded_record_number_at(position)
                                   : _firstinsert + _insert_numbers.global_number(position - _loaded);
     }
 
@@ -70,13 +70,13 @@ class LiveKeys {
     }
 
     /// Allocate the record number for the next insert.
-    [[nodiscard]] std::uint64_t next_insert_record() {
+    [[nodiscard]] std::uint64_t allocate_record_to_insert() {
         return _firstinsert + _insert_numbers.global_number(_inserts.next_insert_number());
     }
 
     /// Remove the oldest record from the live records, and return its number for a delete operation. If no record is
     /// left, change nothing and return the next record to be inserted.
-    [[nodiscard]] std::uint64_t next_delete_record() {
+    [[nodiscard]] std::uint64_t take_record_to_delete() {
         std::uint64_t front = _front.load(std::memory_order_acquire);
         while (front < limit()) {
             if (_front.compare_exchange_weak(front, front + 1, std::memory_order_acq_rel)) {
@@ -98,7 +98,7 @@ class LiveKeys {
     // The inserts of this load generator are counted from 0, in the order in which they are issued.
 
     /// The sequence number of the run's first unfinished insert. All earlier inserts have succeeded or failed.
-    [[nodiscard]] std::uint64_t contiguous_finished_inserts() const noexcept {
+    [[nodiscard]] std::uint64_t first_unfinished_insert_number() const noexcept {
         return _inserts.completed_prefix_length();
     }
 
@@ -123,23 +123,24 @@ class LiveKeys {
   private:
     /// The first record after a range of missing records. `record` is its record number, and `position` is its index if
     /// the missing records are not counted. Used to convert a sampled index to a record number.
-    struct AfterGap {
+    struct FirstRecordAfterGap {
         std::uint64_t position;
         std::uint64_t record;
     };
 
-    [[nodiscard]] std::uint64_t loaded_record_at(std::uint64_t position) const noexcept {
+    [[nodiscard]] std::uint64_t loaded_record_number_at(std::uint64_t position) const noexcept {
         if (_after_gaps.empty() || position < _after_gaps.front().position) [[likely]] {
             return _insertstart + position;
         }
-        const AfterGap& last = *std::prev(std::ranges::upper_bound(_after_gaps, position, {}, &AfterGap::position));
+        const FirstRecordAfterGap& last =
+            *std::prev(std::ranges::upper_bound(_after_gaps, position, {}, &FirstRecordAfterGap::position));
         return last.record + (position - last.position);
     }
 
     std::uint64_t _insertstart;
     std::uint64_t _loaded;
     std::uint64_t _firstinsert;
-    std::vector<AfterGap> _after_gaps;
+    std::vector<FirstRecordAfterGap> _after_gaps;
     alignas(64) std::atomic<std::uint64_t> _front{0};
     std::atomic<std::uint64_t> _failed_insert_hits{0};
     AcknowledgedCounter _inserts;

@@ -35,7 +35,7 @@ class LoadProgressTracker {
     }
 
     /// The sequence number of the load's first unfinished insert. All earlier inserts have succeeded or failed.
-    [[nodiscard]] std::uint64_t contiguous_finished_inserts() const noexcept {
+    [[nodiscard]] std::uint64_t first_unfinished_insert_number() const noexcept {
         return _written.completed_prefix_length();
     }
 

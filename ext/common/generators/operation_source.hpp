@@ -33,7 +33,7 @@
 namespace ycsbpy {
 
 /// The field names and example operations of a workload that is generated in Python.
-struct ExternalWorkloadInfo {
+struct PythonWorkloadInfo {
     std::vector<std::string> field_names;  ///< the configured ones come first
     std::vector<Operation> examples;       ///< one early operation for each kind and set of fields
 };
@@ -57,9 +57,9 @@ class OperationSource {
           _suffixes(spec) {}
 
     /// Create a source that only serialises the keys and values of operations generated in Python.
-    [[nodiscard]] static OperationSource for_external(
+    [[nodiscard]] static OperationSource for_python_workload(
         std::vector<std::string> fields, bool blind_updates,
-        std::shared_ptr<const ExternalWorkloadInfo> python_workload_info) {
+        std::shared_ptr<const PythonWorkloadInfo> python_workload_info) {
         WorkloadSpec spec;
         spec.recordcount = spec.insertcount = spec.firstinsert = 1;
         spec.proportions[0] = 1;
@@ -71,7 +71,7 @@ class OperationSource {
     }
 
     /// The field names and example operations of a Python workload; null if operations are generated in C++.
-    [[nodiscard]] const ExternalWorkloadInfo* python_workload_info() const noexcept { return _external_info.get(); }
+    [[nodiscard]] const PythonWorkloadInfo* python_workload_info() const noexcept { return _external_info.get(); }
 
     /// The name of each field by its number. Operations from Python may use more fields than are configured.
     [[nodiscard]] const std::vector<std::string>& field_names() const noexcept {
@@ -186,7 +186,7 @@ class OperationSource {
 
     void generate_operation_of_type(OpKind kind, SplitMix64& rng, std::uint64_t number, Operation& op) {
         if (kind == OpKind::insert) {
-            generate_insert(rng, _keys->next_insert_record(), op);
+            generate_insert(rng, _keys->allocate_record_to_insert(), op);
             return;
         }
         op.kind = kind;
@@ -194,7 +194,7 @@ class OperationSource {
         op.scan_length = 0;
         op.reads = false;
         if (kind == OpKind::remove) {
-            op.record = _keys->next_delete_record();
+            op.record = _keys->take_record_to_delete();
             return;
         }
         op.record = _keys->record_at(_chooser.position(rng, number, *_keys));
@@ -263,7 +263,7 @@ class OperationSource {
     KeyFormatter _names;
     KeySuffixes _suffixes;
     std::uint64_t _value_offset = 0;
-    std::shared_ptr<const ExternalWorkloadInfo> _external_info;
+    std::shared_ptr<const PythonWorkloadInfo> _external_info;
 };
 
 }  // namespace ycsbpy

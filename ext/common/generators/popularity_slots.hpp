@@ -14,11 +14,11 @@
 
 namespace ycsbpy {
 
-class PopularitySlots {
+class ZipfianKeySpace {
   public:
-    explicit PopularitySlots(const WorkloadSpec& spec) noexcept
+    explicit ZipfianKeySpace(const WorkloadSpec& spec) noexcept
         : _initial_count(std::max<std::uint64_t>(
-              1, spec.insertcount + keys_reserved_for_inserts(spec) + ycsb_key_space_padding(spec))),
+              1, spec.insertcount + key_count_reserved_for_inserts(spec) + ycsb_key_space_padding(spec))),
           _count(_initial_count) {}
 
     [[nodiscard]] std::uint64_t count() const noexcept { return _count; }
@@ -59,7 +59,7 @@ class PopularitySlots {
 
     /// How much to enlarge the sampled key space for records that the run will insert. As in YCSB, this is twice the
     /// expected number of inserts. It is capped at `kMaxSlotsPerRecord - 1` per loaded record.
-    [[nodiscard]] static std::uint64_t keys_reserved_for_inserts(const WorkloadSpec& spec) noexcept {
+    [[nodiscard]] static std::uint64_t key_count_reserved_for_inserts(const WorkloadSpec& spec) noexcept {
         const double proportion = spec.proportions[static_cast<std::size_t>(OpKind::insert)];
         const double expected = static_cast<double>(spec.operationcount) * proportion * 2;
         const bool no_end = spec.operationcount == 0 && proportion > 0;

@@ -42,9 +42,9 @@ class ShardInsertNumbering {
             return local;
         }
         if (local >= _counted.load(std::memory_order_acquire)) {
-            count_inserts_until(local);
+            extend_insert_mapping_to(local);
         }
-        const Block& block = at(find_last_block_where([local](const Block& each) { return each.local <= local; }));
+        const Block& block = at(find_last_entry_where([local](const Block& each) { return each.local <= local; }));
         return block.global_number + (local - block.local);
     }
 
@@ -55,7 +55,7 @@ class ShardInsertNumbering {
             return ~std::uint64_t{0};
         }
         const std::lock_guard lock(_mutex);
-        const std::size_t next = find_last_block_where([local](const Block& each) { return each.local <= local; }) + 1;
+        const std::size_t next = find_last_entry_where([local](const Block& each) { return each.local <= local; }) + 1;
         return (next == _blocks.load() ? _counted.load() : at(next).local) - local;
     }
 
@@ -70,7 +70,7 @@ class ShardInsertNumbering {
             return kOtherShard;
         }
         const std::size_t index =
-            find_last_block_where([global_number](const Block& each) { return each.global_number <= global_number; });
+            find_last_entry_where([global_number](const Block& each) { return each.global_number <= global_number; });
         const std::uint64_t local = at(index).local + (global_number - at(index).global_number);
         const bool is_last = index + 1 == _blocks.load(std::memory_order_acquire);
         return local < (is_last ? counted : at(index + 1).local) ? local : kOtherShard;
@@ -86,17 +86,17 @@ class ShardInsertNumbering {
 
     static constexpr std::uint64_t kBlockOperationsPerShard = 512;  ///< operations per shard in a block
     /// The number of entries in the lookup table's first memory allocation. Each further allocation is twice as large.
-    static constexpr std::size_t kFirstChunkBlocks = 64;
+    static constexpr std::size_t kFirstAllocationEntries = 64;
 
     /// Assign run-wide numbers to this process's inserts, at least up to its insert number `local`.
-    void count_inserts_until(std::uint64_t local) {
+    void extend_insert_mapping_to(std::uint64_t local) {
         const std::lock_guard lock(_mutex);
         while (_counted.load(std::memory_order_relaxed) <= local) {
-            count_inserts_in_next_block();
+            extend_insert_mapping();
         }
     }
 
-    void count_inserts_in_next_block() {
+    void extend_insert_mapping() {
         std::uint64_t end = _next + kBlockOperationsPerShard * _shards;
         const std::uint64_t operations = _rows / _batch + (_rows % _batch != 0 ? 1 : 0);
         if (_next < operations) {
@@ -137,18 +137,18 @@ class ShardInsertNumbering {
 
     void append(Block block) {
         const std::size_t index = _blocks.load(std::memory_order_relaxed);
-        const std::size_t chunk = chunk_index_of_block(index);
+        const std::size_t chunk = allocation_index_for_entry(index);
         if (_chunks[chunk] == nullptr) {
-            _chunks[chunk] = std::make_unique<Block[]>(kFirstChunkBlocks << chunk);
+            _chunks[chunk] = std::make_unique<Block[]>(kFirstAllocationEntries << chunk);
         }
-        _chunks[chunk][index - first_block_in_chunk(chunk)] = block;
+        _chunks[chunk][index - first_entry_in_allocation(chunk)] = block;
         _blocks.store(index + 1, std::memory_order_release);
     }
 
     /// Return the index of the last lookup table entry that satisfies `is_before`; entry 0 must satisfy it. The binary
     /// search starts at the end, because new records are requested most often.
     template <class IsBefore>
-    [[nodiscard]] std::size_t find_last_block_where(IsBefore&& is_before) const noexcept {
+    [[nodiscard]] std::size_t find_last_entry_where(IsBefore&& is_before) const noexcept {
         std::size_t high = _blocks.load(std::memory_order_acquire);
         std::size_t low = high - 1;
         for (std::size_t step = 1; !is_before(at(low)); step *= 2) {
@@ -163,14 +163,14 @@ class ShardInsertNumbering {
     }
 
     [[nodiscard]] const Block& at(std::size_t index) const noexcept {
-        const std::size_t chunk = chunk_index_of_block(index);
-        return _chunks[chunk][index - first_block_in_chunk(chunk)];
+        const std::size_t chunk = allocation_index_for_entry(index);
+        return _chunks[chunk][index - first_entry_in_allocation(chunk)];
     }
-    [[nodiscard]] static constexpr std::size_t chunk_index_of_block(std::size_t index) noexcept {
-        return static_cast<std::size_t>(std::bit_width(index / kFirstChunkBlocks + 1)) - 1;
+    [[nodiscard]] static constexpr std::size_t allocation_index_for_entry(std::size_t index) noexcept {
+        return static_cast<std::size_t>(std::bit_width(index / kFirstAllocationEntries + 1)) - 1;
     }
-    [[nodiscard]] static constexpr std::size_t first_block_in_chunk(std::size_t chunk) noexcept {
-        return kFirstChunkBlocks * ((std::size_t{1} << chunk) - 1);
+    [[nodiscard]] static constexpr std::size_t first_entry_in_allocation(std::size_t chunk) noexcept {
+        return kFirstAllocationEntries * ((std::size_t{1} << chunk) - 1);
     }
 
     const std::uint64_t _shards;

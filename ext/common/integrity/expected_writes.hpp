@@ -93,13 +93,13 @@ class ExpectedWrites {
     }
 
     /// The writes that could have been the last one to a record. Verification accepts the value of any of them.
-    struct AllowedWrites {
+    struct PossibleLastWriteSet {
         std::vector<IntegrityHeader> writes;
         bool is_written = false;  ///< false if no logged run has certainly written the record
     };
 
-    [[nodiscard]] AllowedWrites allowed_writes(std::uint64_t record) const {
-        AllowedWrites all;
+    [[nodiscard]] PossibleLastWriteSet possible_last_writes(std::uint64_t record) const {
+        PossibleLastWriteSet all;
         std::int64_t last_began = 0;  // the last run that has certainly written the record
         for (const SavedWriteLog& log : _logs) {
             if (log.last(record).number() != 0) {

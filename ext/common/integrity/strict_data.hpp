@@ -74,15 +74,16 @@ class IntegrityChecker {
         if (_expected.empty()) {
             return value != nullptr ? RowCheckResult() : RowCheckResult{"a record", "no record", {}, false};
         }
-        const ExpectedWrites::AllowedWrites allowed_writes = _expected.allowed_writes(record);
-        const bool is_allowed = read ? std::ranges::any_of(allowed_writes.writes,
-                                                           [&](const IntegrityHeader& one) { return one == *read; }) ||
-                                           (!allowed_writes.is_written && !_expected.has_log_from_writer(read->writer))
-                                     : !allowed_writes.is_written && record >= _loaded_end;
+        const ExpectedWrites::PossibleLastWriteSet possible_last_writes = _expected.possible_last_writes(record);
+        const bool is_allowed =
+            read ? std::ranges::any_of(possible_last_writes.writes,
+                                       [&](const IntegrityHeader& one) { return one == *read; }) ||
+                       (!possible_last_writes.is_written && !_expected.has_log_from_writer(read->writer))
+                 : !possible_last_writes.is_written && record >= _loaded_end;
         if (!is_allowed) {
             return {describe_expected_writes(record), read ? describe_found_write(*read) : "no record", {}, false};
         }
-        return {{}, {}, {}, allowed_writes.writes.size() + (allowed_writes.is_written ? 0 : 1) > 1};
+        return {{}, {}, {}, possible_last_writes.writes.size() + (possible_last_writes.is_written ? 0 : 1) > 1};
     }
 
     void add_finding(IntegrityFinding finding) {
@@ -113,12 +114,12 @@ class IntegrityChecker {
     }
 
     [[nodiscard]] std::string describe_expected_writes(std::uint64_t record) const {
-        const ExpectedWrites::AllowedWrites allowed_writes = _expected.allowed_writes(record);
+        const ExpectedWrites::PossibleLastWriteSet possible_last_writes = _expected.possible_last_writes(record);
         std::string text;
-        for (const IntegrityHeader& one : allowed_writes.writes) {
+        for (const IntegrityHeader& one : possible_last_writes.writes) {
             text += (text.empty() ? "" : " or ") + describe_write(one);
         }
-        if (!allowed_writes.is_written) {
+        if (!possible_last_writes.is_written) {
             text += text.empty() ? "an intact value" : " or an earlier value";
         }
         return text;

@@ -76,8 +76,8 @@ class WriteLog {
     void add(std::uint64_t record, std::uint64_t number, std::int64_t began_ns, std::int64_t ended_ns,
              bool is_acknowledged) {
         const std::uint64_t index = record - _first;
-        const std::uint64_t begin = to_log_time(began_ns);
-        const std::uint64_t end = std::min(to_log_time(ended_ns) + 1, kMaxLogTime);
+        const std::uint64_t begin = to_compact_timestamp(began_ns);
+        const std::uint64_t end = std::min(to_compact_timestamp(ended_ns) + 1, kMaxLogTime);
         LockStripe& stripe = _stripes[index % kStripes];
         const std::lock_guard lock(stripe.mutex);
         if (stripe.records.size() <= index / kStripes) {
@@ -104,7 +104,7 @@ class WriteLog {
         std::uint64_t records = 0;
         for (std::size_t i = 0; i != kStripes; ++i) {
             LockStripe& stripe = _stripes[i];
-            prune_superseded(stripe);
+            prune_superseded_writes(stripe);
             candidates.insert(candidates.end(), stripe.candidates.begin(), stripe.candidates.end());
             if (!stripe.records.empty()) {
                 records = std::max<std::uint64_t>(records, (stripe.records.size() - 1) * kStripes + i + 1);
@@ -139,21 +139,21 @@ class WriteLog {
         std::size_t prune_threshold = kMinPruneThreshold;
     };
 
-    [[nodiscard]] std::uint64_t to_log_time(std::int64_t time_ns) const noexcept {
+    [[nodiscard]] std::uint64_t to_compact_timestamp(std::int64_t time_ns) const noexcept {
         return std::min(static_cast<std::uint64_t>(std::max<std::int64_t>(0, time_ns - _origin_ns)) >> kTimeShift,
                         kMaxLogTime);
     }
 
     void add_possible_last_write(LockStripe& stripe, const PossibleLastWrite& write) {
         if (stripe.candidates.size() >= stripe.prune_threshold) {
-            prune_superseded(stripe);
+            prune_superseded_writes(stripe);
             stripe.prune_threshold = std::max(kMinPruneThreshold, 2 * stripe.candidates.size());
         }
         stripe.candidates.push_back(write);
     }
 
     /// Remove the writes that a later acknowledged write has superseded.
-    void prune_superseded(LockStripe& stripe) {
+    void prune_superseded_writes(LockStripe& stripe) {
         std::erase_if(stripe.candidates, [&](const PossibleLastWrite& other) {
             return other.end < stripe.records[(other.record - _first) / kStripes].begin();
         });

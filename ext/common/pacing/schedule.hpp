@@ -103,13 +103,14 @@ class Schedule {
             return 0;
         }
         if (_is_poisson) {
-            return poisson_due_before(offset_ns);
+            return count_poisson_arrivals_before(offset_ns);
         }
         if (_has_fixed_period) {
             const Uint128 last = static_cast<Uint128>(offset_ns) * _denominator - 1;
             return static_cast<std::uint64_t>(last / _numerator) + 1;
         }
-        auto count = static_cast<std::uint64_t>(std::ceil(planned_operations_at(static_cast<double>(offset_ns) / 1e9)));
+        auto count =
+            static_cast<std::uint64_t>(std::ceil(planned_operation_count_at(static_cast<double>(offset_ns) / 1e9)));
         while (count > 0 && uniform_due_ns(count - 1) >= offset_ns) {
             --count;
         }
@@ -172,7 +173,7 @@ class Schedule {
     }
 
     /// The number of operations that the target rate calls for in the first `at` seconds.
-    [[nodiscard]] double planned_operations_at(double at) const noexcept {
+    [[nodiscard]] double planned_operation_count_at(double at) const noexcept {
         const RateSegment& segment = _segments[rate_segment_index_at(at)];
         const double elapsed = std::min(at, segment.end) - segment.begin;
         return segment.planned + elapsed * (segment.rate + segment.slope * elapsed / 2);
@@ -180,7 +181,7 @@ class Schedule {
 
     /// Return how long the target rate takes to reach a total of `planned` operations. If a pause (rate 0) begins at
     /// exactly that time, the pause is included.
-    [[nodiscard]] std::int64_t time_of_planned_ns(double planned) const noexcept {
+    [[nodiscard]] std::int64_t operation_count_to_due_ns(double planned) const noexcept {
         std::size_t i = 0;
         while (i + 1 < _segments.size() && _segments[i + 1].planned <= planned) {
             ++i;
@@ -199,7 +200,7 @@ class Schedule {
 
     [[nodiscard]] std::int64_t uniform_due_ns(std::uint64_t number) const noexcept {
         const auto planned = static_cast<double>(number);
-        return planned < _planned ? time_of_planned_ns(planned) : kNever;
+        return planned < _planned ? operation_count_to_due_ns(planned) : kNever;
     }
 
     // ---- Poisson arrivals
@@ -230,7 +231,7 @@ class Schedule {
     [[nodiscard]] bool cache_arrivals_around(std::uint64_t number) {
         if (number < _first || number >= _second_end) {
             while (_before_second.back() <= number) {
-                if (!sample_next_second_count()) {
+                if (!sample_next_second_arrival_count()) {
                     return false;
                 }
             }
@@ -244,7 +245,7 @@ class Schedule {
         ArrivalSlice part = _later_slices.back();
         _later_slices.pop_back();
         while (part.count > kMaxUnsplitOperations) {
-            const auto [left, right] = split_in_half(part);
+            const auto [left, right] = halve_time_slice(part);
             if (number < right.first) {
                 _later_slices.push_back(right);
                 part = left;
@@ -254,13 +255,13 @@ class Schedule {
         }
         _due = sample_arrivals(part);
         _first = part.first;
-        _slice_begin_ns = time_at_fraction_ns(part.begin);
+        _slice_begin_ns = second_fraction_to_due_ns(part.begin);
         return true;
     }
 
-    [[nodiscard]] std::uint64_t poisson_due_before(std::int64_t offset_ns) {
+    [[nodiscard]] std::uint64_t count_poisson_arrivals_before(std::int64_t offset_ns) {
         const std::int64_t second = std::min(offset_ns / kSecond, _seconds);
-        while (static_cast<std::int64_t>(_before_second.size()) <= second + 1 && sample_next_second_count()) {
+        while (static_cast<std::int64_t>(_before_second.size()) <= second + 1 && sample_next_second_arrival_count()) {
         }
         if (second == _seconds) {
             return _before_second.back();
@@ -269,8 +270,8 @@ class Schedule {
         other.set_current_second(second);
         ArrivalSlice part = other.slice_for_current_second();
         while (part.count > kMaxUnsplitOperations) {
-            const auto [left, right] = other.split_in_half(part);
-            part = offset_ns <= other.time_at_fraction_ns(part.middle()) ? left : right;
+            const auto [left, right] = other.halve_time_slice(part);
+            part = offset_ns <= other.second_fraction_to_due_ns(part.middle()) ? left : right;
         }
         const std::vector<std::int64_t> due = other.sample_arrivals(part);
         return part.first +
@@ -278,22 +279,22 @@ class Schedule {
     }
 
     /// Sample how many Poisson arrivals fall in the next second. Returns false if the schedule has ended.
-    [[nodiscard]] bool sample_next_second_count() {
+    [[nodiscard]] bool sample_next_second_arrival_count() {
         const auto second = static_cast<std::int64_t>(_before_second.size()) - 1;
         if (second >= _seconds) {
             return false;
         }
-        const double planned =
-            planned_operations_at(static_cast<double>(second) + 1) - planned_operations_at(static_cast<double>(second));
-        SplitMix64 random = rng_for_slice(second, 0);
+        const double planned = planned_operation_count_at(static_cast<double>(second) + 1) -
+                               planned_operation_count_at(static_cast<double>(second));
+        SplitMix64 random = rng_for_time_slice(second, 0);
         _before_second.push_back(_before_second.back() + sample_poisson(planned, random));
         return true;
     }
 
     void set_current_second(std::int64_t second) {
         _second = second;
-        _second_begin = planned_operations_at(static_cast<double>(second));
-        _second_size = planned_operations_at(static_cast<double>(second) + 1) - _second_begin;
+        _second_begin = planned_operation_count_at(static_cast<double>(second));
+        _second_size = planned_operation_count_at(static_cast<double>(second) + 1) - _second_begin;
         _second_end = _before_second[static_cast<std::size_t>(second) + 1];
     }
 
@@ -302,8 +303,8 @@ class Schedule {
         return {first, _second_end - first};
     }
 
-    [[nodiscard]] std::pair<ArrivalSlice, ArrivalSlice> split_in_half(const ArrivalSlice& part) const noexcept {
-        SplitMix64 random = rng_for_slice(_second, part.id);
+    [[nodiscard]] std::pair<ArrivalSlice, ArrivalSlice> halve_time_slice(const ArrivalSlice& part) const noexcept {
+        SplitMix64 random = rng_for_time_slice(_second, part.id);
         std::uint64_t left = 0;
         std::uint64_t bits = part.count;
         for (; bits >= 64; bits -= 64) {
@@ -317,10 +318,10 @@ class Schedule {
 
     /// Generate the sorted Poisson arrival times within one time slice.
     [[nodiscard]] std::vector<std::int64_t> sample_arrivals(const ArrivalSlice& part) const {
-        SplitMix64 random = rng_for_slice(_second, part.id);
+        SplitMix64 random = rng_for_time_slice(_second, part.id);
         std::vector<std::int64_t> due(part.count);
         for (std::int64_t& each : due) {
-            each = time_at_fraction_ns(part.begin + to_unit_interval(random.next()) * part.size);
+            each = second_fraction_to_due_ns(part.begin + to_unit_interval(random.next()) * part.size);
         }
         std::sort(due.begin(), due.end());
         return due;
@@ -328,13 +329,13 @@ class Schedule {
 
     /// Return the time by which the fraction `position` (0 to 1) of the current second's expected operations is due. At
     /// a constant rate, for example, 0.5 gives the middle of the second.
-    [[nodiscard]] std::int64_t time_at_fraction_ns(double position) const noexcept {
+    [[nodiscard]] std::int64_t second_fraction_to_due_ns(double position) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
-        return std::clamp(time_of_planned_ns(_second_begin + position * _second_size), earliest,
+        return std::clamp(operation_count_to_due_ns(_second_begin + position * _second_size), earliest,
                           earliest + kSecond - 1);
     }
 
-    [[nodiscard]] SplitMix64 rng_for_slice(std::int64_t second, std::uint64_t id) const noexcept {
+    [[nodiscard]] SplitMix64 rng_for_time_slice(std::int64_t second, std::uint64_t id) const noexcept {
         return {mix64(_seed + ((static_cast<std::uint64_t>(second) << 32) + id) * kGoldenGamma), kGoldenGamma};
     }
 

@@ -32,7 +32,7 @@ namespace ycsbpy::engine {
 /// (`due`), or a worker-specific event. `Shared` extends `SharedPhase` with a `plan`. A worker must implement:
 ///
 ///     `begin_operation`: send the first request, and call `end_operation` later
-///     `timed_out`: end the operation, or call `renew` to restart its timeout
+///     `on_operation_timeout`: end the operation, or call `renew` to restart its timeout
 ///     `interrupt`: end the operation
 ///     `serve`: handle events, call `run_timers`, and send; call `drain_queue_waker` for `kQueueEventId`
 ///     `flush_all`: send buffered requests
@@ -112,7 +112,7 @@ class ClientLoop : public LoopThread {
             _is_force_stopping = true;
             interrupt_running_operations(now);
         }
-        if (has_queue_wakeup()) {
+        if (can_resume_queue_waiters()) {
             resume_queue_waiters();
         }
         while (!_timers.empty() && _timers.top().at <= now) {
@@ -130,7 +130,7 @@ class ClientLoop : public LoopThread {
             }
         }
         while (_operations.oldest() != kNoClient && _clients[_operations.oldest()].deadline_ns <= now) {
-            self().timed_out(_operations.oldest(), now);
+            self().on_operation_timeout(_operations.oldest(), now);
         }
     }
 
@@ -210,7 +210,7 @@ class ClientLoop : public LoopThread {
     }
 
     [[nodiscard]] std::int64_t next_wakeup_ns() noexcept {
-        std::int64_t at = has_queue_wakeup() ? 0 : self().next_poll_ns();
+        std::int64_t at = can_resume_queue_waiters() ? 0 : self().next_poll_ns();
         const auto earlier = [&at](std::int64_t other) { at = std::min(at, other); };
         if (!_timers.empty()) {
             earlier(_timers.top().at);
@@ -306,7 +306,9 @@ class ClientLoop : public LoopThread {
         ++_clients_waiting_to_start;
     }
 
-    [[nodiscard]] bool has_queue_wakeup() const noexcept { return _queue != nullptr && _queue->has_wakeup(); }
+    [[nodiscard]] bool can_resume_queue_waiters() const noexcept {
+        return _queue != nullptr && _queue->has_clients_to_resume();
+    }
 
     /// Resume the clients that waited for an earlier operation on their key, or for Python to fill the queue.
     [[gnu::noinline]] void resume_queue_waiters() {
@@ -326,11 +328,13 @@ class ClientLoop : public LoopThread {
         }
     }
 
-    [[nodiscard]] bool has_recorded_times() const noexcept { return _queue != nullptr && _plan.queue->has_due_times(); }
+    [[nodiscard]] bool uses_trace_timestamps() const noexcept {
+        return _queue != nullptr && _plan.queue->has_due_times();
+    }
 
     [[nodiscard]] std::int64_t start_ns(const OperationHeader& head, std::int64_t due, std::int64_t now) {
-        if (has_recorded_times()) {
-            return _pacer.apply_catch_up([&head] { return head.gap_ns; }, due, now);
+        if (uses_trace_timestamps()) {
+            return _pacer.start_ns_with_catch_up([&head] { return head.gap_ns; }, due, now);
         }
         return _pacer.start_ns(head.number, due, now);
     }
@@ -345,7 +349,8 @@ class ClientLoop : public LoopThread {
             const std::int64_t now = loop::now_ns();
             std::int64_t start = now;
             if (_plan.paced && !is_stopped(now)) {
-                client.intended_ns = has_recorded_times() ? _plan.origin_ns + head.due_ns : _pacer.due_ns(head.number);
+                client.intended_ns =
+                    uses_trace_timestamps() ? _plan.origin_ns + head.due_ns : _pacer.due_ns(head.number);
                 // After many drops in a row, start the operation anyway, so that this loop ends.
                 start = dropped < kMaxConsecutiveDrops ? start_ns(head, client.intended_ns, now) : client.intended_ns;
                 if (start == pacing::kNever) {
@@ -365,7 +370,7 @@ class ClientLoop : public LoopThread {
 
     void drop_late_operation(const Client& client, std::int64_t now) {
         acknowledge_inserts(client, Outcome::failed);
-        _recorder.record_dropped(_plan.recorded_kind(client.op), client.intended_ns, now);
+        _recorder.record_dropped(_plan.recorder_index_for(client.op), client.intended_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
             _inner.record_dropped(static_cast<std::size_t>(OpKind::read), client.intended_ns, now);
             _inner.record_dropped(static_cast<std::size_t>(OpKind::update), client.intended_ns, now);
@@ -444,7 +449,7 @@ class ClientLoop : public LoopThread {
             outcome = outcome == Outcome::failed ? client.failed_attempts->outcome : outcome;
             client.failed_attempts.reset();
         }
-        const std::uint8_t kind = _plan.recorded_kind(client.op);
+        const std::uint8_t kind = _plan.recorder_index_for(client.op);
         _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
             record_read_and_update_latencies(client, static_cast<std::size_t>(outcome), now);

@@ -43,8 +43,8 @@ class OperationQueue {
     explicit OperationQueue(QueueSettings settings)
         : _settings(std::move(settings)),
           _field_count(_settings.fields.size()),
-          _workload_info(std::make_shared<ExternalWorkloadInfo>()),
-          _source(OperationSource::for_external(_settings.fields, _settings.blind_updates, _workload_info)) {
+          _workload_info(std::make_shared<PythonWorkloadInfo>()),
+          _source(OperationSource::for_python_workload(_settings.fields, _settings.blind_updates, _workload_info)) {
         _workload_info->field_names = _settings.fields;
         _workload_info->field_names.resize(_field_count + kMaxExtraFields);
     }
@@ -174,7 +174,9 @@ class OperationQueue {
 
         /// Whether this thread has suspended clients to resume, because their key became free or the queue was refilled
         /// or closed.
-        [[nodiscard]] bool has_wakeup() const noexcept { return _has_wakeup.load(std::memory_order_acquire); }
+        [[nodiscard]] bool has_clients_to_resume() const noexcept {
+            return _has_wakeup.load(std::memory_order_acquire);
+        }
 
         /// Return the clients that are no longer blocked by an earlier operation on their key.
         [[nodiscard]] std::vector<std::uint32_t> take_unblocked() {
@@ -282,7 +284,7 @@ class OperationQueue {
 
     const QueueSettings _settings;
     std::size_t _field_count;
-    const std::shared_ptr<ExternalWorkloadInfo> _workload_info;
+    const std::shared_ptr<PythonWorkloadInfo> _workload_info;
     const OperationSource _source;
     loop::Waker _space_waker;
 

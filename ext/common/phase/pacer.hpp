@@ -19,15 +19,15 @@ class Pacer {
     /// Return the start time of an operation that is due at `due`, or `pacing::kNever` if it must be dropped as too
     /// late.
     [[nodiscard]] std::int64_t start_ns(std::uint64_t number, std::int64_t due, std::int64_t now) {
-        return apply_catch_up([&] { return _schedule.gap_before(number) * static_cast<std::int64_t>(_plan.shards); },
-                              due, now);
+        return start_ns_with_catch_up(
+            [&] { return _schedule.gap_before(number) * static_cast<std::int64_t>(_plan.shards); }, due, now);
     }
 
     /// Return when to start an operation that may be behind schedule, or `pacing::kNever` to drop it, according to the
     /// plan's catch-up policy. `gap()` returns the scheduled nanoseconds between this engine's previous operation and
     /// this one.
     template <class Gap>
-    [[nodiscard]] std::int64_t apply_catch_up(Gap&& gap, std::int64_t due, std::int64_t now) {
+    [[nodiscard]] std::int64_t start_ns_with_catch_up(Gap&& gap, std::int64_t due, std::int64_t now) {
         if (now - due <= pacing::kLateThresholdNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
             return due;
         }

@@ -63,7 +63,7 @@ struct PhasePlan {
     [[nodiscard]] std::size_t kinds() const noexcept {
         return std::max<std::size_t>(kOpKinds, std::max(absent_as, std::ranges::max(recorded_as)) + std::size_t{1});
     }
-    [[nodiscard]] std::uint8_t recorded_kind(const Operation& op) const noexcept {
+    [[nodiscard]] std::uint8_t recorder_index_for(const Operation& op) const noexcept {
         return has_absent_key_flag(op.record) && batch_size == 1 ? absent_as
                                                                  : recorded_as[static_cast<std::size_t>(op.kind)];
     }

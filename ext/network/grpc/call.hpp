@@ -18,8 +18,8 @@
 
 namespace ycsbpy::grpc {
 
-/// The values for the HTTP/2 headers of a gRPC request. Encode them once per method and server with `request_head`, and
-/// reuse the encoded block.
+/// The values for the HTTP/2 headers of a gRPC request. Encode them once per method and server with
+/// `encode_request_headers`, and reuse the encoded block.
 struct Request {
     std::string_view path;  ///< /package.Service/Method
     std::string_view authority;
@@ -27,7 +27,7 @@ struct Request {
     bool secure = false;
 };
 
-[[nodiscard]] inline http2::hpack::Block request_head(const Request& request) {
+[[nodiscard]] inline http2::hpack::Block encode_request_headers(const Request& request) {
     http2::hpack::Block head;
     head.add(":method", "POST")
         .add(":scheme", request.secure ? "https" : "http")

@@ -20,7 +20,7 @@ namespace ycsbpy::grpc {
 }
 
 /// Build the HTTP/2 headers with which a gRPC response begins.
-[[nodiscard]] inline http2::hpack::Block response_head() {
+[[nodiscard]] inline http2::hpack::Block encode_response_headers() {
     http2::hpack::Block head;
     head.add(":status", "200").add("content-type", "application/grpc");
     return head;
@@ -42,7 +42,7 @@ inline void add_status(http2::hpack::Block& block, StatusCode code, std::string_
 
 /// Header and trailers in one block, for a response without messages.
 [[nodiscard]] inline http2::hpack::Block trailers_only(StatusCode code, std::string_view message = {}) {
-    http2::hpack::Block block = response_head();
+    http2::hpack::Block block = encode_response_headers();
     add_status(block, code, message);
     return block;
 }

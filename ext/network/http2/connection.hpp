@@ -264,7 +264,7 @@ class Connection : public ConnectionCore {
     }
 
     [[nodiscard]] PayloadAction begin(const FrameHeader& header) {
-        if (const Failure failure = check_phase(_phase, header.type)) {
+        if (const Failure failure = check_frame_type_allowed(_phase, header.type)) {
             return stop(failure);
         }
         if (const Failure failure = check_frame(header, _config.max_frame_size)) {

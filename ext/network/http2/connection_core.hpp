@@ -164,7 +164,7 @@ class ConnectionCore {
 
     /// Count one PING or SETTINGS acknowledgement. Returns false if too many are queued because the peer does not read.
     [[nodiscard]] bool try_reserve_ack_slot() noexcept {
-        if (_sender.control_is_empty()) {
+        if (_sender.is_control_buffer_empty()) {
             _replies = 0;
         }
         return ++_replies <= _config.max_replies;

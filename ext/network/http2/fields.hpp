@@ -24,14 +24,14 @@ struct HeaderValidation {
 
 namespace detail {
 
-[[nodiscard]] constexpr std::array<bool, 256> make_name_characters() {
+[[nodiscard]] constexpr std::array<bool, 256> make_header_name_char_table() {
     std::array<bool, 256> allowed{};
     for (std::size_t c = 0x21; c < 0x7f; ++c) {
         allowed[c] = c != ':' && (c < 'A' || c > 'Z');
     }
     return allowed;
 }
-inline constexpr std::array<bool, 256> kNameCharacters = make_name_characters();
+inline constexpr std::array<bool, 256> kNameCharacters = make_header_name_char_table();
 
 [[nodiscard]] inline bool is_valid_field_name(std::string_view name) noexcept {
     bool good = !name.empty();

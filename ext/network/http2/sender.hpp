@@ -47,7 +47,7 @@ class Sender {
 
     /// Buffer for complete frames that are not subject to flow control.
     [[nodiscard]] Buffer& control() noexcept { return _control; }
-    [[nodiscard]] bool control_is_empty() const noexcept { return _control.empty(); }
+    [[nodiscard]] bool is_control_buffer_empty() const noexcept { return _control.empty(); }
 
     [[nodiscard]] bool wants_write() const noexcept {
         return _partial_frame.left() != 0 || !_control.empty() || (_next_ring_slot != kNone && !_stopped);

@@ -27,7 +27,7 @@ inline constexpr std::size_t kPhaseCount = 5;
 
 namespace detail {
 
-[[nodiscard]] constexpr auto make_phase_table() {
+[[nodiscard]] constexpr auto make_allowed_frames_table() {
     std::array<std::array<bool, kFrameTypeCount>, kPhaseCount> table{};
     const auto allow = [&table](Phase phase, FrameType type) {
         table[static_cast<std::size_t>(phase)][static_cast<std::size_t>(type)] = true;
@@ -46,12 +46,12 @@ namespace detail {
     return table;
 }
 
-inline constexpr auto kPhaseTable = make_phase_table();
+inline constexpr auto kPhaseTable = make_allowed_frames_table();
 
 }  // namespace detail
 
 /// Return a protocol error if the connection's state does not allow this frame type, such as DATA before SETTINGS.
-[[nodiscard]] constexpr Failure check_phase(Phase phase, FrameType type) noexcept {
+[[nodiscard]] constexpr Failure check_frame_type_allowed(Phase phase, FrameType type) noexcept {
     if (detail::kPhaseTable[static_cast<std::size_t>(phase)][static_cast<std::size_t>(type)]) [[likely]] {
         return {};
     }

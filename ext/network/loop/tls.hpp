@@ -182,8 +182,8 @@ class TlsSession {
                 return Handshake::failed;
             }
             if (result == 1) {
-                return !_is_http2 || agreed_on_h2() ? Handshake::done
-                                                    : fail("the server does not offer HTTP/2 by ALPN");
+                return !_is_http2 || has_negotiated_http2() ? Handshake::done
+                                                            : fail("the server does not offer HTTP/2 by ALPN");
             }
             const std::ptrdiff_t count = receive_ciphertext(fd);
             if (count == kWouldBlock) {
@@ -297,7 +297,7 @@ class TlsSession {
         return detail::openssl_error("the handshake failed");
     }
 
-    [[nodiscard]] bool agreed_on_h2() const noexcept {
+    [[nodiscard]] bool has_negotiated_http2() const noexcept {
         const unsigned char* name = nullptr;
         unsigned size = 0;
         SSL_get0_alpn_selected(_ssl.get(), &name, &size);

@@ -55,12 +55,12 @@ inline char* write_number_field(char* out, std::uint32_t field, std::uint64_t va
 }
 
 /// Write the tag and length of a length-delimited field. The caller must write the content after them.
-inline char* write_bytes_head(char* out, std::uint32_t field, std::size_t size) noexcept {
+inline char* write_bytes_field_prefix(char* out, std::uint32_t field, std::size_t size) noexcept {
     return write_varint(write_tag(out, field, WireType::bytes), size);
 }
 
 inline char* write_bytes_field(char* out, std::uint32_t field, std::string_view bytes) noexcept {
-    out = write_bytes_head(out, field, bytes.size());
+    out = write_bytes_field_prefix(out, field, bytes.size());
     if (!bytes.empty()) {
         std::memcpy(out, bytes.data(), bytes.size());
     }

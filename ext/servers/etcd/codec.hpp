@@ -31,7 +31,8 @@ class Session final : public servers::Session {
           _expired_token_errors(login.begin() + 4, login.end()) {
         for (const char* method : {"Range", "Put", "DeleteRange", "Txn"}) {
             const std::string path = std::string("/etcdserverpb.KV/") + method;
-            _heads.push_back(grpc::request_head({path, login[0], "ycsbpy", servers::parse_uint(login[1]) != 0}));
+            _heads.push_back(
+                grpc::encode_request_headers({path, login[0], "ycsbpy", servers::parse_uint(login[1]) != 0}));
             if (!login[2].empty()) {
                 _heads.back().add("token", login[2], true);
             }
@@ -75,7 +76,7 @@ class Session final : public servers::Session {
 
     /// Copy pending HTTP/2 frames to the output buffer. The frames point into their streams' request buffers, so only
     /// after this copy can those buffers be reused safely, even if a stream is reset.
-    void before_sending() override {
+    void flush_to_output_buffer() override {
         std::array<iovec, 64> places;
         while (const std::size_t count = _http.gather(places)) {
             const std::size_t before = out.size();
@@ -114,7 +115,7 @@ class Session final : public servers::Session {
     struct Stream {
         explicit Stream(TableContext& table) : exchange(table) {}
 
-        CallExchange exchange;
+        CallRequestSequence exchange;
         grpc::Call rpc;
         std::uint32_t id = 0;  ///< 0 after the stream has finished
         std::string request;
@@ -153,7 +154,7 @@ class Session final : public servers::Session {
     }
 
     void complete_stream(std::size_t index) {
-        CallExchange& exchange = _streams[index].exchange;
+        CallRequestSequence& exchange = _streams[index].exchange;
         const grpc::Status& status = _streams[index].rpc.status();
         if (status.origin == grpc::Origin::client) {
             throw servers::BadReply(status.message);

@@ -51,9 +51,9 @@ struct TableContext {
     std::string copy;
 };
 
-class CallExchange {
+class CallRequestSequence {
   public:
-    explicit CallExchange(TableContext& table) : _table(table) {}
+    explicit CallRequestSequence(TableContext& table) : _table(table) {}
 
     [[nodiscard]] Call& call() const noexcept { return *_call; }
 
@@ -108,7 +108,7 @@ class CallExchange {
     // ---- results of the current message
 
     void on_response(std::string_view response) {
-        expect(has_header(response), "a response has no header");
+        expect(has_response_header(response), "a response has no header");
         if (_requests.size() == 1) {
             return on_row_response(_requests.items[0].row_index, response);
         }
@@ -224,20 +224,20 @@ class CallExchange {
                 return _call->verb == Verb::scan ? on_scan_response(_call->rows[row_index], response)
                                                  : on_read_response(row_index, response);
             case Method::put:
-                return finish_rows(row_index, true);
+                return set_row_outcomes(row_index, true);
             case Method::delete_range:
-                return finish_rows(row_index, has_deleted_keys(response));
+                return set_row_outcomes(row_index, has_deleted_keys(response));
             case Method::txn: {
                 const bool is_missing = has_succeeded(response);
                 std::size_t puts = 0;
                 for_each_txn_response(response, Method::put, [&](std::string_view) { ++puts; });
                 expect(puts == (is_missing ? 0 : 1), "a transaction lacks the response to its put");
-                return finish_rows(row_index, !is_missing);
+                return set_row_outcomes(row_index, !is_missing);
             }
         }
     }
 
-    void finish_rows(std::uint32_t row_index, bool record_exists) {
+    void set_row_outcomes(std::uint32_t row_index, bool record_exists) {
         for_each_row_of_request(
             row_index, [&](Row& row) { record_exists ? _call->mark_succeeded(row) : _call->mark_not_found(row); });
     }
@@ -265,7 +265,7 @@ class CallExchange {
             stored = value;
         });
         if (!is_found) {
-            finish_rows(row_index, false);
+            set_row_outcomes(row_index, false);
         } else if (!_table.json.parse(stored)) {
             for_each_row_of_request(row_index, [&](Row& row) { _call->fail_undecodable(row); });
         } else if (_call->verb == Verb::update) {

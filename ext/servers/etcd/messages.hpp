@@ -18,7 +18,7 @@ enum class Method : std::uint8_t { range = 1, put = 2, delete_range = 3, txn = 4
 
 inline void append_field_header(std::string& out, std::uint32_t field, std::size_t size) {
     char head[16];
-    out.append(head, kvproto::write_bytes_head(head, field, size));
+    out.append(head, kvproto::write_bytes_field_prefix(head, field, size));
 }
 
 inline void append_bytes_field(std::string& out, std::uint32_t field, std::string_view bytes) {
@@ -99,7 +99,7 @@ void for_each_field(std::string_view message, std::uint32_t number, kvproto::Wir
     return value;
 }
 
-[[nodiscard]] inline bool has_header(std::string_view response) {
+[[nodiscard]] inline bool has_response_header(std::string_view response) {
     return !read_bytes_field(response, 1).empty();
 }
 

@@ -129,7 +129,7 @@ class Session final : public servers::Session {
             on_document(document);
         }
         if (*_reply.cursor != 0) {
-            return _commands.get_more(*_reply.cursor);
+            return _commands.encode_get_more(*_reply.cursor);
         }
         if (_step == CommandStage::find_updated) {
             return finish_update_batch(_found.size() == _matched);

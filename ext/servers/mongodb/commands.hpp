@@ -65,7 +65,7 @@ class CommandEncoder {
 
     void encode_find_existing_keys(const Call& call, RowIndexes records) {
         begin_find_by_ids(call, records);
-        write_single_field("projection", "_id");
+        write_single_field_document("projection", "_id");
         end_find_command(records.size());
     }
 
@@ -75,12 +75,12 @@ class CommandEncoder {
         _bson.text("$gte", call.rows[0].key);
         _bson.close(id);
         _bson.close(filter);
-        write_single_field("sort", "_id");
+        write_single_field_document("sort", "_id");
         write_projection(call);
         end_find_command(count);
     }
 
-    void get_more(std::int64_t cursor) {
+    void encode_get_more(std::int64_t cursor) {
         begin_message();
         _bson.int64("getMore", static_cast<std::uint64_t>(cursor));
         _bson.text("collection", _target.table);
@@ -98,7 +98,7 @@ class CommandEncoder {
         std::size_t count = 0, size = 0;
         for (; count < std::min(records.size(), kMaxStatements); ++count) {
             const std::string_view key = call.rows[records[count]].key;
-            collect_values(kind, call, key);
+            merge_values_for_key(kind, call, key);
             size += statement_bytes(key);
             if (count > 0 && size > kMaxCommandBytes) {
                 break;
@@ -180,7 +180,7 @@ class CommandEncoder {
         _bson.close(position);
     }
 
-    void write_single_field(std::string_view name, std::string_view field) {
+    void write_single_field_document(std::string_view name, std::string_view field) {
         const std::size_t position = _bson.open(name);
         _bson.int32(field, 1);
         _bson.close(position);
@@ -207,7 +207,7 @@ class CommandEncoder {
 
     /// Collect the field values that a batch writes to one key. MongoDB may apply a batch in any order, so repeated
     /// writes to the key are combined here: the last insert wins, and updates are merged.
-    void collect_values(WriteKind kind, Call& call, std::string_view key) {
+    void merge_values_for_key(WriteKind kind, Call& call, std::string_view key) {
         _values.clear();
         for (const std::uint32_t position : call.rows_with_key(key)) {
             if (kind != WriteKind::update) {

@@ -227,7 +227,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _definitions = _preparing.parameters = reader.little_endian(2);
         _expected_message = ExpectedMessage::parameters;
         if (_definitions == 0) {
-            advance_after_definitions();
+            advance_after_column_definitions();
         }
     }
 
@@ -241,10 +241,10 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     void on_definitions_end(Reader reader) {
         _has_out_parameters = (read_eof(reader) & kOutParameters) != 0;
-        advance_after_definitions();
+        advance_after_column_definitions();
     }
 
-    void advance_after_definitions() {
+    void advance_after_column_definitions() {
         if (_expected_message == ExpectedMessage::columns) {
             _expected_message = ExpectedMessage::rows;
         } else if (_expected_message == ExpectedMessage::parameters && _prepared_columns != 0) {

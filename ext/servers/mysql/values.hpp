@@ -79,7 +79,7 @@ class Column {
             case type::kLong:
             case type::kMedium:
             case type::kLongLong:
-                return reply.add_digits(text);
+                return reply.add_number_from_text(text);
             case type::kFloat:
             case type::kDouble:
                 return reply.add_data(sql::Type::real_text, text);
@@ -101,7 +101,7 @@ class Column {
         const std::size_t unused = _is_unsigned ? 0 : 64 - 8 * size;
         const std::int64_t value = static_cast<std::int64_t>(bits << unused) >> unused;
         if (_is_unsigned && value < 0) {
-            return reply.add_digits(std::to_string(bits));
+            return reply.add_number_from_text(std::to_string(bits));
         }
         const bool is_boolean = _is_boolean && (value == 0 || value == 1);
         reply.add_integer(is_boolean ? sql::Type::boolean : sql::Type::integer, value);

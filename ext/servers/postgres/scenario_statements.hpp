@@ -43,7 +43,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         }
         _key.append(reinterpret_cast<const char*>(&id), sizeof id);
         for (const sql::Parameter& parameter : parameters) {
-            const std::uint32_t oid = oid_of(parameter);
+            const std::uint32_t oid = type_oid_of(parameter);
             _key.append(reinterpret_cast<const char*>(&oid), sizeof oid);
         }
         if (only_prepares) {
@@ -64,14 +64,14 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             prepare(text);
         }
         write_bind_message();
-        describe_unnamed('P');
+        write_describe_message('P');
         execute_and_sync(out);
     }
 
     void describe(std::string_view text) override {
         begin_statement();
         write_parse_message({}, text);
-        describe_unnamed('S');
+        write_describe_message('S');
         write_empty_message(out, 'S');
         _expected_message = ExpectedMessage::parsed_to_describe;
     }
@@ -119,7 +119,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _key.clear();
     }
 
-    [[nodiscard]] static std::uint32_t oid_of(const sql::Parameter& parameter) noexcept {
+    [[nodiscard]] static std::uint32_t type_oid_of(const sql::Parameter& parameter) noexcept {
         return parameter.oid == sql::Parameter::kDefaultOid ? default_oid(parameter) : parameter.oid;
     }
 
@@ -128,7 +128,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     [[nodiscard]] static bool uses_binary_format(const sql::Parameter& parameter) noexcept {
-        const std::uint32_t oid = oid_of(parameter);
+        const std::uint32_t oid = type_oid_of(parameter);
         if (parameter.type == sql::Type::integer && oid == kInt8) {
             return true;
         }
@@ -168,7 +168,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     /// Write a Describe message for the unnamed statement (S) or portal (P).
-    void describe_unnamed(char what) {
+    void write_describe_message(char what) {
         const std::size_t start = begin_message(out, 'D');
         out.byte(static_cast<std::uint8_t>(what));
         out.text("");
@@ -181,7 +181,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         out.text(text);
         out.big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
-            out.big_endian(oid_of(parameter), 4);
+            out.big_endian(type_oid_of(parameter), 4);
         }
         end_message(out, start);
     }
@@ -214,7 +214,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
                 if (uses_binary_format(parameter)) {
                     return number(static_cast<std::uint64_t>(parameter.integer), 1);
                 }
-                if (is_numeric_oid(oid_of(parameter))) {
+                if (is_numeric_oid(type_oid_of(parameter))) {
                     return write_number_as_text(parameter.integer);
                 }
                 return write_length_prefixed(parameter.integer != 0 ? "true" : "false");
@@ -222,7 +222,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
                 if (!uses_binary_format(parameter)) {
                     return write_number_as_text(parameter.integer);
                 }
-                return number(static_cast<std::uint64_t>(parameter.integer), oid_of(parameter) == kInt4 ? 4 : 8);
+                return number(static_cast<std::uint64_t>(parameter.integer), type_oid_of(parameter) == kInt4 ? 4 : 8);
             case sql::Type::real:
                 if (uses_binary_format(parameter)) {
                     return number(std::bit_cast<std::uint64_t>(parameter.real), 8);
@@ -367,7 +367,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             case kInt4:
             case kInt8:
             case kNumeric:
-                return reply.add_digits(text);
+                return reply.add_number_from_text(text);
             case kFloat4:
             case kFloat8:
                 return reply.add_data(sql::Type::real_text, text);
@@ -385,7 +385,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         std::string bytes;
         const bool is_hex = text.starts_with("\\x");
         Reader reader(text.substr(is_hex ? 2 : 0));
-        const auto add_digits = [&](std::size_t count, int base) {
+        const auto add_number_from_text = [&](std::size_t count, int base) {
             const std::string_view digits = reader.bytes(count);
             std::uint8_t value = 0;
             const auto [end, problem] = std::from_chars(digits.data(), digits.data() + count, value, base);
@@ -394,13 +394,13 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         };
         while (!reader.empty()) {
             if (is_hex) {
-                add_digits(2, 16);
+                add_number_from_text(2, 16);
             } else if (const std::uint8_t first = reader.byte(); first != '\\') {
                 bytes.push_back(static_cast<char>(first));
             } else if (reader.rest().starts_with('\\')) {
                 bytes.append(reader.bytes(1));
             } else {
-                add_digits(3, 8);
+                add_number_from_text(3, 8);
             }
         }
         return bytes;

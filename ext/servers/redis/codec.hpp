@@ -24,15 +24,15 @@ class Codec final : public servers::Codec {
         return std::make_unique<StringSession>(_common, pool, _json);
     }
 
-    [[nodiscard]] std::uint32_t pool_of(const Call& call) override {
-        return _common.is_cluster ? _common.slots.pool_of(_common.prefixed_key(call.rows.front())) : 0;
+    [[nodiscard]] std::uint32_t pool_index_for(const Call& call) override {
+        return _common.is_cluster ? _common.slots.pool_index_for(_common.prefixed_key(call.rows.front())) : 0;
     }
 
-    void on_update(const servers::CodecArgs& ranges) override { _common.slots.set(ranges, 0); }
+    void on_routing_update(const servers::CodecArgs& ranges) override { _common.slots.set(ranges, 0); }
 
   private:
-    SharedState _common;
-    HashTableHints _table;
+    SharedSessionState _common;
+    RecordExistenceHints _table;
     servers::JsonRecord _json;
 };
 

@@ -18,7 +18,7 @@ namespace ycsbpy::redis {
 
 /// Predicts from one thread's recent writes whether records already exist in Redis. If they probably do, an insert also
 /// looks for old fields to delete (HKEYS). If some are missing, an update first checks that its record exists (HLEN).
-struct HashTableHints {
+struct RecordExistenceHints {
     bool expects_existing = true;
     bool has_partial_records = false;
     std::uint64_t checked_updates_left = 0;
@@ -32,7 +32,7 @@ class HashSession final : public Session {
     static constexpr std::uint8_t kMaxUndos = 3;
     static constexpr std::size_t kMaxRecheckRecords = 10'000;
 
-    HashSession(SharedState& common, std::uint32_t pool, HashTableHints& table)
+    HashSession(SharedSessionState& common, std::uint32_t pool, RecordExistenceHints& table)
         : Session(common, pool),
           _table(table),
           _names(common.context.source().field_names()),
@@ -181,7 +181,7 @@ class HashSession final : public Session {
 
     void delete_other_fields(PendingCommand sent, const std::vector<std::string_view>& names) {
         const std::vector<FieldValueSpec>& values = sent.row->op->values;
-        if (names.size() <= values.size() || is_inserted_again(*sent.call, *sent.row)) [[likely]] {
+        if (names.size() <= values.size() || has_later_insert_of_key(*sent.call, *sent.row)) [[likely]] {
             return sent.call->mark_succeeded(*sent.row);
         }
         std::set<std::string_view> written;
@@ -204,7 +204,7 @@ class HashSession final : public Session {
     }
 
     /// Whether a later row of the batch inserts the same key, and so overwrites this row.
-    [[nodiscard]] static bool is_inserted_again(Call& call, const Row& row) {
+    [[nodiscard]] static bool has_later_insert_of_key(Call& call, const Row& row) {
         return &row != &call.rows[call.rows_with_key(row.key).back()];
     }
 
@@ -231,7 +231,7 @@ class HashSession final : public Session {
     /// The caller infers that a record exists when HSET reports an overwritten field. That inference is unsafe in this
     /// case, because the earlier update may have just created the field.
     [[nodiscard]] static bool has_earlier_pending_update(Call& call, const Row& row) {
-        if (call.rows.data() + call.finished_rows() >= &row) {
+        if (call.rows.data() + call.finished_row_count() >= &row) {
             return false;
         }
         return std::ranges::any_of(call.rows_with_key(row.key), [&](std::uint32_t row_index) {
@@ -274,8 +274,8 @@ class HashSession final : public Session {
         if (!is_partly_written(sent)) {
             return sent.call->on_error({sent.row, 1}, code, message);
         }
-        const servers::ErrorClass& error_class = _common.context.error_class(code, message);
-        sent.call->fail(*sent.row, Outcome::unknown, error_class.name, error_class.detail);
+        const servers::ErrorClass& classify_server_error = _common.context.classify_server_error(code, message);
+        sent.call->fail(*sent.row, Outcome::unknown, classify_server_error.name, classify_server_error.detail);
     }
 
     [[nodiscard]] static bool is_partly_written(const PendingCommand& sent) noexcept {
@@ -285,7 +285,7 @@ class HashSession final : public Session {
 
     static constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 
-    HashTableHints& _table;
+    RecordExistenceHints& _table;
     const std::vector<std::string>& _names;  ///< field names by index
     std::size_t _field_count;                ///< how many fields a whole record has
     bool _record_existed = false;            ///< whether the HSET before the next HKEYS found existing fields

@@ -46,7 +46,7 @@ class ScenarioReplyParser {
         if (_bytes > max_bytes) {
             throw std::overflow_error("a result is too large");
         }
-        track_nesting();
+        track_array_nesting();
         return true;
     }
 
@@ -80,7 +80,7 @@ class ScenarioReplyParser {
         return true;
     }
 
-    void track_nesting() {
+    void track_array_nesting() {
         depth = _missing.size();
         if (depth != 0) {
             --_missing.back();

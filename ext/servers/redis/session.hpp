@@ -23,8 +23,8 @@ using servers::Verb;
 
 /// The settings and the cluster slot map that all Redis connections of one thread share. The constructor receives the
 /// settings as a list, built by `ycsbpy/databases/redis/native.py`.
-struct SharedState {
-    SharedState(servers::Context& given, const servers::CodecArgs& settings)
+struct SharedSessionState {
+    SharedSessionState(servers::Context& given, const servers::CodecArgs& settings)
         : context(given),
           prefix(settings.at(0)),
           is_hash(servers::parse_uint(settings.at(1)) != 0),
@@ -76,7 +76,7 @@ struct PendingCommand {
 
 class Session : public servers::Session {
   public:
-    Session(SharedState& common, std::uint32_t pool) : _common(common), _pool(pool) {}
+    Session(SharedSessionState& common, std::uint32_t pool) : _common(common), _pool(pool) {}
 
     [[nodiscard]] bool accepts_call() const noexcept final { return _common.is_shared || _sent.empty(); }
 
@@ -161,7 +161,7 @@ class Session : public servers::Session {
         }
     }
 
-    SharedState& _common;
+    SharedSessionState& _common;
 
   private:
     static constexpr std::uint32_t kAsking = 0x100;  ///< in `Call::step`: the key's slot is moving to this node
@@ -203,7 +203,7 @@ class Session : public servers::Session {
     }
 
     void end_call_if_finished(Call& call) {
-        if (call.finished_rows() == call.rows.size()) {
+        if (call.finished_row_count() == call.rows.size()) {
             end(call);
         }
     }

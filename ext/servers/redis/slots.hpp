@@ -43,7 +43,7 @@ class Slots {
         _redirect_cache.clear();
     }
 
-    [[nodiscard]] std::uint32_t pool_of(std::string_view key) const noexcept { return _pools[slot_of_key(key)]; }
+    [[nodiscard]] std::uint32_t pool_index_for(std::string_view key) const noexcept { return _pools[slot_of_key(key)]; }
 
     /// Return the target pool of a redirection such as `MOVED 3999 10.0.1.5:6379`; `kNoPool` for other errors.
     [[nodiscard]] std::uint32_t redirect(servers::Context& context, std::string_view error, std::string_view key,

@@ -16,7 +16,7 @@ namespace ycsbpy::redis {
 
 class StringSession final : public Session {
   public:
-    StringSession(SharedState& common, std::uint32_t pool, servers::JsonRecord& json)
+    StringSession(SharedSessionState& common, std::uint32_t pool, servers::JsonRecord& json)
         : Session(common, pool), _json(json) {}
 
   private:

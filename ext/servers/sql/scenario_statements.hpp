@@ -100,7 +100,7 @@ class Reply {
     }
 
     /// Add a number given as text. It becomes an integer if possible, because MySQL returns integer sums as decimals.
-    void add_digits(std::string_view digits) {
+    void add_number_from_text(std::string_view digits) {
         std::int64_t value = 0;
         const auto [end, problem] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
         if (problem == std::errc() && end == digits.data() + digits.size()) {

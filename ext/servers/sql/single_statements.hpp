@@ -140,7 +140,7 @@ class SingleStatementCodec final : public servers::Codec {
             }
         }
 
-        void before_sending() override {
+        void flush_to_output_buffer() override {
             if (servers::Output& requests = _protocol->out; !requests.empty()) {
                 std::memcpy(out.room(requests.size()), requests.data(), requests.size());
                 requests.drop_front(requests.size());

@@ -41,7 +41,7 @@ class SqlSession : public servers::Session {
     void begin(Call& call) final {
         _call = &call;
         _chunk = {call.rows.data(), 0};
-        execute_next_chunk();
+        execute_for_next_rows();
     }
 
     /// Prepare the next statement that the workload will need, if any is left. A new connection does this before it
@@ -183,7 +183,7 @@ class SqlSession : public servers::Session {
                 _call->mark_not_found(_chunk[index]);
             }
         }
-        execute_next_chunk();
+        execute_for_next_rows();
     }
 
     [[noreturn]] void fail_not_committed() { fail_uncommitted(_call); }
@@ -199,14 +199,14 @@ class SqlSession : public servers::Session {
             _call->fail_unfinished_rows("not_sent", "an earlier part of the batch got no response");
             _chunk = _call->rows;
         }
-        execute_next_chunk();
+        execute_for_next_rows();
     }
 
     std::vector<Prepared> _prepared;  ///< the oldest first
     std::vector<Column> _columns;
 
   private:
-    void execute_next_chunk() {
+    void execute_for_next_rows() {
         Row* const first = _chunk.data() + _chunk.size();
         const auto left = static_cast<std::size_t>(_call->rows.data() + _call->rows.size() - first);
         if (left == 0) {
@@ -223,7 +223,7 @@ class SqlSession : public servers::Session {
             sort_and_dedupe_inserts();
             _statements.choose_insert_fields(_inserts, _fields);
         } else {
-            _statements.choose_fields(_call->verb, _chunk, _fields);
+            _statements.choose_statement_fields(_call->verb, _chunk, _fields);
         }
         _statement =
             _statements.get(_call->verb, _call->verb == Verb::insert ? _inserts.size() : _chunk.size(), _fields);

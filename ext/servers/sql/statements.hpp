@@ -56,7 +56,7 @@ class SqlTextCache {
         if (_settings.is_batch) {
             return;
         }
-        if (const ExternalWorkloadInfo* const python_workload_info = context.source().python_workload_info()) {
+        if (const PythonWorkloadInfo* const python_workload_info = context.source().python_workload_info()) {
             plan_prepares_from_examples(python_workload_info->examples);
         } else {
             plan_prepares_from_mix();
@@ -74,7 +74,8 @@ class SqlTextCache {
 
     /// Set `fields` to the columns that the SELECT or UPDATE for these records must name; empty means all. For an
     /// update, `rows` must have one element.
-    void choose_fields(Verb verb, std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
+    void choose_statement_fields(Verb verb, std::span<const servers::Row> rows,
+                                 std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (verb == Verb::read || verb == Verb::scan) {
             choose_query_fields(rows, fields);
@@ -117,7 +118,7 @@ class SqlTextCache {
         if (_cache.size() >= kMaxCachedStatements) {
             _cache.clear();
         }
-        return _cache[_key] = fetch_statement(verb, rows, fields);
+        return _cache[_key] = fetch_sql_from_python(verb, rows, fields);
     }
 
   private:
@@ -141,7 +142,7 @@ class SqlTextCache {
         }
     }
 
-    [[nodiscard]] std::shared_ptr<const Statement> fetch_statement(Verb verb, std::size_t rows, Fields fields) {
+    [[nodiscard]] std::shared_ptr<const Statement> fetch_sql_from_python(Verb verb, std::size_t rows, Fields fields) {
         static constexpr const char* kTopics[] = {"read", "scan", "insert", "update", "delete"};
         const bool reads_many = verb == Verb::read && _settings.is_batch;
         servers::CodecArgs query{reads_many ? "read_many" : kTopics[static_cast<int>(verb)], std::to_string(rows)};
@@ -196,7 +197,7 @@ class SqlTextCache {
         if (verb == Verb::insert) {
             choose_insert_fields(std::array{&row}, fields);
         } else {
-            choose_fields(verb, {&row, 1}, fields);
+            choose_statement_fields(verb, {&row, 1}, fields);
         }
         if (const auto& statement = get(verb, 1, fields);
             std::ranges::find(_to_prepare, statement) == _to_prepare.end()) {

@@ -121,13 +121,13 @@ class Call {
         set_final_outcome(row, Outcome::not_found);
     }
 
-    /// Set the outcome of these records from a server error, as classified by `Context::error_class`. The outcome
-    /// "unknown" (possibly applied) is only given to writes that were already sent.
+    /// Set the outcome of these records from a server error, as classified by `Context::classify_server_error`. The
+    /// outcome "unknown" (possibly applied) is only given to writes that were already sent.
     void on_error(Rows some, std::string_view code, std::string_view message) {
-        const ErrorClass& error_class = _context->error_class(code, message);
-        _after = std::max(_after, error_class.connection_action);
+        const ErrorClass& classify_server_error = _context->classify_server_error(code, message);
+        _after = std::max(_after, classify_server_error.connection_action);
         for (Row& row : some) {
-            Outcome outcome = std::min(error_class.outcome, std::max(row.outcome, Outcome::failed));
+            Outcome outcome = std::min(classify_server_error.outcome, std::max(row.outcome, Outcome::failed));
             if (outcome == Outcome::not_found) {  // the table does not exist
                 if (verb != Verb::insert) {
                     mark_not_found(row);
@@ -135,7 +135,7 @@ class Call {
                 }
                 outcome = Outcome::failed;
             }
-            fail(row, outcome, error_class.name, error_class.detail);
+            fail(row, outcome, classify_server_error.name, classify_server_error.detail);
         }
     }
 
@@ -186,7 +186,7 @@ class Call {
     }
 
     /// The number of this call's records whose outcome is final.
-    [[nodiscard]] std::size_t finished_rows() const noexcept { return _finished_rows; }
+    [[nodiscard]] std::size_t finished_row_count() const noexcept { return _finished_rows; }
     [[nodiscard]] ConnectionAction connection_action() const noexcept { return _after; }
     /// The name of the most severe error since `clear_error`. An error that leaves a write's outcome unknown outranks a
     /// definite failure.

@@ -52,7 +52,7 @@ class Session {
     virtual void tick(std::int64_t /*now_ns*/) {}
 
     /// Called just before `out` is sent, so that a session with its own buffer can copy its requests to `out`.
-    virtual void before_sending() {}
+    virtual void flush_to_output_buffer() {}
 
     /// Write the quit message, so that the server does not log an aborted connection.
     virtual void leave() {}
@@ -79,11 +79,11 @@ class Codec {
     [[nodiscard]] virtual std::unique_ptr<Session> open(const CodecArgs& login) = 0;
 
     /// Return the index of the connection pool for the server that must handle this call.
-    [[nodiscard]] virtual std::uint32_t pool_of(const Call&) { return 0; }
+    [[nodiscard]] virtual std::uint32_t pool_index_for(const Call&) { return 0; }
 
     /// Called when Python sends new routing information, such as a Redis Cluster slot map. Calls that are waiting for a
-    /// connection are then routed again with `pool_of`.
-    virtual void on_update(const CodecArgs&) {}
+    /// connection are then routed again with `pool_index_for`.
+    virtual void on_routing_update(const CodecArgs&) {}
 
     // ---- for a codec that counts a scenario's statements
 

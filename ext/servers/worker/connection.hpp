@@ -65,7 +65,7 @@ class Connection {
 
     /// Send the session's pending output. Returns true if some bytes must wait until the socket is writable.
     [[nodiscard]] bool send() {
-        _session->before_sending();
+        _session->flush_to_output_buffer();
         Output& out = _session->out;
         if (out.empty() && !_wire.has_unsent()) {
             return false;

@@ -49,7 +49,7 @@ class Context {
     /// Ask the Python driver what a server error means for the operation and its connection. The result is cached by
     /// `code`, so the classification must not depend on `message`. The reference is valid until this method is called
     /// again.
-    [[nodiscard]] const ErrorClass& error_class(std::string_view code, std::string_view message) {
+    [[nodiscard]] const ErrorClass& classify_server_error(std::string_view code, std::string_view message) {
         code = code.substr(0, kMaxErrorTextBytes);
         if (const auto known = _error_classes.find(code); known != _error_classes.end()) {
             return known->second;

@@ -24,7 +24,7 @@ class Client : public engine::PhaseClient {
     Connection* connection = nullptr;  ///< the connection on which the call is in flight
     std::size_t retries = 0;           ///< retries of the current operation
 
-    void begin_first_call(Context& context) {
+    void begin_operation_call(Context& context) {
         static constexpr Verb kFirst[kOpKinds] = {Verb::read, Verb::update, Verb::insert,
                                                   Verb::scan, Verb::read,   Verb::remove};
         const bool is_blind = context.spec().writes_without_reading(op.kind);
@@ -35,7 +35,7 @@ class Client : public engine::PhaseClient {
 
     /// Start the update of a read-modify-write, for the records that its read found. Returns false if no update
     /// follows.
-    [[nodiscard]] bool begin_second_call(Context& context, std::int64_t now) {
+    [[nodiscard]] bool begin_update_after_read(Context& context, std::int64_t now) {
         const bool has_found = copy_outcomes_to_batch();
         if (op.kind != OpKind::read_modify_write || call.verb != Verb::read || !has_found) {
             return false;
@@ -46,7 +46,7 @@ class Client : public engine::PhaseClient {
     }
 
     /// The outcome of the finished operation, combined over all records of a batch. Valid once no driver call is left,
-    /// that is, after `begin_second_call` has returned false.
+    /// that is, after `begin_update_after_read` has returned false.
     [[nodiscard]] Outcome outcome() const noexcept {
         return batch == nullptr ? call.rows.front().outcome : batch->outcome(op.kind != OpKind::read);
     }
@@ -54,7 +54,7 @@ class Client : public engine::PhaseClient {
     /// Whether more records of the batch have finished since this method was last called. If so, the caller restarts
     /// the timeout instead of failing the batch.
     [[nodiscard]] bool has_batch_progressed() noexcept {
-        return std::exchange(_finished_rows, call.finished_rows()) != call.finished_rows();
+        return std::exchange(_finished_rows, call.finished_row_count()) != call.finished_row_count();
     }
 
   private:

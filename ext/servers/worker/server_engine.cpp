@@ -75,7 +75,7 @@ std::string Wire::peer_certificate() const {
 struct ServerEngine::Impl {
     explicit Impl(const ServerPlan& plan) : shared(plan) {}
 
-    ServerShared shared;
+    ServerEngineSharedState shared;
     std::vector<std::unique_ptr<ServerWorker>> workers;
 };
 

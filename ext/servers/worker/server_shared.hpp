@@ -67,9 +67,10 @@ struct AbandonedConnection {
     loop::Fd socket;
 };
 
-class ServerShared final : public engine::SharedPhase {
+class ServerEngineSharedState final : public engine::SharedPhase {
   public:
-    explicit ServerShared(const ServerPlan& given) : SharedPhase(given), plan(given), mailboxes(plan.threads) {}
+    explicit ServerEngineSharedState(const ServerPlan& given)
+        : SharedPhase(given), plan(given), mailboxes(plan.threads) {}
 
     void set_connect_error(std::uint32_t pool, std::string connect_error) {
         const std::lock_guard lock(_mutex);

@@ -26,10 +26,10 @@
 
 namespace ycsbpy::servers {
 
-class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, ServerShared> {
+class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, ServerEngineSharedState> {
   public:
-    ServerWorker(ServerShared& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients,
-                 QueryCallback query_python)
+    ServerWorker(ServerEngineSharedState& shared, std::uint32_t number, const OperationSource& source,
+                 std::uint64_t clients, QueryCallback query_python)
         : ClientLoop(shared, number, source, clients),
           _context(_source, _violations, std::move(query_python)),
           _codec(make_codec(_plan.codec, _context)) {
@@ -75,7 +75,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     }
 
   private:
-    friend class engine::ClientLoop<ServerWorker, Client, ServerShared>;
+    friend class engine::ClientLoop<ServerWorker, Client, ServerEngineSharedState>;
 
     static constexpr std::uint64_t kMailboxEventId = ~std::uint64_t{0};
     static constexpr std::int64_t kTickNs = 250'000'000;
@@ -181,7 +181,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             if (NewConnection* const arrival = std::get_if<NewConnection>(&letter)) {
                 add(*arrival);
             } else {
-                _codec->on_update(std::get<CodecArgs>(letter));
+                _codec->on_routing_update(std::get<CodecArgs>(letter));
                 reroute_waiting_calls();
             }
         }
@@ -220,7 +220,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             work();
             send_or_defer(connection);
             collect_ended_calls(connection);
-            update_free_list(connection);
+            update_free_connections(connection);
             close_if_outdated_and_idle(connection);
         } catch (const BadReply& error) {
             close(connection, "bad_reply", std::string("the reply is not understood: ") + error.what());
@@ -276,13 +276,13 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
-    void update_free_list(Connection& connection) {
+    void update_free_connections(Connection& connection) {
         const bool is_free = !connection.is_closed && !connection.is_outdated && connection.session().accepts_call();
         if (std::exchange(connection.is_free, is_free) == is_free) {
             return;
         }
         if (is_free) {
-            queue_pool_for_matching(connection.pool).free.push_back(&connection);
+            queue_pool_for_dispatch(connection.pool).free.push_back(&connection);
         } else {
             std::erase(_pools[connection.pool].free, &connection);
         }
@@ -301,7 +301,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         if (!_is_force_stopping) {
             _shared.lost.put(connection.slot_id);
         }
-        update_free_list(connection);
+        update_free_connections(connection);
         collect_ended_calls(connection);
         const std::int64_t now = loop::now_ns();
         for (std::uint32_t index = 0; connection.calls != 0; ++index) {
@@ -338,7 +338,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         for (const auto& connection : _connections) {
             if (connection != nullptr && slot_ids.contains(std::to_string(connection->slot_id))) {
                 connection->is_outdated = true;
-                update_free_list(*connection);
+                update_free_connections(*connection);
                 close_if_outdated_and_idle(*connection);
             }
         }
@@ -354,7 +354,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     /// Return the connection pool with this index, and queue it for `assign_connections`, which hands the pool's free
     /// connections to waiting operations.
-    [[nodiscard]] Pool& queue_pool_for_matching(std::uint32_t number) {
+    [[nodiscard]] Pool& queue_pool_for_dispatch(std::uint32_t number) {
         if (number >= _pools.size()) {
             _pools.resize(number + std::size_t{1});
         }
@@ -367,13 +367,13 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     void wait_for_connection(std::uint32_t pool, std::uint32_t index) {
         _clients[index].wait = Wait::connection;
         _clients[index].pool = pool;
-        queue_pool_for_matching(pool).waiting.push_back(index);
+        queue_pool_for_dispatch(pool).waiting.push_back(index);
     }
 
     void reroute_waiting_calls() {
         for (std::size_t pool = 0; pool < _pools.size(); ++pool) {
             for (const std::uint32_t index : std::exchange(_pools[pool].waiting, {})) {
-                wait_for_connection(_codec->pool_of(_clients[index].call), index);
+                wait_for_connection(_codec->pool_index_for(_clients[index].call), index);
             }
         }
     }
@@ -420,8 +420,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     }
 
     void begin_attempt(Client& client, std::uint32_t index) {
-        client.begin_first_call(_context);
-        wait_for_connection(_codec->pool_of(client.call), index);
+        client.begin_operation_call(_context);
+        wait_for_connection(_codec->pool_index_for(client.call), index);
         assign_connections();
     }
 
@@ -433,18 +433,18 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         if (const auto backoff_ns =
                 may_retry ? _codec->plan_retry(client.call, client.retries, now - client.start_ns) : std::nullopt) {
             set_timer(client, index, now + *backoff_ns, Wait::backoff);
-        } else if (!client.begin_second_call(_context, now)) {
+        } else if (!client.begin_update_after_read(_context, now)) {
             end_operation(client, index, client.outcome(), client.call.error(), client.call.detail(), now);
         } else if (_is_force_stopping) {
             client.call.abort_call("interrupted", {});
             on_call_ended(index, now);
         } else {
             renew(client, index, now);
-            wait_for_connection(_codec->pool_of(client.call), index);
+            wait_for_connection(_codec->pool_index_for(client.call), index);
         }
     }
 
-    void timed_out(std::uint32_t index, std::int64_t now) {
+    void on_operation_timeout(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
         if (client.has_batch_progressed()) {
             renew(client, index, now);

@@ -92,24 +92,24 @@ inline char* write_text_field(char* out, std::uint32_t field, std::string_view t
     const auto number = static_cast<std::uint32_t>(command);
     const std::size_t request = bytes_field_size(number, body);
     char* const out = reinterpret_cast<char*>(batch.extend(bytes_field_size(1, request)));
-    return write_bytes_head(write_bytes_head(out, 1, request), number, body);
+    return write_bytes_field_prefix(write_bytes_field_prefix(out, 1, request), number, body);
 }
 
-[[nodiscard]] inline std::size_t key_command_size(std::string_view context, const PrefixedKey& key) noexcept {
+[[nodiscard]] inline std::size_t single_key_request_size(std::string_view context, const PrefixedKey& key) noexcept {
     return bytes_field_size(1, context.size()) + bytes_field_size(2, key.size());
 }
 
-inline char* write_key_command(char* out, std::string_view context, const PrefixedKey& key) noexcept {
+inline char* encode_single_key_request(char* out, std::string_view context, const PrefixedKey& key) noexcept {
     out = write_bytes_field(out, 1, context);
-    return key.write(write_bytes_head(out, 2, key.size()));
+    return key.write(write_bytes_field_prefix(out, 2, key.size()));
 }
 
 /// Append a RawGet or RawDelete of one key.
 [[gnu::flatten]] inline void raw_get_or_delete(http2::Buffer& batch, Command command, std::string_view context,
                                                const PrefixedKey& key, const RawOptions& options = {}) {
-    const std::size_t size =
-        key_command_size(context, key) + text_field_size(3, options.cf) + number_field_size(4, options.is_atomic);
-    char* const out = write_key_command(begin_command(batch, command, size), context, key);
+    const std::size_t size = single_key_request_size(context, key) + text_field_size(3, options.cf) +
+                             number_field_size(4, options.is_atomic);
+    char* const out = encode_single_key_request(begin_command(batch, command, size), context, key);
     write_number_field(write_text_field(out, 3, options.cf), 4, options.is_atomic);
 }
 
@@ -117,21 +117,21 @@ inline char* write_key_command(char* out, std::string_view context, const Prefix
 /// changes the batch again.
 [[nodiscard, gnu::flatten]] inline char* raw_put(http2::Buffer& batch, std::string_view context, const PrefixedKey& key,
                                                  std::size_t value_size, const RawOptions& options = {}) {
-    const std::size_t size = key_command_size(context, key) + text_field_size(4, options.cf) +
+    const std::size_t size = single_key_request_size(context, key) + text_field_size(4, options.cf) +
                              number_field_size(5, options.ttl) + number_field_size(6, options.is_atomic) +
                              bytes_field_size(3, value_size);
-    char* out = write_key_command(begin_command(batch, Command::raw_put, size), context, key);
+    char* out = encode_single_key_request(begin_command(batch, Command::raw_put, size), context, key);
     out = write_number_field(write_text_field(out, 4, options.cf), 5, options.ttl);
-    return write_bytes_head(write_number_field(out, 6, options.is_atomic), 3, value_size);
+    return write_bytes_field_prefix(write_number_field(out, 6, options.is_atomic), 3, value_size);
 }
 
 /// Append a RawScan request for at most `limit` keys from `start` (inclusive) to `end` (exclusive).
 inline void raw_scan(http2::Buffer& batch, std::string_view context, const PrefixedKey& start, std::uint64_t limit,
                      std::string_view end, const RawOptions& options = {}, ScanOptions scan = {}) {
-    const std::size_t size = key_command_size(context, start) + number_field_size(3, limit) +
+    const std::size_t size = single_key_request_size(context, start) + number_field_size(3, limit) +
                              number_field_size(4, scan.is_keys_only) + text_field_size(5, options.cf) +
                              number_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
-    char* out = write_key_command(begin_command(batch, Command::raw_scan, size), context, start);
+    char* out = encode_single_key_request(begin_command(batch, Command::raw_scan, size), context, start);
     out = write_text_field(write_number_field(out, 3, limit), 5, options.cf);
     out = write_number_field(write_number_field(out, 4, scan.is_keys_only), 6, scan.is_reverse);
     write_bytes_field(out, 7, end);
@@ -149,7 +149,7 @@ void raw_batch_get_or_delete(http2::Buffer& batch, Command command, std::string_
     char* out = write_bytes_field(begin_command(batch, command, size), 1, context);
     for (std::size_t i = 0; i < count; ++i) {
         const PrefixedKey key = key_at(i);
-        out = key.write(write_bytes_head(out, 2, key.size()));
+        out = key.write(write_bytes_field_prefix(out, 2, key.size()));
     }
     write_number_field(write_text_field(out, 3, options.cf), 4, options.is_atomic);
 }
@@ -172,14 +172,14 @@ void raw_batch_put(http2::Buffer& batch, std::string_view context, std::size_t c
     char* out = write_bytes_field(begin_command(batch, Command::raw_batch_put, size), 1, context);
     for (std::size_t i = 0; i < count; ++i) {
         const PrefixedKey key = key_at(i);
-        out = write_bytes_head(out, 2, pair_size(i));
-        out = key.write(write_bytes_head(out, 2, key.size()));
-        out = write_value(i, write_bytes_head(out, 3, value_size(i)));
+        out = write_bytes_field_prefix(out, 2, pair_size(i));
+        out = key.write(write_bytes_field_prefix(out, 2, key.size()));
+        out = write_value(i, write_bytes_field_prefix(out, 3, value_size(i)));
     }
     out = write_number_field(write_text_field(out, 3, options.cf), 4, options.ttl);
     out = write_number_field(out, 5, options.is_atomic);
     if (options.ttl != 0) {
-        write_varint(write_bytes_head(out, 6, varint_size(options.ttl)), options.ttl);
+        write_varint(write_bytes_field_prefix(out, 6, varint_size(options.ttl)), options.ttl);
     }
 }
 
@@ -190,7 +190,7 @@ inline void close(http2::Buffer& batch, const std::vector<std::uint64_t>& ids) {
         size += varint_size(id);
     }
     char* out = reinterpret_cast<char*>(batch.extend(bytes_field_size(2, size)));
-    out = write_bytes_head(out, 2, size);
+    out = write_bytes_field_prefix(out, 2, size);
     for (const std::uint64_t id : ids) {
         out = write_varint(out, id);
     }

@@ -31,8 +31,8 @@ struct RequestContextFields {
                           number_field_size(21, spec.api_version) + number_field_size(32, spec.keyspace_id),
                       '\0');
     char* out = write_number_field(bytes.data(), 1, spec.region_id);
-    out = write_epoch(write_bytes_head(out, 2, epoch), spec.epoch);
-    out = write_peer(write_bytes_head(out, 3, peer), spec.peer);
+    out = write_epoch(write_bytes_field_prefix(out, 2, epoch), spec.epoch);
+    out = write_peer(write_bytes_field_prefix(out, 3, peer), spec.peer);
     out = write_number_field(out, 12, static_cast<std::uint64_t>(spec.is_replica_read));
     out = write_number_field(out, 14, spec.max_execution_duration_ms);
     out = write_number_field(out, 20, static_cast<std::uint64_t>(spec.is_retry));

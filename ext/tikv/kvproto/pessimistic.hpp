@@ -41,7 +41,7 @@ void kv_lock(http2::Buffer& batch, std::string_view context, const LockOptions& 
     }
     char* out = write_bytes_field(begin_command(batch, Command::kv_lock, size), 1, context);
     for (std::size_t i = 0; i < count; ++i) {
-        out = write_number_field(write_bytes_head(out, 2, mutation_size(i)), 1, kPessimisticLock);
+        out = write_number_field(write_bytes_field_prefix(out, 2, mutation_size(i)), 1, kPessimisticLock);
         out = write_bytes_field(out, 2, key_at(i));
     }
     out = write_number_field(write_bytes_field(out, 3, locking.primary), 4, locking.start_ts);

@@ -27,7 +27,7 @@ struct Timestamps {
 [[nodiscard]] inline std::string encode_tso_request(std::uint64_t cluster_id, std::uint64_t count) {
     const std::size_t header = number_field_size(1, cluster_id);
     std::string bytes(bytes_field_size(1, header) + number_field_size(2, count), '\0');
-    char* const out = write_number_field(write_bytes_head(bytes.data(), 1, header), 1, cluster_id);
+    char* const out = write_number_field(write_bytes_field_prefix(bytes.data(), 1, header), 1, cluster_id);
     write_number_field(out, 2, count);
     return bytes;
 }
@@ -38,7 +38,7 @@ struct Timestamps {
     const std::size_t timestamp = number_field_size(1, ms) + number_field_size(2, counter);
     std::string bytes(number_field_size(2, count) + bytes_field_size(3, timestamp), '\0');
     char* const out = write_number_field(bytes.data(), 2, count);
-    write_number_field(write_number_field(write_bytes_head(out, 3, timestamp), 1, ms), 2, counter);
+    write_number_field(write_number_field(write_bytes_field_prefix(out, 3, timestamp), 1, ms), 2, counter);
     return bytes;
 }
 

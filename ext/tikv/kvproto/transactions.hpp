@@ -36,17 +36,18 @@ namespace commands {
 /// Append a KvGet request that reads a key at the timestamp `version`.
 [[gnu::flatten]] inline void kv_get(http2::Buffer& batch, std::string_view context, const PrefixedKey& key,
                                     std::uint64_t version) {
-    const std::size_t size = key_command_size(context, key) + number_field_size(3, version);
-    write_number_field(write_key_command(begin_command(batch, Command::kv_get, size), context, key), 3, version);
+    const std::size_t size = single_key_request_size(context, key) + number_field_size(3, version);
+    write_number_field(encode_single_key_request(begin_command(batch, Command::kv_get, size), context, key), 3,
+                       version);
 }
 
 /// Append a KvScan request that reads at most `limit` keys in [start, end) at the timestamp `version`.
 inline void kv_scan(http2::Buffer& batch, std::string_view context, const PrefixedKey& start, std::uint64_t limit,
                     std::string_view end, std::uint64_t version, ScanOptions scan = {}) {
-    const std::size_t size = key_command_size(context, start) + number_field_size(3, limit) +
+    const std::size_t size = single_key_request_size(context, start) + number_field_size(3, limit) +
                              number_field_size(4, version) + number_field_size(5, scan.is_keys_only) +
                              number_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
-    char* out = write_key_command(begin_command(batch, Command::kv_scan, size), context, start);
+    char* out = encode_single_key_request(begin_command(batch, Command::kv_scan, size), context, start);
     out = write_number_field(write_number_field(out, 3, limit), 4, version);
     out = write_number_field(write_number_field(out, 5, scan.is_keys_only), 6, scan.is_reverse);
     write_bytes_field(out, 7, end);
@@ -64,7 +65,7 @@ void kv_batch_get(http2::Buffer& batch, std::string_view context, std::size_t co
     char* out = write_bytes_field(begin_command(batch, Command::kv_batch_get, size), 1, context);
     for (std::size_t i = 0; i < count; ++i) {
         const PrefixedKey key = key_at(i);
-        out = key.write(write_bytes_head(out, 2, key.size()));
+        out = key.write(write_bytes_field_prefix(out, 2, key.size()));
     }
     write_number_field(out, 3, version);
 }
@@ -103,10 +104,10 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const PrewriteO
     char* out = write_bytes_field(begin_command(batch, Command::kv_prewrite, size), 1, context);
     if (prewrite.for_update_ts != 0) {
         constexpr char kMustBeLocked = 1;
-        out = std::fill_n(write_bytes_head(out, 7, count), count, kMustBeLocked);
+        out = std::fill_n(write_bytes_field_prefix(out, 7, count), count, kMustBeLocked);
         out = write_number_field(out, 9, prewrite.for_update_ts);
     }
-    out = prewrite.primary.write(write_bytes_head(out, 3, prewrite.primary.size()));
+    out = prewrite.primary.write(write_bytes_field_prefix(out, 3, prewrite.primary.size()));
     out = write_number_field(write_number_field(out, 4, prewrite.start_ts), 5, prewrite.lock_ttl_ms);
     out = write_number_field(out, 8, prewrite.keys_in_region);
     out = write_number_field(out, 10, min_commit_ts);
@@ -115,14 +116,14 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const PrewriteO
     out = write_number_field(out, 14, prewrite.max_commit_ts);
     for (std::size_t i = 0; i < secondaries; ++i) {
         const PrefixedKey key = secondary_at(i);
-        out = key.write(write_bytes_head(out, 12, key.size()));
+        out = key.write(write_bytes_field_prefix(out, 12, key.size()));
     }
     for (std::size_t i = 0; i < count; ++i) {
         const PrefixedKey key = key_at(i);
-        out = write_number_field(write_bytes_head(out, 2, mutation_size(i)), 1, op_number(i));
-        out = key.write(write_bytes_head(out, 2, key.size()));
+        out = write_number_field(write_bytes_field_prefix(out, 2, mutation_size(i)), 1, op_number(i));
+        out = key.write(write_bytes_field_prefix(out, 2, key.size()));
         if (is_put(i)) {
-            out = write_value(i, write_bytes_head(out, 3, value_size(i)));
+            out = write_value(i, write_bytes_field_prefix(out, 3, value_size(i)));
         }
     }
 }
@@ -141,7 +142,7 @@ void kv_commit_or_rollback(http2::Buffer& batch, std::string_view context, std::
     out = write_number_field(write_number_field(out, 2, start_ts), 4, commit_ts);
     for (std::size_t i = 0; i < count; ++i) {
         const PrefixedKey key = key_at(i);
-        out = key.write(write_bytes_head(out, 3, key.size()));
+        out = key.write(write_bytes_field_prefix(out, 3, key.size()));
     }
 }
 

@@ -101,7 +101,7 @@ class CannedResponses {
     [[nodiscard]] static std::string wrap_for_batch(std::uint32_t command, std::string_view body) {
         const std::size_t response = kvproto::bytes_field_size(command, body.size());
         std::string bytes(kvproto::bytes_field_size(1, response), '\0');
-        kvproto::write_bytes_field(kvproto::write_bytes_head(bytes.data(), 1, response), command, body);
+        kvproto::write_bytes_field(kvproto::write_bytes_field_prefix(bytes.data(), 1, response), command, body);
         return bytes;
     }
 
@@ -167,7 +167,8 @@ class CannedResponses {
         const std::size_t pair = kvproto::bytes_field_size(2, key.size()) + _row.size();
         const std::size_t before = body.size();
         body.resize(before + kvproto::bytes_field_size(2, pair));
-        char* const out = kvproto::write_bytes_field(kvproto::write_bytes_head(body.data() + before, 2, pair), 2, key);
+        char* const out =
+            kvproto::write_bytes_field(kvproto::write_bytes_field_prefix(body.data() + before, 2, pair), 2, key);
         std::memcpy(out, _row.data(), _row.size());
     }
 

@@ -40,7 +40,7 @@ class ReadReplicaChooser {
         _chosen.store_id = replica.store_id;
         _chosen.replicas = 0;
         _chosen.context_size = static_cast<std::uint16_t>(context.size());
-        _chosen.set_key_storage(_text.assign(region.start()).append(region.end()).append(context).data());
+        _chosen.set_routing_data_buffer(_text.assign(region.start()).append(region.end()).append(context).data());
         return _chosen;
     }
 

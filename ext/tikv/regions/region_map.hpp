@@ -60,7 +60,7 @@ struct alignas(64) CachedRegion {
 
     /// Set the buffer that holds this Region's start key, end key and encoded request context. Set `start_size`,
     /// `end_size` and `context_size` first.
-    void set_key_storage(const char* from) noexcept {
+    void set_routing_data_buffer(const char* from) noexcept {
         text = from;
         if (context_size <= short_context.size()) {
             std::memcpy(short_context.data(), text + start_size + end_size, context_size);
@@ -74,15 +74,15 @@ struct alignas(64) CachedRegion {
         const bool is_short = context_size <= short_context.size();
         return {is_short ? short_context.data() : text + start_size + end_size, context_size};
     }
-    [[nodiscard]] std::string_view packed_replicas() const noexcept {
+    [[nodiscard]] std::string_view encoded_replica_list() const noexcept {
         return {text + start_size + end_size + context_size, replicas * sizeof(Replica)};
     }
     [[nodiscard]] Replica replica(std::size_t i) const noexcept {
         Replica one{};
-        std::memcpy(&one, packed_replicas().data() + i * sizeof one, sizeof one);
+        std::memcpy(&one, encoded_replica_list().data() + i * sizeof one, sizeof one);
         return one;
     }
-    [[nodiscard]] std::size_t key_storage_size() const noexcept {
+    [[nodiscard]] std::size_t routing_data_size() const noexcept {
         return std::size_t{start_size} + end_size + context_size + replicas * sizeof(Replica);
     }
     [[nodiscard]] bool contains(std::string_view key) const noexcept {
@@ -102,7 +102,7 @@ class RegionLeaf {
           _regions(regions.begin(), regions.end()) {
         std::size_t size = 0;
         for (const CachedRegion& region : regions) {
-            size += region.key_storage_size();
+            size += region.routing_data_size();
         }
         _texts = std::make_unique_for_overwrite<char[]>(size);
         char* out = _texts.get();
@@ -110,9 +110,9 @@ class RegionLeaf {
             if (i != 0) {
                 _heads[i - 1] = _common_prefix.eight_bytes_after_prefix(_regions[i].start());
             }
-            std::memcpy(out, _regions[i].text, _regions[i].key_storage_size());
-            _regions[i].set_key_storage(out);
-            out += _regions[i].key_storage_size();
+            std::memcpy(out, _regions[i].text, _regions[i].routing_data_size());
+            _regions[i].set_routing_data_buffer(out);
+            out += _regions[i].routing_data_size();
             _regions[i].adjoins_next = i + 1 != _regions.size() && regions[i].end() == regions[i + 1].start();
         }
     }
@@ -173,7 +173,7 @@ class RegionSnapshot {
         std::ranges::fill(regions, nullptr);
         for (std::size_t from = 0; from < keys.size() && !_leaves.empty(); from += kLookupBatchSize) {
             const std::size_t count = std::min(kLookupBatchSize, keys.size() - from);
-            find_group(keys.subspan(from, count), regions.subspan(from, count));
+            find_regions_interleaved(keys.subspan(from, count), regions.subspan(from, count));
         }
     }
 
@@ -246,8 +246,8 @@ class RegionSnapshot {
         return leaf == 0 && key < _leaves[0]->start() ? 0 : _leaves[leaf]->region_index_for_key(key) + 1;
     }
 
-    [[gnu::flatten]] void find_group(std::span<const std::string_view> keys,
-                                     std::span<const CachedRegion*> regions) const {
+    [[gnu::flatten]] void find_regions_interleaved(std::span<const std::string_view> keys,
+                                                   std::span<const CachedRegion*> regions) const {
         std::array<std::size_t, kLookupBatchSize> leaf_indexes;
         for (std::size_t i = 0; i != keys.size(); ++i) {
             leaf_indexes[i] = leaf_index_for_key(keys[i]);
@@ -291,13 +291,13 @@ class RegionMap {
         std::erase_if(reported, [&](RegionWithLeader& one) {
             return one.leader.id == 0 || !decode_and_check_bounds(one.region);
         });
-        drop_stale_overlaps(reported);
+        drop_superseded_regions(reported);
         const auto before = latest_snapshot().first;
         std::erase_if(reported, [&](const RegionWithLeader& one) { return is_already_cached(*before, one); });
         bool has_changed = false;
         for (std::span<const RegionWithLeader> rest = reported; !rest.empty();) {
             const std::lock_guard lock(_write_mutex);
-            const auto some = rest.first(merge_batch_size(rest));
+            const auto some = rest.first(region_count_for_next_update(rest));
             has_changed = merge(some) || has_changed;
             rest = rest.subspan(some.size());
         }
@@ -311,9 +311,9 @@ class RegionMap {
         return modify_cached_region(key, revision, [&](std::vector<CachedRegion>& regions, std::size_t position) {
             CachedRegion& region = regions[position];
             const std::string context = context_of(region.id, {region.conf_ver, region.version}, leader);
-            text.append(region.start()).append(region.end()).append(context).append(region.packed_replicas());
+            text.append(region.start()).append(region.end()).append(context).append(region.encoded_replica_list());
             region.context_size = static_cast<std::uint16_t>(context.size());
-            region.set_key_storage(text.data());
+            region.set_routing_data_buffer(text.data());
             region.store_id = leader.store_id;
             region.revision = ++_revisions;
         });
@@ -395,7 +395,7 @@ class RegionMap {
     }
 
     /// Sort the Regions, and keep only the newest of those that overlap.
-    static void drop_stale_overlaps(std::vector<RegionWithLeader>& reported) {
+    static void drop_superseded_regions(std::vector<RegionWithLeader>& reported) {
         std::ranges::sort(reported, {},
                           [](const RegionWithLeader& one) -> const std::string& { return one.region.start; });
         std::vector<RegionWithLeader> kept;
@@ -427,7 +427,7 @@ class RegionMap {
         return kvproto::encode_context(spec);
     }
 
-    [[nodiscard]] std::string packed_replicas_of(const kvproto::Region& region) const {
+    [[nodiscard]] std::string encode_replica_list(const kvproto::Region& region) const {
         std::string packed;
         for (const kvproto::Peer& peer : region.peers) {
             if (_keeps_replicas && peer.role != kvproto::PeerRole::learner && !peer.is_witness) {
@@ -442,7 +442,7 @@ class RegionMap {
 
     /// Return how many of the sorted `reported` Regions to add to the cache in one update. Both their number and their
     /// key span are limited, because an update copies all cached Regions in that span while it holds the lock.
-    [[nodiscard]] std::size_t merge_batch_size(std::span<const RegionWithLeader> reported) const {
+    [[nodiscard]] std::size_t region_count_for_next_update(std::span<const RegionWithLeader> reported) const {
         const auto some = reported.first(std::min(reported.size(), kMaxRegionsPerMerge));
         const std::size_t end_leaf = _latest->leaf_index_for_key(reported.front().region.start) + kMaxLeavesPerMerge;
         if (end_leaf >= _latest->leaves().size()) {
@@ -475,7 +475,7 @@ class RegionMap {
                 merged.push_back(*old++);
             }
             const std::string context = context_of(region.id, region.epoch, leader);
-            const std::string replicas = packed_replicas_of(region);
+            const std::string replicas = encode_replica_list(region);
             const std::string& text = texts.emplace_back(region.start + region.end + context + replicas);
             CachedRegion made;
             made.store_id = leader.store_id;
@@ -487,7 +487,7 @@ class RegionMap {
             made.end_size = static_cast<std::uint32_t>(region.end.size());
             made.context_size = static_cast<std::uint16_t>(context.size());
             made.replicas = static_cast<std::uint32_t>(replicas.size() / sizeof(Replica));
-            made.set_key_storage(text.data());
+            made.set_routing_data_buffer(text.data());
             bool is_rejected = false;
             auto next = old;
             for (; next != known.end() && (region.end.empty() || next->start() < region.end); ++next) {

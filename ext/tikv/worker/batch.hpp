@@ -31,9 +31,9 @@ inline constexpr std::size_t kMaxRequestBytes = std::size_t{1} << 20;
 /// separated, because their order matters. `part` lists the candidate rows, and `value_size(i)` is the size of row i
 /// without its key.
 template <class ValueSize>
-[[nodiscard]] std::size_t rows_that_fit(const Batch& batch, const std::vector<std::uint32_t>& part,
-                                        std::string_view prefix, const tikv::CachedRegion& region,
-                                        ValueSize&& value_size) {
+[[nodiscard]] std::size_t count_rows_fitting_request(const Batch& batch, const std::vector<std::uint32_t>& part,
+                                                     std::string_view prefix, const tikv::CachedRegion& region,
+                                                     ValueSize&& value_size) {
     std::size_t bytes = 0;
     std::string key;
     const auto is_new_key = [&](std::size_t i) { return batch.rows[part[i]].key != batch.rows[part[i - 1]].key; };

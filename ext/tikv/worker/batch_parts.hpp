@@ -74,7 +74,7 @@ class BatchSplitter {
     [[nodiscard]] std::uint32_t split_sub_batch(Client& part, const tikv::CachedRegion& region) {
         const Batch& batch = parent_batch_of(part);
         const std::size_t stay =
-            rows_that_fit(batch, part.rows, self()._plan.key_prefix, region, [&](std::uint32_t row) {
+            count_rows_fitting_request(batch, part.rows, self()._plan.key_prefix, region, [&](std::uint32_t row) {
                 return part.call != nullptr ? part.call->row_buffer[row].value.size()
                                             : CommandWriter::value_size(part, batch.rows[row]);
             });

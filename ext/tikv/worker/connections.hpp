@@ -54,13 +54,13 @@ class ConnectionPools {
             pool.numbers.resize(_pool_size, kNoConnection);
         }
         if (const std::uint32_t present = pool.numbers[pool.next];
-            is_usable_for(present, store_id, address) &&
-            _by_number[present]->has_underfull_batch(_commands_per_message)) {
+            is_usable_connection_to(present, store_id, address) &&
+            _by_number[present]->current_batch_has_space(_commands_per_message)) {
             return present;
         }
         pool.next = (pool.next + 1) % _pool_size;
         std::uint32_t& number = pool.numbers[pool.next];
-        if (!is_usable_for(number, store_id, address)) {
+        if (!is_usable_connection_to(number, store_id, address)) {
             number = connect(store_id, address);
         }
         return number;
@@ -70,7 +70,8 @@ class ConnectionPools {
     void try_reconnect(std::uint64_t store_id, const std::string& address) {
         Pool& pool = _pools[store_id];
         pool.numbers.resize(_pool_size, kNoConnection);
-        if (std::ranges::none_of(pool.numbers, [&](auto number) { return is_usable_for(number, store_id, address); })) {
+        if (std::ranges::none_of(pool.numbers,
+                                 [&](auto number) { return is_usable_connection_to(number, store_id, address); })) {
             pool.numbers[pool.next] = connect(store_id, address);
         }
     }
@@ -83,16 +84,17 @@ class ConnectionPools {
     }
 
     /// Whether any connection is still being established.
-    [[nodiscard]] bool is_any_opening() const {
+    [[nodiscard]] bool is_any_connection_opening() const {
         return std::ranges::any_of(_by_number, [](const auto& connection) {
             return connection != nullptr && !connection->is_lost() && !connection->is_ready();
         });
     }
 
     /// Whether a raw write to this store has succeeded recently, on any connection.
-    [[nodiscard]] bool has_recent_write(std::uint64_t store_id, std::int64_t now) const {
+    [[nodiscard]] bool has_recent_successful_write(std::uint64_t store_id, std::int64_t now) const {
         return std::ranges::any_of(_by_number, [&](const auto& connection) {
-            return connection != nullptr && connection->store_id() == store_id && connection->has_recent_write(now);
+            return connection != nullptr && connection->store_id() == store_id &&
+                   connection->has_recent_successful_write(now);
         });
     }
 
@@ -196,7 +198,8 @@ class ConnectionPools {
         return static_cast<std::size_t>(std::max(kMinCommandsPerMessage, clients / pool_size));
     }
 
-    [[nodiscard]] bool is_usable_for(std::uint32_t number, std::uint64_t store_id, const std::string& address) const {
+    [[nodiscard]] bool is_usable_connection_to(std::uint32_t number, std::uint64_t store_id,
+                                               const std::string& address) const {
         return number != kNoConnection && _by_number[number] != nullptr && _by_number[number]->is_usable() &&
                _by_number[number]->store_id() == store_id && _by_number[number]->address() == address;
     }

@@ -27,7 +27,7 @@ TikvPhasePlan cap_threads_at_client_count(TikvPhasePlan plan) {
 
 /// Create a dummy operation generator, for an engine whose requests all come from Python clients.
 OperationSource make_dummy_operation_source() {
-    return OperationSource::for_external({""}, false, nullptr);
+    return OperationSource::for_python_workload({""}, false, nullptr);
 }
 
 }  // namespace

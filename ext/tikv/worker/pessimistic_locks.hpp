@@ -54,8 +54,8 @@ class PessimisticLocks {
     void write_lock_request(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
         const KeyValueCall& call = *client.call;
         Transaction& txn = *client.transaction;
-        txn.locking =
-            rows_that_fit(*client.batch, client.rows, {}, region, [](std::uint32_t) { return std::size_t{0}; });
+        txn.locking = count_rows_fitting_request(*client.batch, client.rows, {}, region,
+                                                 [](std::uint32_t) { return std::size_t{0}; });
         const kvproto::LockOptions locking{call.transaction.primary,
                                            txn.start_ts,
                                            txn.for_update_ts,
@@ -79,7 +79,7 @@ class PessimisticLocks {
         lock_remaining_keys(client, index, now);
     }
 
-    [[nodiscard]] static bool locks_out_of_order(const Client& client) noexcept {
+    [[nodiscard]] static bool is_locking_out_of_key_order(const Client& client) noexcept {
         return client.stage == RequestType::lock && client.key < client.call->transaction.last_locked;
     }
 
@@ -92,7 +92,7 @@ class PessimisticLocks {
         for (const CallKeyValue& row : call.rows()) {
             keys.push_back(row.key);
         }
-        self().start_background_client(end, std::move(keys));
+        self().send_background_txn_request(end, std::move(keys));
     }
 
     /// Keep a transaction's locks from expiring, by sending a heartbeat in the background. Only the primary lock is
@@ -101,7 +101,7 @@ class PessimisticLocks {
         Transaction beat;
         beat.start_ts = given.start_ts;
         beat.heartbeat_ttl_ms = lock_ttl_for_age_ms(now - given.began_ns);
-        self().start_background_client(beat, {given.primary});
+        self().send_background_txn_request(beat, {given.primary});
     }
 
   private:

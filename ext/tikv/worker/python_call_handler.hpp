@@ -48,7 +48,7 @@ class PythonCallHandler {
     }
 
     /// Queue the first TiKV requests of a get, scan or raw write that Python has submitted.
-    void queue_first_call_requests(Client& client, std::uint32_t index) {
+    void queue_python_call_requests(Client& client, std::uint32_t index) {
         const KeyValueCall& call = *client.call;
         if (client.batch != nullptr) {
             return self().begin_batch_requests(client, index);
@@ -156,7 +156,7 @@ class PythonCallHandler {
         if (is_transactional) {
             self().continue_python_transaction(client, index, now);
         } else {
-            queue_first_call_requests(client, index);
+            queue_python_call_requests(client, index);
         }
     }
 

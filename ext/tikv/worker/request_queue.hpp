@@ -38,7 +38,7 @@ class RequestQueue {
             std::array<std::string_view, kLookupBatchSize> keys;
             std::size_t count = 0;
             for (; next != _queue.size() && count != kLookupBatchSize; ++next) {
-                if (is_still_wanted(_queue[next])) {
+                if (should_still_send(_queue[next])) {
                     group[count] = _queue[next];
                     keys[count] = self().prefixed_key(self()._clients[_queue[next].client], _key_buffers[count]);
                     ++count;
@@ -47,7 +47,7 @@ class RequestQueue {
             std::array<const tikv::CachedRegion*, kLookupBatchSize> regions;
             self()._regions.find(std::span(keys).first(count), std::span(regions).first(count));
             for (std::size_t i = 0; i != count; ++i) {
-                if (is_still_wanted(group[i])) {
+                if (should_still_send(group[i])) {
                     send(group[i].client, keys[i], regions[i]);
                 }
             }
@@ -64,7 +64,7 @@ class RequestQueue {
     };
 
     /// Whether a queued request should still be sent. False if, for example, its operation has timed out meanwhile.
-    [[nodiscard]] bool is_still_wanted(const QueuedRequest& queued) {
+    [[nodiscard]] bool should_still_send(const QueuedRequest& queued) {
         return self()._clients[queued.client].turn == queued.turn;
     }
 

@@ -29,7 +29,7 @@ class RowUpdate {
     RowUpdate(std::string_view row, RowLayout& layout, const std::vector<FieldValueSpec>& changes,
               std::span<const char> external_bytes = {}) {
         if (changes.size() != 1 || changes.front().field >= row::kFirstNamedColumn ||
-            !split_around_field(row, layout, changes.front())) {
+            !try_splice_single_field(row, layout, changes.front())) {
             decode_and_merge(row, changes, external_bytes);
         }
     }
@@ -72,9 +72,9 @@ class RowUpdate {
 
     /// Try the fast path for a single-field update, which copies the bytes before and after the field unchanged.
     /// Returns false if the row lacks the field or its columns are not sorted.
-    [[nodiscard]] bool split_around_field(std::string_view row, RowLayout& layout, const FieldValueSpec& change) {
+    [[nodiscard]] bool try_splice_single_field(std::string_view row, RowLayout& layout, const FieldValueSpec& change) {
         layout.read(row);
-        const RowLayout::FieldLocation* const location = layout.find_in_order(change.field);
+        const RowLayout::FieldLocation* const location = layout.find_field_if_sorted(change.field);
         if (location == nullptr) {
             return false;
         }
@@ -87,7 +87,7 @@ class RowUpdate {
 
     /// Replace or append a field that has no column number. Such a field is identified by its name, which is stored in
     /// front of its value.
-    void update_named_field(const FieldValueSpec& change, std::span<const char> external_bytes) {
+    void update_field_by_name(const FieldValueSpec& change, std::span<const char> external_bytes) {
         const std::string_view value(external_bytes.data() + change.state, change.length);
         const std::string_view name = value.substr(0, value.find(row::kEndOfName) + 1);
         std::int64_t column = row::kFirstNamedColumn + static_cast<std::int64_t>(_output_fields.size());
@@ -114,7 +114,7 @@ class RowUpdate {
         }
         for (const FieldValueSpec& change : changes) {
             if (change.field >= row::kFirstNamedColumn) {
-                update_named_field(change, external_bytes);
+                update_field_by_name(change, external_bytes);
                 continue;
             }
             const auto column = static_cast<std::int64_t>(change.field);

@@ -206,7 +206,7 @@ class ServerStream {
         }
     }
 
-    /// Send a message as a unary call. `on_unary_ended` receives the `id`, unless the connection is lost first.
+    /// Send a message as a unary call. `on_unary_rpc_ended` receives the `id`, unless the connection is lost first.
     void send_unary(std::string_view path, http2::Bytes message, std::uint64_t tag, std::uint64_t id) {
         const std::uint32_t stream = _http2.open(request_headers_for(path), id);
         if (stream != 0 && _http2.send(stream, message, tag, true)) {
@@ -218,7 +218,7 @@ class ServerStream {
         refused.code = grpc::StatusCode::resource_exhausted;
         refused.message = "the connection takes no more calls; increase tikv.conncount";
         refused.unprocessed = true;
-        on_unary_ended(id, refused, {});
+        on_unary_rpc_ended(id, refused, {});
     }
 
     /// Close the socket after the connection was lost.
@@ -248,7 +248,7 @@ class ServerStream {
     [[nodiscard]] virtual bool is_idle() const noexcept = 0;
 
     /// Called when a unary call has ended. The response is valid only if the status is OK.
-    virtual void on_unary_ended(std::uint64_t, const grpc::Status&, std::string_view) {}
+    virtual void on_unary_rpc_ended(std::uint64_t, const grpc::Status&, std::string_view) {}
 
     struct UnaryCall {
         grpc::Call call{std::numeric_limits<std::uint32_t>::max()};
@@ -256,7 +256,7 @@ class ServerStream {
     };
 
     [[nodiscard]] http2::hpack::Block request_headers_for(std::string_view path) const {
-        return grpc::request_head({path, _address, "ycsbpy-native", _tls != nullptr});
+        return grpc::encode_request_headers({path, _address, "ycsbpy-native", _tls != nullptr});
     }
 
     [[nodiscard]] grpc::Call& grpc_call_for_stream(http2::StreamRef stream) {
@@ -267,7 +267,7 @@ class ServerStream {
         if (stream.id != _stream && progress == grpc::Progress::finished && _state != State::lost) {
             const auto unary = _unary.extract(stream.id);
             _http2.reset(stream.id, unary.mapped().call.reset_code());
-            on_unary_ended(stream.context, unary.mapped().call.status(), unary.mapped().response);
+            on_unary_rpc_ended(stream.context, unary.mapped().call.status(), unary.mapped().response);
         }
     }
 

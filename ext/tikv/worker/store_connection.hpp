@@ -42,12 +42,14 @@ class StoreConnection final : public ServerStream {
     /// Record that a raw write succeeded at time `now`.
     void record_write_success(std::int64_t now) noexcept { _written_ns = now; }
     /// Whether a raw write has succeeded within `kWriteStallNs`, which shows that the store's disk is not hung.
-    [[nodiscard]] bool has_recent_write(std::int64_t now) const noexcept { return now - _written_ns < kWriteStallNs; }
+    [[nodiscard]] bool has_recent_successful_write(std::int64_t now) const noexcept {
+        return now - _written_ns < kWriteStallNs;
+    }
 
     // ---- commands
 
     /// Whether a BatchCommands message is being built and has fewer than `fill` commands.
-    [[nodiscard]] bool has_underfull_batch(std::size_t fill) const noexcept {
+    [[nodiscard]] bool current_batch_has_space(std::size_t fill) const noexcept {
         return _open_batch != nullptr && !_open_batch->is_swap && _open_batch->ids.size() < fill;
     }
 
@@ -137,7 +139,7 @@ class StoreConnection final : public ServerStream {
     void on_ready() override {
         _owner.on_store_ready(_store_id, received_ns());
         if (_has_abandoned) {
-            discard_held_batches();
+            discard_unsent_batches();
         }
     }
 
@@ -172,7 +174,7 @@ class StoreConnection final : public ServerStream {
         _free_batches.push_back(tag);
     }
 
-    void on_unary_ended(std::uint64_t id, const grpc::Status& status, std::string_view message) override {
+    void on_unary_rpc_ended(std::uint64_t id, const grpc::Status& status, std::string_view message) override {
         constexpr auto kSwap = static_cast<std::uint32_t>(kvproto::Command::raw_swap);
         kvproto::Response response;
         const bool is_ok = status.code == grpc::StatusCode::ok;
@@ -182,7 +184,8 @@ class StoreConnection final : public ServerStream {
         }
         std::erase(_unsent, _slots[slot_for_request_id(id)].batch);
         if (const std::uint32_t client = release_command_slot(id); client != kNoClient) {
-            _owner.on_unary_failed(client, is_ok ? "a response cannot be read" : status.message, status.unprocessed);
+            _owner.on_unary_rpc_failed(client, is_ok ? "a response cannot be read" : status.message,
+                                       status.unprocessed);
         }
     }
 
@@ -224,7 +227,7 @@ class StoreConnection final : public ServerStream {
 
     /// Discard the batches that were buffered while connecting, so that commands that have timed out meanwhile are
     /// never sent. Commands that a client still waits for are queued again.
-    void discard_held_batches() {
+    void discard_unsent_batches() {
         for (const Batch* const batch : std::exchange(_held_batches, {})) {
             on_buffer_released(batch->entry, http2::Sent::nothing);
         }

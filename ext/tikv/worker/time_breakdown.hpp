@@ -20,7 +20,7 @@
 namespace ycsbpy::engine {
 
 /// The state needed to attribute one client's waiting time to retries or lock conflicts.
-struct ClientTiming {
+struct RetryDelayState {
     static constexpr std::uint32_t kNone = 0xFFFFFFFF;
 
     std::uint32_t kind = kNone;   ///< the kind of operation; `kNone` for background work
@@ -31,14 +31,15 @@ struct ClientTiming {
 class TimeBreakdown {
   public:
     /// Record a failed attempt. Its duration and the backoff after it count as retry or lock time.
-    void failed(ClientTiming& timing, std::int64_t sent_ns, bool is_locked = false) {
+    void failed(RetryDelayState& timing, std::int64_t sent_ns, bool is_locked = false) {
         record_retry_delay(timing, sent_ns);
         timing.delayed_ns = sent_ns;
         timing.is_locked = is_locked;
     }
 
-    void on_response(ClientTiming& timing, const kvproto::Response& response, std::int64_t sent_ns, std::int64_t now) {
-        if (timing.kind == ClientTiming::kNone) {
+    void on_response(RetryDelayState& timing, const kvproto::Response& response, std::int64_t sent_ns,
+                     std::int64_t now) {
+        if (timing.kind == RetryDelayState::kNone) {
             return;
         }
         const std::size_t type = kTypeByCommand[std::min<std::size_t>(response.command, kTypeByCommand.size() - 1)];
@@ -51,21 +52,21 @@ class TimeBreakdown {
         requests.ns += elapsed_ns(sent_ns, now);
         // Sample one response in eight. Decoding all of them would cost a few per cent of a transaction.
         if (kCommandTypes[type].details != 0 && (requests.count == 1 || mix64(requests.count) % 8 == 0)) {
-            add_details(requests, kCommandTypes[type], response.body, elapsed_ns(sent_ns, now));
+            add_server_side_timings(requests, kCommandTypes[type], response.body, elapsed_ns(sent_ns, now));
         }
     }
 
-    void record_timestamp_wait(ClientTiming& timing, std::int64_t requested_ns, std::int64_t now) {
+    void record_timestamp_wait(RetryDelayState& timing, std::int64_t requested_ns, std::int64_t now) {
         record_retry_delay(timing, requested_ns);
-        if (timing.kind != ClientTiming::kNone) {
+        if (timing.kind != RetryDelayState::kNone) {
             sums_for_operation_type(timing).timestamps_ns += elapsed_ns(requested_ns, now);
         }
     }
 
     /// If the client's last attempt failed, add the time since it was sent to the latency breakdown. The time counts as
     /// lock wait after a lock conflict, and otherwise as retry time.
-    void record_retry_delay(ClientTiming& timing, std::int64_t now) {
-        if (timing.delayed_ns != 0 && timing.kind != ClientTiming::kNone) [[unlikely]] {
+    void record_retry_delay(RetryDelayState& timing, std::int64_t now) {
+        if (timing.delayed_ns != 0 && timing.kind != RetryDelayState::kNone) [[unlikely]] {
             Sums& sums = sums_for_operation_type(timing);
             (timing.is_locked ? sums.locks_ns : sums.retries_ns) +=
                 elapsed_ns(std::exchange(timing.delayed_ns, 0), now);
@@ -173,15 +174,15 @@ class TimeBreakdown {
         return static_cast<std::uint64_t>(std::max<std::int64_t>(0, to - from));
     }
 
-    [[nodiscard]] Sums& sums_for_operation_type(const ClientTiming& timing) {
+    [[nodiscard]] Sums& sums_for_operation_type(const RetryDelayState& timing) {
         if (timing.kind >= _kinds.size()) [[unlikely]] {
             _kinds.resize(timing.kind + std::size_t{1});
         }
         return _kinds[timing.kind];
     }
 
-    static void add_details(RequestSums& requests, const CommandType& type, std::string_view response,
-                            std::uint64_t ns) {
+    static void add_server_side_timings(RequestSums& requests, const CommandType& type, std::string_view response,
+                                        std::uint64_t ns) {
         const Details details(response, type.details);
         if (details.total_rpc_ns() == 0) {
             return;

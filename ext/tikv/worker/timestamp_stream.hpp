@@ -25,7 +25,7 @@ class TimestampStream final : public ServerStream {
 
     [[nodiscard]] std::uint64_t store_id() const noexcept { return _id; }
     [[nodiscard]] std::size_t in_flight() const noexcept override { return _is_in_flight ? 1 : 0; }
-    [[nodiscard]] static bool has_underfull_batch(std::size_t) noexcept { return true; }
+    [[nodiscard]] static bool current_batch_has_space(std::size_t) noexcept { return true; }
 
     /// Request timestamps. No other request may be in flight.
     void request_timestamps(std::uint64_t cluster_id, std::uint64_t count) {

@@ -49,7 +49,7 @@ class Timestamps {
         }
         static_cast<void>(_connections.flush());
     }
-    [[nodiscard]] bool is_opening() const { return _connections.is_any_opening(); }
+    [[nodiscard]] bool is_opening() const { return _connections.is_any_connection_opening(); }
 
     void dispatch_socket_event(std::uint64_t id, std::uint32_t events) {
         _connections.dispatch_socket_event(static_cast<std::uint32_t>(id - kFirstEventId), events);
@@ -64,7 +64,7 @@ class Timestamps {
     }
 
     /// When to call `flush` to retry a timestamp request; -1 if no request is waiting to be sent.
-    [[nodiscard]] std::int64_t next_try_ns() const noexcept {
+    [[nodiscard]] std::int64_t next_retry_time_ns() const noexcept {
         return _in_flight.empty() && !_waiting.empty() ? _next_try_ns : -1;
     }
 

@@ -64,18 +64,18 @@ class TransactionWriter {
                                       txn.start_ts, {call->is_reverse, call->is_keys_only});
                     break;
                 }
-                commands::kv_scan(out, context, {client.key, {}}, client.scan_request_limit(), end_of_scan(region),
-                                  txn.start_ts);
+                commands::kv_scan(out, context, {client.key, {}}, client.scan_request_limit(),
+                                  scan_end_key_in_region(region), txn.start_ts);
                 break;
             case RequestType::write:
                 _rows.write_value(client, [&](std::size_t size) {
-                    return prewrite_one(client, txn, out, context, kvproto::MutationOp::put, size);
+                    return encode_single_key_prewrite(client, txn, out, context, kvproto::MutationOp::put, size);
                 });
                 break;
             case RequestType::remove:
-                prewrite_one(client, txn, out, context, kvproto::MutationOp::remove, 0);
+                encode_single_key_prewrite(client, txn, out, context, kvproto::MutationOp::remove, 0);
                 break;
-            case RequestType::commit:  // see `write_commit_stage`
+            case RequestType::commit:  // see `encode_txn_control_request`
             case RequestType::lock:    // see `PessimisticLocks`
                 break;
         }
@@ -97,8 +97,8 @@ class TransactionWriter {
         }
         const bool has_all_keys = count == txn.rows.size();
         const kvproto::PrewriteOptions prewrite =
-            make_prewrite(txn, key_of(txn.rows[txn.primary]), part.sent_ns - start_ns, count, has_all_keys,
-                          txn.rows.size() <= kMaxAsyncCommitKeys);
+            make_prewrite_options(txn, key_of(txn.rows[txn.primary]), part.sent_ns - start_ns, count, has_all_keys,
+                                  txn.rows.size() <= kMaxAsyncCommitKeys);
         const bool has_primary = std::ranges::binary_search(part.rows, txn.rows[txn.primary]);
         const std::size_t secondaries = prewrite.may_commit_async && has_primary ? txn.rows.size() - 1 : 0;
         const auto secondary = [&](std::size_t i) { return key_of(txn.rows[i < txn.primary ? i : i + 1]); };
@@ -120,7 +120,7 @@ class TransactionWriter {
     }
 
     /// Encode the request that commits a transaction's keys, rolls them back, or extends their locks with a heartbeat.
-    static void write_commit_stage(const Transaction& txn, http2::Buffer& out, std::string_view context) {
+    static void encode_txn_control_request(const Transaction& txn, http2::Buffer& out, std::string_view context) {
         if (txn.heartbeat_ttl_ms != 0) {
             return kvproto::commands::kv_heart_beat(out, context, txn.keys.front(), txn.start_ts, txn.heartbeat_ttl_ms);
         }
@@ -148,11 +148,12 @@ class TransactionWriter {
 
     /// Encode a prewrite request for one key. Returns the address at which the caller must write the `size` bytes of
     /// the value.
-    [[gnu::flatten]] char* prewrite_one(const Client& client, Transaction& txn, http2::Buffer& out,
-                                        std::string_view context, kvproto::MutationOp op, std::size_t size) const {
+    [[gnu::flatten]] char* encode_single_key_prewrite(const Client& client, Transaction& txn, http2::Buffer& out,
+                                                      std::string_view context, kvproto::MutationOp op,
+                                                      std::size_t size) const {
         const kvproto::PrefixedKey key{_plan.key_prefix, client.key};
         const kvproto::PrewriteOptions prewrite =
-            make_prewrite(txn, key, client.sent_ns - client.start_ns, 1, true, true);
+            make_prewrite_options(txn, key, client.sent_ns - client.start_ns, 1, true, true);
         char* value = nullptr;
         kvproto::commands::kv_prewrite(
             out, context, prewrite, ConstantOp{op}, 1, [&](std::size_t) { return key; },
@@ -172,9 +173,9 @@ class TransactionWriter {
     /// does not need to, because it requests `start_ts` after the operation begins. A transaction that ended before the
     /// operation began has commit_ts <= `start_ts`, and so is ordered first. Any other transaction is concurrent with
     /// the operation, and may be ordered either way.
-    [[nodiscard]] kvproto::PrewriteOptions make_prewrite(Transaction& txn, const kvproto::PrefixedKey& primary,
-                                                         std::int64_t age_ns, std::size_t count, bool has_all_keys,
-                                                         bool is_small) const noexcept {
+    [[nodiscard]] kvproto::PrewriteOptions make_prewrite_options(Transaction& txn, const kvproto::PrefixedKey& primary,
+                                                                 std::int64_t age_ns, std::size_t count,
+                                                                 bool has_all_keys, bool is_small) const noexcept {
         const std::uint64_t age_ms = static_cast<std::uint64_t>(age_ns) / 1'000'000;
         kvproto::PrewriteOptions prewrite{
             primary, txn.start_ts, age_ms + (is_small ? kLockTtlMs : kLargeTxnLockTtlMs), count, 0, false, false};
@@ -190,7 +191,7 @@ class TransactionWriter {
     }
 
     /// The end key of a scan request. Stores reject a transactional scan that goes beyond its Region.
-    [[nodiscard]] std::string_view end_of_scan(const tikv::CachedRegion& region) const noexcept {
+    [[nodiscard]] std::string_view scan_end_key_in_region(const tikv::CachedRegion& region) const noexcept {
         return region.end().empty() ? _plan.key_end : std::min<std::string_view>(region.end(), _plan.key_end);
     }
 

@@ -81,7 +81,7 @@ class TransactionRunner {
             }
             self().begin_sub_batch(client, index, client.stage, txn.rows);
         } else if (client.call != nullptr) {
-            self().queue_first_call_requests(client, index);
+            self().queue_python_call_requests(client, index);
         } else {
             self().send_first_requests(client, index);
         }
@@ -103,7 +103,7 @@ class TransactionRunner {
     void encode_transactional_request(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
         Transaction& txn = transaction_of(client);
         if (client.stage == RequestType::commit) {
-            TransactionWriter::write_commit_stage(txn, out, region.context());
+            TransactionWriter::encode_txn_control_request(txn, out, region.context());
         } else if (client.stage == RequestType::lock) {
             self().write_lock_request(client, out, region);
         } else if (client.is_sub_batch()) {
@@ -121,8 +121,9 @@ class TransactionRunner {
             return;
         }
         Transaction& txn = *client.transaction;
-        const auto first = std::partition_point(txn.keys.begin(), end_of_request(txn.keys.begin(), txn.keys.end()),
-                                                [&](const auto& key) { return region.contains(key); });
+        const auto first =
+            std::partition_point(txn.keys.begin(), end_of_keys_fitting_request(txn.keys.begin(), txn.keys.end()),
+                                 [&](const auto& key) { return region.contains(key); });
         const auto position = std::ranges::lower_bound(txn.secondary_keys, txn.keys.front());
         txn.secondary_keys.insert(position, std::make_move_iterator(first), std::make_move_iterator(txn.keys.end()));
         txn.keys.erase(first, txn.keys.end());
@@ -233,7 +234,7 @@ class TransactionRunner {
 
     /// Send a request for a transaction's `keys` in the background. It is a heartbeat if `txn.heartbeat_ttl_ms` is set,
     /// a commit if `txn.commit_ts` is set, and otherwise a rollback.
-    void start_background_client(const Transaction& txn, std::vector<std::string> keys) {
+    void send_background_txn_request(const Transaction& txn, std::vector<std::string> keys) {
         if (self()._is_force_stopping) {
             return;  // the next client that encounters the locks removes them
         }
@@ -276,7 +277,7 @@ class TransactionRunner {
                 continue;  // the operation has timed out
             }
             if (transaction_of(client).is_resolving_status) {
-                on_status_resolved(client, index, response, now);
+                on_commit_status_resolved(client, index, response, now);
             } else {
                 on_lock_resolved(client, index, response, now);
             }
@@ -363,7 +364,7 @@ class TransactionRunner {
             return false;
         }
         if (!txn.needs_two_phase_commit) {
-            start_background_client(txn, written_keys(client));
+            send_background_txn_request(txn, written_keys(client));
             return false;
         }
         client.stage = RequestType::commit;
@@ -381,7 +382,7 @@ class TransactionRunner {
 
     /// Return an iterator past the last key that fits in one commit or rollback request. The size is limited because
     /// the Raft entry is much larger than the request: it has each key several times, and values of up to 255 bytes.
-    [[nodiscard]] static KeyIterator end_of_request(KeyIterator first, KeyIterator last) noexcept {
+    [[nodiscard]] static KeyIterator end_of_keys_fitting_request(KeyIterator first, KeyIterator last) noexcept {
         std::size_t bytes = 0;
         for (std::size_t count = 0; first != last && count < kMaxRequestRows && bytes < kMaxRequestBytes; ++count) {
             bytes += (first++)->size();
@@ -391,8 +392,8 @@ class TransactionRunner {
 
     void resolve_secondaries_in_background(Transaction& txn) {
         for (KeyIterator first = txn.secondary_keys.begin(); first != txn.secondary_keys.end();) {
-            const KeyIterator last = end_of_request(first, txn.secondary_keys.end());
-            start_background_client(txn, {std::make_move_iterator(first), std::make_move_iterator(last)});
+            const KeyIterator last = end_of_keys_fitting_request(first, txn.secondary_keys.end());
+            send_background_txn_request(txn, {std::make_move_iterator(first), std::make_move_iterator(last)});
             first = last;
         }
         txn.secondary_keys.clear();
@@ -432,7 +433,7 @@ class TransactionRunner {
             !txn.is_resolving_status) {
             Transaction end;
             end.start_ts = txn.start_ts;
-            start_background_client(end, written_keys(client));
+            send_background_txn_request(end, written_keys(client));
         }
     }
 
@@ -519,7 +520,7 @@ class TransactionRunner {
         query.start_ts = transaction_of(client).start_ts;
         query.lock = error.body;
         query.is_write = client.is_write_request() || client.stage == RequestType::lock;
-        submit_lock_query(client, index, std::move(query), error.lock_ts);
+        submit_to_lock_resolver(client, index, std::move(query), error.lock_ts);
     }
 
     [[nodiscard]] std::int64_t lock_backoff_ns(const Client& client) {
@@ -529,7 +530,7 @@ class TransactionRunner {
         self().set_timer(client, index, std::min(now + pause_ns, client.deadline_ns), Wait::pause);
     }
 
-    void submit_lock_query(Client& client, std::uint32_t index, LockResolveRequest query, std::uint64_t lock_ts) {
+    void submit_to_lock_resolver(Client& client, std::uint32_t index, LockResolveRequest query, std::uint64_t lock_ts) {
         client.wait = Wait::lock;
         query.lock_ticket = {self()._number, index, ++client.turn, lock_ts};
         query.deadline_ns = client.deadline_ns;
@@ -545,7 +546,7 @@ class TransactionRunner {
             const std::size_t size = locks.size();
             locks.resize(size + kvproto::number_field_size(field, response.lock_ticket.lock_ts));
             kvproto::write_number_field(locks.data() + size, field, response.lock_ticket.lock_ts);
-        } else if (response.state == LockState::alive && self().locks_out_of_order(client)) {
+        } else if (response.state == LockState::alive && self().is_locking_out_of_key_order(client)) {
             return self().finish(client, index, Outcome::failed, "deadlock",
                                  "it waited long for a lock while it held that of a later key", now);
         } else if (response.state == LockState::alive) {
@@ -578,10 +579,11 @@ class TransactionRunner {
         query.start_ts = txn.start_ts;
         query.keys = written_keys(client);
         query.primary = query.keys[txn.primary];
-        submit_lock_query(client, index, std::move(query), txn.start_ts);
+        submit_to_lock_resolver(client, index, std::move(query), txn.start_ts);
     }
 
-    void on_status_resolved(Client& client, std::uint32_t index, const LockResolution& response, std::int64_t now) {
+    void on_commit_status_resolved(Client& client, std::uint32_t index, const LockResolution& response,
+                                   std::int64_t now) {
         const std::string_view error = client.last_error;
         const std::string detail = client.last_detail;
         if (response.state == LockState::unresolved) {

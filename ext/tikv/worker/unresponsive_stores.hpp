@@ -136,8 +136,8 @@ class UnresponsiveStores {
             const std::string_view key = self().prefixed_key(client);
             const tikv::CachedRegion* const region = self()._regions.find(key);
             const bool has_moved = region != nullptr && region->store_id != client.store_id;
-            if (has_moved && !is_stalled && !self().may_send_twice(client) &&
-                self()._connections.has_recent_write(client.store_id, now)) {
+            if (has_moved && !is_stalled && !self().is_safe_to_resend(client) &&
+                self()._connections.has_recent_successful_write(client.store_id, now)) {
                 continue;  // a store still responds to the writes that it proposed before it lost the leadership
             }
             if (is_stalled || has_moved) {  // all Regions of the store may have new leaders

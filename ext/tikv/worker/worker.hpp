@@ -89,7 +89,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         _timestamps.preconnect();
         for (;;) {
             flush_all(loop::now_ns());
-            const bool is_opening = _connections.is_any_opening() || _timestamps.is_opening();
+            const bool is_opening = _connections.is_any_connection_opening() || _timestamps.is_opening();
             if (!is_opening || _shared.stop.load() != 0 || loop::now_ns() >= until) {
                 return;
             }
@@ -115,7 +115,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
     }
 
     /// Handle a unary call that failed although its connection is still open.
-    void on_unary_failed(std::uint32_t index, std::string_view detail, bool is_unapplied) {
+    void on_unary_rpc_failed(std::uint32_t index, std::string_view detail, bool is_unapplied) {
         on_attempt_failed(_clients[index], index, "call_failed", detail,
                           {is_unapplied ? tikv::ApplyGuarantee::not_applied : tikv::ApplyGuarantee::nothing,
                            tikv::RetryAction::pause},
@@ -235,7 +235,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
     }
 
     [[nodiscard]] std::int64_t next_poll_ns() const noexcept {
-        const std::int64_t next_try = _timestamps.next_try_ns();
+        const std::int64_t next_try = _timestamps.next_retry_time_ns();
         return next_try >= 0 ? std::min(next_check_ns(), next_try) : next_check_ns();
     }
 
@@ -261,11 +261,11 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         }
     }
 
-    void timed_out(std::uint32_t index, std::int64_t now) {
+    void on_operation_timeout(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
         if (client.wait == Wait::parts) {
             for (const std::uint32_t part : std::vector(client.batch->parts)) {
-                timed_out(part, now);
+                on_operation_timeout(part, now);
             }
             return;
         }
@@ -303,7 +303,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
     static void on_batch_generated(Batch& batch) { batch.sort(); }
 
     void begin_operation(Client& client, std::uint32_t index, std::int64_t now) {
-        client.times = {_plan.recorded_kind(client.op)};
+        client.times = {_plan.recorder_index_for(client.op)};
         client.sent_ns = now;
         reset_client(client);
         if (_plan.transactions.enabled) {
@@ -362,7 +362,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
     // ---- responses
 
     /// Whether the client's request may be sent again although an earlier attempt may have been applied.
-    [[nodiscard]] bool may_send_twice(const Client& client) const noexcept {
+    [[nodiscard]] bool is_safe_to_resend(const Client& client) const noexcept {
         return !client.is_write_request() || _plan.transactions.enabled ||
                (_plan.retries_inserts && client.op.kind == OpKind::insert);
     }
@@ -379,7 +379,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         if (client.is_write_request() && verdict.guarantee == tikv::ApplyGuarantee::nothing) {
             client.uncertain = true;
         }
-        if (verdict.next == tikv::RetryAction::give_up || (client.uncertain && !may_send_twice(client))) {
+        if (verdict.next == tikv::RetryAction::give_up || (client.uncertain && !is_safe_to_resend(client))) {
             const bool certain = !client.is_write_request() || !client.uncertain ||
                                  verdict.guarantee == tikv::ApplyGuarantee::always_rejected;
             finish(client, index, certain ? Outcome::failed : Outcome::unknown, name, detail, now);

@@ -169,7 +169,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     config.flood_burst = (choice & 4) != 0 ? 5 : 1000;
     config.max_concurrent_streams = 4;
     std::array<Peer, 2> peers{Peer(role, config), Peer(role, config)};
-    const hpack::Block head = grpc::request_head({"/s/m", "here", "agent"});
+    const hpack::Block head = grpc::encode_request_headers({"/s/m", "here", "agent"});
     std::uint64_t now_ns = 0;
     for (Peer& peer : peers) {
         if ((choice & 8) != 0) {
