@@ -137,9 +137,9 @@ class CombinedProgress:
             replace(progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._request.plan.batch)
         )
         if self._request.plan.interval:
-            self._add_to_interval(end_ns, with_sum, inner, records_by_kind)
+            self._add_window_to_report_interval(end_ns, with_sum, inner, records_by_kind)
 
-    def _add_to_interval(
+    def _add_window_to_report_interval(
         self, end_ns: int, series: dict[str, Series], inner: dict[str, Series], records_by_kind: Mapping[str, int]
     ) -> None:
         plan, last = self._request.plan, self._interval

@@ -130,7 +130,7 @@ class _WorkerLauncher:
             raise UsageError('its module starts workers when it is imported; do that under if __name__ == "__main__":')
         job = replace(job, config=database.with_discovered_address(job.config))
         if database.is_fresh and job.command == "run":
-            await _load_fresh_cluster(job, running)
+            await _load_data_into_new_cluster(job, running)
         packed = _pack_job(job)
         if not self.are_remote:
             links = await stack.enter_async_context(local_workers(count))
@@ -240,7 +240,7 @@ def _pack_job(job: Job) -> bytes:
         raise UsageError(f"workers: the workload cannot be sent to them ({error}); {advice}") from error
 
 
-async def _load_fresh_cluster(job: Job, running: RunningJob) -> None:
+async def _load_data_into_new_cluster(job: Job, running: RunningJob) -> None:
     """Load the records into a cluster that was started for this run.
 
     The parent process does this, because workers cannot detect that the cluster is new.

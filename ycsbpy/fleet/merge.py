@@ -128,7 +128,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     if worst := next((reason for reason in (INTERRUPT, NO_PROGRESS, MISTAKE) if reason in reasons), ""):
         merged = replace(merged, stopped_by=worst)  # the others may have ended at their time limit
     ended_ns = max(part.started_wall_ns + part.elapsed_ns for part in parts.values())
-    seen = [*_merge_problems({shard: _shard_only_problems(part.problems) for shard, part in parts.items()})]
+    seen = [*_merge_problems({shard: _problems_to_copy_from_shard(part.problems) for shard, part in parts.items()})]
     if timeline:
         merged = replace(merged, windows=timeline)
         seen += truncated_time_series_warnings(timeline)
@@ -229,7 +229,7 @@ def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
     )
 
 
-def _shard_only_problems(problems: Sequence[Problem]) -> list[Problem]:
+def _problems_to_copy_from_shard(problems: Sequence[Problem]) -> list[Problem]:
     """Select the problems to copy from a shard's report into the merged report, such as a late start. The other
     problems are recomputed from the merged metrics."""
     return [problem for problem in problems if problem.kind not in SUMMARY_PROBLEM_KINDS]

@@ -61,7 +61,7 @@ class Worker:
         self._assignment: asyncio.Queue[messages.AssignShard | None] = asyncio.Queue()
         self._steps: asyncio.Queue[tuple[messages.RunSearchStep, StopSignal] | None] = asyncio.Queue()
         self._step_stop = StopSignal()
-        self._barrier = _ParentBarrier(self._send_message)
+        self._barrier = _CrossWorkerBarrier(self._send_message)
         self._reporter = _ProgressSender(self._send_message, self._barrier)
 
     def receive(self, data: bytes) -> None:
@@ -211,7 +211,7 @@ def _forward_stop(source: StopSignal, target: StopSignal) -> None:
     _request_stop(target, source.reason, is_forced=source.forced)
 
 
-class _ParentBarrier(CommonStart):
+class _CrossWorkerBarrier(CommonStart):
     """Synchronizes the start of each phase with the other workers, through the parent process."""
 
     def __init__(self, send: Callable[[messages.MessageToParent], None]) -> None:
@@ -259,7 +259,7 @@ class _ParentBarrier(CommonStart):
 class _ProgressSender(NullObserver):
     """Sends the worker's progress and latency histograms to the parent process each second."""
 
-    def __init__(self, send: Callable[[messages.MessageToParent], None], start: _ParentBarrier) -> None:
+    def __init__(self, send: Callable[[messages.MessageToParent], None], start: _CrossWorkerBarrier) -> None:
         self._send = send
         self._start = start
         self.sends_statement_counts = False

@@ -222,7 +222,7 @@ class WorkerPool:
         if not waiting:
             self._send_start_time(busy, self._progress)
 
-    def _send_queued_responses(self) -> None:
+    def _send_queued_barrier_releases(self) -> None:
         """Send the queued ``ReleaseBarrier`` messages, which release workers from a barrier.
 
         Before the measured phase, released workers log in to the database, so at most ``MAX_LOGINS`` are released at a
@@ -319,7 +319,7 @@ class WorkerPool:
 
     def _on_state_change(self) -> None:
         self._release_barrier()
-        self._send_queued_responses()
+        self._send_queued_barrier_releases()
         self._state_changed.set()
 
     # ---- the result
@@ -342,14 +342,14 @@ class WorkerPool:
         document = worker.result_document
         if document is None:
             return replace(
-                self._running.job.build_report(self._lost_worker_phases(worker, plan)), everything=all_settings
+                self._running.job.build_report(self._summaries_for_lost_worker(worker, plan)), everything=all_settings
             )
         phases = document.phases
         if self._started_wall_ns:
             phases = tuple(replace(phase, started_wall_ns=started_wall_ns) for phase in phases)
         return replace(document, phases=phases, everything=all_settings)
 
-    def _lost_worker_phases(self, worker: WorkerState, plan: PhasePlan) -> list[Summary]:
+    def _summaries_for_lost_worker(self, worker: WorkerState, plan: PhasePlan) -> list[Summary]:
         if not self._is_measuring:  # the job was stopped before the measured phase
             return []
         phases = (phase for one in self._workers if one.result_document for phase in one.result_document.phases)
