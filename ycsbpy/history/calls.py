@@ -33,7 +33,7 @@ _END_MARKER_LINE = '{"kind": "end"}\n'
 _HISTORY_FILE_FORMAT = Format("history")
 _IS_WRITE_BY_KIND = {"read": False, "write": True}
 _OUTCOME_BY_NAME = {outcome.name.lower(): outcome for outcome in Outcome}
-_BYTES_PER_CALL = 1000  # a generous estimate of the memory used during the check
+_MEMORY_BYTES_PER_HISTORY_CALL = 1000  # a generous estimate of the memory used during the check
 
 
 class HistoryCall(NamedTuple):
@@ -93,7 +93,7 @@ def read_history(path: Path) -> tuple[list[HistoryCall], bool]:
 
 def _parse_calls(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[HistoryCall], bool]:
     calls: list[HistoryCall] = []
-    max_calls = memory_limit() // _BYTES_PER_CALL
+    max_calls = memory_limit() // _MEMORY_BYTES_PER_HISTORY_CALL
     for number, line in lines:
         members = None
         try:

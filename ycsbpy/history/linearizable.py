@@ -73,7 +73,7 @@ class _WriteWithReads(NamedTuple):
         before another began."""
         return self.earliest_end_ns < self.latest_begin_ns
 
-    def sorted_calls_with(self, *others: _WriteWithReads) -> tuple[HistoryCall, ...]:
+    def merge_and_sort_calls(self, *others: _WriteWithReads) -> tuple[HistoryCall, ...]:
         calls = {call for group in (self, *others) for call in group if call.began_ns > -math.inf}
         return tuple(sorted(calls, key=lambda call: (call.began_ns, call.ended_ns)))
 
@@ -124,7 +124,7 @@ def _find_overlap_violation(key: str, groups: list[_WriteWithReads]) -> Violatio
     for earlier, later in pairwise(required):
         if later.earliest_end_ns < earlier.latest_begin_ns:  # in sorted order, any overlap shows between neighbours
             reason = "an old value was read after a newer one"
-            return Violation(key, reason, earlier.sorted_calls_with(later))
+            return Violation(key, reason, earlier.merge_and_sort_calls(later))
     moments = sorted(
         (group for group in groups if not group.must_hold_over_interval), key=lambda group: group.latest_begin_ns
     )
@@ -136,5 +136,5 @@ def _find_overlap_violation(key: str, groups: list[_WriteWithReads]) -> Violatio
             other = required[index]
             if other.earliest_end_ns < group.latest_begin_ns and group.earliest_end_ns < other.latest_begin_ns:
                 reason = "a write had no effect: only an older value was read after it"
-                return Violation(key, reason, other.sorted_calls_with(group))
+                return Violation(key, reason, other.merge_and_sort_calls(group))
     return None

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 __all__ = ["HistoryFile", "check_history_settings", "require_async_driver"]
 
 _REQUIRED_SETTINGS = {"writeallfields": "true", "readallfields": "true", "dataintegrity": "false"}
-_UNSUPPORTED_PROPORTIONS = ("scanproportion", "deleteproportion")
+_UNSUPPORTED_MIX_PROPERTIES = ("scanproportion", "deleteproportion")
 _MIN_FIELD_BYTES = 8
 """The minimum length in bytes at which random values can be assumed to be unique."""
 
@@ -39,7 +39,7 @@ def check_history_settings(config: Config) -> Config:
         if config.was_set(name) and format_value(config.value(name) or "") != needed:
             raise config.error(name, f"--history needs {name}={needed}")
         config = config.with_value(name, needed, "--history")
-    for name in _UNSUPPORTED_PROPORTIONS:
+    for name in _UNSUPPORTED_MIX_PROPERTIES:
         if config.number(name) > 0:
             raise config.error(name, "--history records reads and writes only; write 0")
     if config.text("workload") == CLOSED_ECONOMY:
