@@ -9,7 +9,7 @@ from blocking import BlockingMemoryDriver
 import ycsbpy
 from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.jobs import driver_context
-from ycsbpy.jobs.database import Database
+from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.job import Job
 from ycsbpy.report.formatting.details import phase_details
 
@@ -29,7 +29,7 @@ def test_a_driver_that_cannot_close_does_not_cost_the_result(how, monkeypatch):
             await (asyncio.Event().wait() if how == "waits" else asyncio.to_thread(released.wait))
 
     driver = Blocking(MemoryTables()) if how == "blocks" else Waiting()
-    monkeypatch.setattr(Database, "_new_driver", lambda *_: driver)
+    monkeypatch.setattr(DatabaseUnderTest, "_new_driver", lambda *_: driver)
     monkeypatch.setattr(driver_context, "CLOSE_TIMEOUT_S", 0.01)
     try:
         summary = ycsbpy.load(database="memory", recordcount=10)

@@ -11,7 +11,7 @@ from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.workload_checks import with_hint_for_checks
+from ycsbpy.jobs.workload_checks import with_consistency_check_hint
 from ycsbpy.scenario.config import load_config_with_scenario
 
 COUNTER = """
@@ -101,7 +101,7 @@ def test_the_hint_has_what_finds_the_data_and_what_the_checks_need():
     ycsbpy.run("counter.py", database="memory", operationcount=1, save="run.json")
     given = ["tikv.pd=127.0.0.1:1", "table=t", "expected=7", "threadcount=4", "weight.count=2"]
     job = Job.from_config("run", "tikv", load_config_with_scenario(["counter.py"], given))
-    words = shlex.split(with_hint_for_checks(job, ycsbpy.read_document("run.json")).unchecked.partition(": ")[2])
+    words = shlex.split(with_consistency_check_hint(job, ycsbpy.read_document("run.json")).unchecked.partition(": ")[2])
     assert words[:6] == ["ycsbpy", "verify", "data", "tikv", "-P", "counter.py"]
     assert set(words[6:]) == {"-p", *given[:3]}
 
@@ -112,7 +112,7 @@ def test_the_hint_names_the_server_of_a_url():
     job = Job.from_config(
         "run", database, load_config_with_scenario(["counter.py"], flags=flags, extra=driver_properties(database, ""))
     )
-    hint = with_hint_for_checks(job, ycsbpy.read_document("run.json")).unchecked
+    hint = with_consistency_check_hint(job, ycsbpy.read_document("run.json")).unchecked
     assert {"pg.port=1", "pg.user=ann", "pg.db=shop"} <= set(shlex.split(hint))
     assert "secret" not in hint
     assert hint.endswith("# add pg.password")

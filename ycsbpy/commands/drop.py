@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.jobs.database import Database, make_database
+from ycsbpy.jobs.database import DatabaseUnderTest, make_database
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.actions.drop import Dropped, TableDropper
 from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
@@ -51,31 +51,31 @@ def drop(
     return run_blocking(_drop_table(database, notify, all_keys=all_keys))
 
 
-async def _check_can_drop(database: Database, notify: Notify) -> None:
+async def _check_can_drop(database: DatabaseUnderTest, notify: Notify) -> None:
     async with database.find_or_start(notify, may_start=False):
         await database.check_drop_is_safe(notify)
 
 
-async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: bool) -> str:
+async def _confirmation_prompt(database: DatabaseUnderTest, notify: Notify, *, all_keys: bool) -> str:
     """Build the question that asks the user to confirm ``ycsbpy drop``.
 
     For a scripted workload (a scenario), this connects to the database to find out which tables would be dropped.
     """
     lifecycle = lifecycle_for(database.config)
     if lifecycle.lacks_record_lookup and database.capabilities.scenario_tables is not None:
-        async with database.open_for_drop(notify) as (driver, config):
+        async with database.open_driver_for_drop(notify) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
                 return await lifecycle.drop_prompt(table)
-    return database.drop_prompt(all_keys=all_keys)
+    return database.drop_confirmation_prompt(all_keys=all_keys)
 
 
-async def _drop_table(database: Database, notify: Notify, *, all_keys: bool) -> Dropped:
-    async with database.open_for_drop(notify) as (driver, config):
+async def _drop_table(database: DatabaseUnderTest, notify: Notify, *, all_keys: bool) -> Dropped:
+    async with database.open_driver_for_drop(notify) as (driver, config):
         if (table := open_table(driver, config)) is None:
             raise _drop_unsupported_error(database)
         await table.refresh_metadata()
         return await TableDropper(table, config, notify, all_keys=all_keys).run()
 
 
-def _drop_unsupported_error(database: Database) -> NotSupportedError:
+def _drop_unsupported_error(database: DatabaseUnderTest) -> NotSupportedError:
     return NotSupportedError(f"drop: the driver {database.choice.name} cannot delete tables")

@@ -50,7 +50,7 @@ ignored. ``object`` accepts any value, for compatibility with early plugins."""
 
 _TIKV_CATALOG_IMPORT_PATH = "ycsbpy.databases.tikv.catalog:TikvCatalog"
 _TIKV_DATABASE_IMPORT_PATH = "ycsbpy.databases.tikv.database:TikvDatabase"
-"""The import path of the ``Database`` subclass for TiKV drivers, which is imported on first use."""
+"""The import path of the ``DatabaseUnderTest`` subclass for TiKV drivers, which is imported on first use."""
 _TIDB_DATABASE_IMPORT_PATH = "ycsbpy.databases.tidb.database:TidbDatabase"
 
 
@@ -184,7 +184,7 @@ class Capabilities:
 
     @property
     def database_class_path(self) -> str:
-        """The import path of the ``Database`` subclass that finds and monitors a TiKV or TiDB cluster during a job. It
+        """The import path of the ``DatabaseUnderTest`` subclass that finds and monitors a TiKV or TiDB cluster during a job. It
         is empty for other databases."""
         if self.needs_tikv:
             return _TIKV_DATABASE_IMPORT_PATH

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
 from ycsbpy.errors import ClusterError
-from ycsbpy.jobs.database import Database, make_database
+from ycsbpy.jobs.database import DatabaseUnderTest, make_database
 from ycsbpy.jobs.table_queries import is_table_empty
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ class SweepClusters:
 
     def __init__(self, stack: AsyncExitStack, notify: Notify) -> None:
         self._stack, self._notify = stack, notify
-        self._databases: dict[tuple[object, ...], Database] = {}
+        self._databases: dict[tuple[object, ...], DatabaseUnderTest] = {}
         self._has_tikv = False
 
     async def locate_and_check(self, cases: Sequence[SweepCase], *, may_be_down: bool) -> None:

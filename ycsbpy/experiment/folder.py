@@ -13,7 +13,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.experiment.changed_settings import describe_changed_settings
 from ycsbpy.experiment.legacy import legacy_checksums
 from ycsbpy.experiment.plan import SweepRun
-from ycsbpy.jobs.job_files import input_files, measurement_files
+from ycsbpy.jobs.job_files import input_files, measurement_output_files
 from ycsbpy.report.files import check_writable
 from ycsbpy.report.storage.overwrite_checks import SWEEP_STATE_ROLE, check_no_overwrites, files_with_role
 from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE, STATE_FILE, PlannedVariant, SweepState
@@ -108,7 +108,7 @@ def _check_no_file_collisions(path: Path, plan: SweepPlan) -> None:
         *files_with_role(SWEEP_STATE_ROLE, path / STATE_FILE),
         *files_with_role("a result of the sweep", *(path / name for name in names)),
     ]
-    for measurements in dict.fromkeys(tuple(measurement_files(case.job)) for case in plan.cases):
+    for measurements in dict.fromkeys(tuple(measurement_output_files(case.job)) for case in plan.cases):
         check_no_overwrites(inputs, [*outputs, *measurements])
 
 

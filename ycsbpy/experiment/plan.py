@@ -26,7 +26,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.job_files import measurement_files
+from ycsbpy.jobs.job_files import measurement_output_files
 from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
@@ -373,7 +373,7 @@ class SweepPlan:
         )
         for name in self.cases[0].masked_values:
             yield f"  {name}: {', '.join(dict.fromkeys(case.masked_values[name] for case in self.cases))}"
-        writers = Counter(file for case in self.cases for file in measurement_files(case.job))
+        writers = Counter(file for case in self.cases for file in measurement_output_files(case.job))
         if shared := dict.fromkeys(file.role for file, count in writers.items() if count * self.options.repeat > 1):
             yield f"warning: each run replaces {' and '.join(shared)} of the one before; see each run's JSON report"
         if len(remaining) < total:

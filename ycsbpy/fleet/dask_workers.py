@@ -20,7 +20,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ClusterError, DriverError
 from ycsbpy.fleet.worker import Worker
 from ycsbpy.fleet.worker_state import HEARTBEAT_TIMEOUT_S, STARTUP_TIMEOUT_S, WorkerLink
-from ycsbpy.jobs.event_loop import JobLoop, run_and_close
+from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
@@ -206,13 +206,13 @@ def _deliver_message_to_task(key: str, data: bytes) -> None:
 def _run_worker_task(key: str) -> None:
     from distributed import get_worker
 
-    dask_worker, loop = get_worker(), JobLoop()
+    dask_worker, loop = get_worker(), JobEventLoop()
     worker = Worker(lambda data: dask_worker.log_event(_DASK_EVENT_TOPIC, {"key": key, "data": data}))
 
     _MESSAGE_HANDLERS[key] = partial(loop.call_soon_threadsafe, worker.receive)
     watching = loop.create_task(_stop_when_orphaned(worker, dask_worker, key))
     try:
-        run_and_close(loop, worker.serve())
+        run_and_close_loop(loop, worker.serve())
     finally:
         del _MESSAGE_HANDLERS[key], watching
 

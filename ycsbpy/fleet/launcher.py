@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.fleet.worker_pool import WorkerPool
-    from ycsbpy.jobs.database import Database
+    from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
@@ -108,7 +108,7 @@ class _WorkerLauncher:
     def are_remote(self) -> bool:
         return "://" in self.workers_spec
 
-    async def start(self, running: RunningJob, database: Database, stack: AsyncExitStack) -> WorkerPool | None:
+    async def start(self, running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> WorkerPool | None:
         if self.are_remote:
             from ycsbpy.fleet.dask_workers import dask_workers
 
@@ -160,7 +160,7 @@ class _WorkerLauncher:
         return min(max_workers, count)
 
 
-def _auto_worker_count(running: RunningJob, database: Database) -> int:
+def _auto_worker_count(running: RunningJob, database: DatabaseUnderTest) -> int:
     """Choose the number of processes for ``--workers auto``."""
     job = running.job
     if workers_unsupported_error(job) is not None or (count := _max_useful_workers(job, database)) == 1:
@@ -174,7 +174,7 @@ def _auto_worker_count(running: RunningJob, database: Database) -> int:
     return count
 
 
-def _max_useful_workers(job: Job, database: Database) -> int:
+def _max_useful_workers(job: Job, database: DatabaseUnderTest) -> int:
     if not sys.executable or not database.capabilities.keeps_data:  # each process would have a database of its own
         return 1
     plan, driver = phase_plans(job, load_first=False)[-1], database.driver()

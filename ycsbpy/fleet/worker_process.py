@@ -18,7 +18,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from ycsbpy.fleet.worker import Worker
-from ycsbpy.jobs.event_loop import JobLoop, run_and_close
+from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop
 
 if TYPE_CHECKING:
     import asyncio
@@ -75,7 +75,7 @@ def _run_worker(parent: socket.socket) -> None:
             parent.sendall(data)
 
     send(FRAME_HEADER.pack(os.getpid()))
-    loop, is_done = JobLoop(), threading.Event()
+    loop, is_done = JobEventLoop(), threading.Event()
     worker = Worker(lambda data: send(FRAME_HEADER.pack(len(data)) + data))
     listener = threading.Thread(
         target=_forward_parent_messages, args=(parent, loop, worker, is_done), name="parent", daemon=True
@@ -88,7 +88,7 @@ def _run_worker(parent: socket.socket) -> None:
         await worker.serve()
         is_done.set()
 
-    run_and_close(loop, serve())
+    run_and_close_loop(loop, serve())
     for stream in (sys.stdout, sys.stderr):
         with suppress(OSError, AttributeError):
             stream.flush()

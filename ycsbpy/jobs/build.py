@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
 from ycsbpy.jobs.job import DeferredConfig, Job
-from ycsbpy.jobs.table_queries import query_table, reads_table_properties, uses_table_metadata
+from ycsbpy.jobs.table_queries import needs_settings_from_table, query_table, uses_table_metadata
 from ycsbpy.tables.actions.resume import resume_config
 from ycsbpy.tables.actions.table_config import with_interrupted_load_properties, with_table_properties
 from ycsbpy.tables.metadata.manifest import manifest_may_fix_error
@@ -56,7 +56,7 @@ def build_job(
 def build_run_job(make_job: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None) -> Job:
     """Build a run job with ``make_job``. Unset properties, such as ``recordcount``, default to the values that the load
     stored in the database."""
-    if not reads_table_properties(database, config, driver):
+    if not needs_settings_from_table(database, config, driver):
         return make_job(config)
     return _build_provisional_job(
         DeferredConfig(config, with_table_properties, make_job), _RUN_PLACEHOLDER_PROPERTIES, database, driver

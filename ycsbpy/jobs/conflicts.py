@@ -17,12 +17,12 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
     from ycsbpy.report.document import Document
 
-__all__ = ["with_conflicts_allowed"]
+__all__ = ["with_txn_conflicts_as_warning"]
 
 _CONFLICT_ERRORS = (WRITE_CONFLICT, "deadlock")
 
 
-def with_conflicts_allowed(job: Job, document: Document) -> Document:
+def with_txn_conflicts_as_warning(job: Job, document: Document) -> Document:
     """In go-ycsb mode, downgrade a run's failure to a warning if all its errors are transaction conflicts.
 
     This does not apply if the user has set ``allowerrors``. A load still fails, because its records would be missing.

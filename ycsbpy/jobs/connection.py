@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-    from ycsbpy.jobs.database import Database
+    from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Notify
 
 __all__ = ["connect_driver"]
@@ -28,7 +28,7 @@ async def connect_driver(
     may_start: bool = True,
     check_access: bool = True,
     existing_driver: DriverBase | None = None,
-    on_open: Callable[[Database], None] = lambda _: None,
+    on_open: Callable[[DatabaseUnderTest], None] = lambda _: None,
 ) -> AsyncIterator[Driver | SyncDriver]:
     """Yield an open driver for a command that sends individual requests instead of running a benchmark.
 

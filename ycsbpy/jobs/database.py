@@ -1,6 +1,6 @@
 """The interface between jobs and a database: its driver, address, safety checks and monitoring.
 
-The base class ``Database`` represents a server that the user runs. A database whose clusters ycsbpy can discover, start
+The base class ``DatabaseUnderTest`` represents a server that the user runs. A database whose clusters ycsbpy can discover, start
 or observe has a subclass, named by ``database_class_path`` in the driver's capabilities.
 """
 
@@ -31,11 +31,11 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Observer
 
-__all__ = ["Database", "make_database"]
+__all__ = ["DatabaseUnderTest", "make_database"]
 
 
-def make_database(name: str, config: Config, driver: DriverBase | None = None) -> Database:
-    """Create the ``Database`` for a database name or an open driver, without connecting.
+def make_database(name: str, config: Config, driver: DriverBase | None = None) -> DatabaseUnderTest:
+    """Create the ``DatabaseUnderTest`` for a database name or an open driver, without connecting.
 
     Raises the errors of ``choose_driver``.
     """
@@ -46,11 +46,11 @@ def make_database(name: str, config: Config, driver: DriverBase | None = None) -
     else:
         raise DriverError(f"{type(driver).__name__} is neither a Driver nor a SyncDriver")
     kind = capabilities_of(choice.driver_class if driver is None else driver).database_class_path
-    made: Database = (pkgutil.resolve_name(kind) if kind else Database)(choice, config, driver)
+    made: DatabaseUnderTest = (pkgutil.resolve_name(kind) if kind else DatabaseUnderTest)(choice, config, driver)
     return made
 
 
-class Database:
+class DatabaseUnderTest:
     """The database that a job benchmarks. It creates the driver, and has hooks for safety checks and monitoring.
 
     ``user_driver`` is the open driver that the user passed, if any. ``cluster_info`` describes the cluster in the
@@ -124,8 +124,8 @@ class Database:
         """Return ``config`` with the address at which the database was discovered."""
         return config
 
-    def for_other_event_loop(self) -> Database:
-        """Return an equivalent ``Database`` that can be used outside the job's event loop."""
+    def for_other_event_loop(self) -> DatabaseUnderTest:
+        """Return an equivalent ``DatabaseUnderTest`` that can be used outside the job's event loop."""
         return self
 
     # -- reading
@@ -139,7 +139,7 @@ class Database:
         yield
 
     @asynccontextmanager
-    async def protect_from_job(
+    async def enforce_safety_checks(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
     ) -> AsyncIterator[None]:
         """Protect the database from the job: reject a harmful job on entry, and stop the job later if needed, for
@@ -155,14 +155,14 @@ class Database:
     async def check_pre_split(self, notify: Notify) -> None:
         """Query the server, and raise ``UsageError`` if it does not support ``--pre-split``."""
 
-    def check_compatible_with(self, others: Iterable[Database]) -> None:
+    def check_compatible_with(self, others: Iterable[DatabaseUnderTest]) -> None:
         """Raise ``UsageError`` if benchmarks on this database and on one of ``others`` would interfere with each other.
         By default, they never do."""
 
     async def check_drop_is_safe(self, notify: Notify) -> None:
         """Raise ``UsageError`` if deleting the table would harm the database."""
 
-    def drop_prompt(self, *, all_keys: bool) -> str:
+    def drop_confirmation_prompt(self, *, all_keys: bool) -> str:
         """Return the confirmation prompt for dropping the table."""
         question = f"Delete the table {printable(self.config.text('table'))} from {self.choice.name}"
         return f"{question}, even if no benchmark wrote it?" if all_keys else f"{question}?"
@@ -170,7 +170,7 @@ class Database:
     # -- writing
 
     @asynccontextmanager
-    async def open_for_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
+    async def open_driver_for_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
         """Open a driver for dropping the table. Yield the driver, and the configuration that determines which keys
         belong to the table."""
         async with open_driver(self.driver(), notify) if self.user_driver is None else nullcontext():
@@ -200,7 +200,7 @@ class Database:
         return watcher
 
     @contextmanager
-    def with_dashboard(self, observer: Observer) -> Iterator[Observer]:
+    def publishing_to_dashboard(self, observer: Observer) -> Iterator[Observer]:
         """Yield an observer that also sends live metrics to the database's dashboard, if it has one."""
         yield observer
 

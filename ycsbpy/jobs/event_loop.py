@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.runner.stop import StopSignal
 
-__all__ = ["JobLoop", "run_and_close", "run_blocking", "stop_on_signals"]
+__all__ = ["JobEventLoop", "run_and_close_loop", "run_blocking", "stop_on_signals"]
 
 T = TypeVar("T")
 
@@ -28,7 +28,7 @@ _SIGNAL_POLL_S = 1.0
 interval is long, because each wake-up takes the GIL from the job."""
 
 
-class JobLoop(uvloop.Loop):
+class JobEventLoop(uvloop.Loop):
     """An event loop that, when it closes, aborts the connections that client libraries have leaked.
 
     asyncpg leaks a connection that is shutting down TLS after a failed login. PyMongo can leak a connection if its
@@ -75,7 +75,7 @@ class JobLoop(uvloop.Loop):
         super().close()
 
 
-def run_and_close(loop: asyncio.AbstractEventLoop, work: Awaitable[T]) -> T:
+def run_and_close_loop(loop: asyncio.AbstractEventLoop, work: Awaitable[T]) -> T:
     """Run ``work``, then close the loop. Unlike ``asyncio.run``, do not wait forever for stuck tasks and threads."""
     try:
         return loop.run_until_complete(work)
@@ -94,10 +94,10 @@ def run_blocking(work: Coroutine[Any, Any, T], interrupt: Callable[[], object] |
     Ctrl-C calls ``interrupt`` on the coroutine's loop. Without ``interrupt``, it cancels the coroutine and is
     re-raised.
     """
-    loop = JobLoop()
+    loop = JobEventLoop()
     task = loop.create_task(work)
     with ThreadPoolExecutor(1, "ycsbpy") as thread:
-        done = thread.submit(run_and_close, loop, task)
+        done = thread.submit(run_and_close_loop, loop, task)
         while True:
             try:
                 if wait([done], _SIGNAL_POLL_S).done:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.drivers.leader_reads import force_leader_reads
-from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
+from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.offline_checks import check_job
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ycsbpy.errors import (
         YcsbpyError,
     )
-    from ycsbpy.jobs.database import Database
+    from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.report.document import Document
 
@@ -56,11 +56,11 @@ def run_job(
     On the main thread, Ctrl-C, SIGTERM and SIGHUP stop the job; on other threads, use ``stop``. The report then has the
     results so far. ``executor`` defaults to ``run_job_async``. Raises ``YcsbpyError`` if the job cannot start.
     """
-    stop, loop = stop or StopSignal(), JobLoop()
+    stop, loop = stop or StopSignal(), JobEventLoop()
     if (start_ns := job.settings.start_at_ns) is not None and start_ns > time.time_ns():
         notify(format_start_time(start_ns))
     with stop_on_signals(loop, stop, notify):
-        return run_and_close(loop, (executor or run_job_async)(job, observer=observer, notify=notify, stop=stop))
+        return run_and_close_loop(loop, (executor or run_job_async)(job, observer=observer, notify=notify, stop=stop))
 
 
 async def run_job_async(
@@ -123,7 +123,7 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
         await _prepare_and_run(running, database, resources)
 
 
-async def _prepare_and_run(running: RunningJob, database: Database, resources: JobResources) -> None:
+async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: JobResources) -> None:
     """Prepare the table and run the phases. This is the first step of a job that writes."""
     running.job = with_server_monitoring(running.job, database, resources.driver)
     with _open_output_files(running, database) as files:
@@ -134,14 +134,14 @@ async def _prepare_and_run(running: RunningJob, database: Database, resources: J
 
 
 @contextmanager
-def _open_output_files(running: RunningJob, database: Database) -> Iterator[MeasurementWriters]:
+def _open_output_files(running: RunningJob, database: DatabaseUnderTest) -> Iterator[MeasurementWriters]:
     """Open the output files of the measured phase, and attach the database's live dashboard if it has one."""
     job = running.job
     with (
         open_measurement_writers(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
         nullcontext(running.observer)
         if running.is_worker
-        else database.with_dashboard(running.observer) as running.observer,
+        else database.publishing_to_dashboard(running.observer) as running.observer,
     ):
         yield files
 

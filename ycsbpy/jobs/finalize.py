@@ -6,12 +6,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import RunError, UsageError
-from ycsbpy.jobs.conflicts import with_conflicts_allowed
-from ycsbpy.jobs.job_files import input_files, measurement_files
+from ycsbpy.jobs.conflicts import with_txn_conflicts_as_warning
+from ycsbpy.jobs.job_files import input_files, measurement_output_files
 from ycsbpy.jobs.journal import RecoveryJournal
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.jobs.table_queries import uses_table_metadata
-from ycsbpy.jobs.workload_checks import with_hint_for_checks
+from ycsbpy.jobs.workload_checks import with_consistency_check_hint
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.document import write_document
 from ycsbpy.report.export.measurement_writers import check_outputs_writable
@@ -65,7 +65,7 @@ def check_output_paths(job: Job) -> None:
 
     As an exception, the JSON report may overwrite the baseline report that it is compared with.
     """
-    reports, measurements = report_files(job.json_file, job.html_file, job.junit_file), measurement_files(job)
+    reports, measurements = report_files(job.json_file, job.html_file, job.junit_file), measurement_output_files(job)
     check_no_overwrites([*input_files(job.config), *job.extra_input_files], [*reports, *measurements])
     if job.baseline is not None:
         check_no_overwrites(
@@ -90,7 +90,7 @@ def finalize_report(
     ``is_printed_later`` means that the caller will print the report. If no report file was written, the crash recovery
     journal is then kept as a backup, and the caller must delete it after printing.
     """
-    document = with_conflicts_allowed(job, with_resume_advice(job, with_hint_for_checks(job, document)))
+    document = with_txn_conflicts_as_warning(job, with_resume_advice(job, with_consistency_check_hint(job, document)))
     comparison: list[str] = []
     if job.baseline is not None:
         document, comparison = job.baseline.compare(document)

@@ -47,9 +47,9 @@ Notify = Callable[[str], None]
 JobExecutor = Callable[..., Coroutine[Any, Any, "Document"]]
 """A function that runs a job, in this process or on workers. It takes the arguments of ``run_job_async``."""
 
-_get_record_layout = attrgetter("table", "insertstart", "insertcount", "fieldnames", "fieldlength", "keyprefix",
+_get_record_format_settings = attrgetter("table", "insertstart", "insertcount", "fieldnames", "fieldlength", "keyprefix",
                                "zeropadding", "insertorder", "dataintegrity")  # fmt: skip
-_FIELDS_FROM_PROPERTIES = ("config", "settings", "seed", "workload", "outputs", "warnings")
+_CONFIG_DERIVED_JOB_FIELDS = ("config", "settings", "seed", "workload", "outputs", "warnings")
 _SEED_BITS = 53
 """The size of a random seed. Tools like jq round larger numbers in JSON."""
 
@@ -186,7 +186,7 @@ class Job:
         assert deferred is not None
         if config != deferred.config or deferred.missing_properties_error is not None:
             new = deferred.build_job(config)
-            job = replace(job, **{name: getattr(new, name) for name in _FIELDS_FROM_PROPERTIES})
+            job = replace(job, **{name: getattr(new, name) for name in _CONFIG_DERIVED_JOB_FIELDS})
         deferred.on_job_rebuilt(job)
         return job
 
@@ -230,7 +230,9 @@ class Job:
         """
         if self.has_workload_object and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
-            return self.workload.describes_table and _get_record_layout(own) == _get_record_layout(named)
+            return self.workload.describes_table and _get_record_format_settings(own) == _get_record_format_settings(
+                named
+            )
         return self.workload.describes_table and self.workload.table == self.config.text("table")
 
     def non_default_properties(self) -> dict[str, str]:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.jobs.job import Job
 
-__all__ = ["input_files", "measurement_files", "playground_files"]
+__all__ = ["input_files", "measurement_output_files", "playground_files"]
 
 _FILE_OPTION_PATTERN = re.compile(r"(file|path|cert|key|[._-]ca)$", re.IGNORECASE)
 _URL_OPTION_PATTERN = re.compile(r"[?&;]([\w.-]+)=([^&;]+)")
@@ -42,7 +42,11 @@ def input_files(config: Config) -> list[FileWithRole]:
     for variable in _CREDENTIAL_FILE_VARIABLES:
         files += files_with_role(f"the file of {variable}", os.environ.get(variable, "").removeprefix("FILE:"))
     for name, entry in config.properties.items():
-        if entry.kind is Kind.PATH and entry.section is not Section.MEASUREMENT and _is_path_used(config, name):
+        if (
+            entry.kind is Kind.PATH
+            and entry.section is not Section.MEASUREMENT
+            and _is_path_property_in_use(config, name)
+        ):
             files += files_with_role(f"the file of {name}", config.text(name))
         elif entry.section is Section.DRIVER and isinstance(text := config.value(name), str):
             files += _possible_files_in_property(name, text)
@@ -58,7 +62,7 @@ def _possible_files_in_property(name: str, text: str) -> list[FileWithRole]:
     return files_with_role(f"the file of {name}", *(path for path in paths if path != "-"))
 
 
-def _is_path_used(config: Config, name: str) -> bool:
+def _is_path_property_in_use(config: Config, name: str) -> bool:
     if name == "fieldlengthhistogram" and not config.was_set(name):
         return config.text("fieldlengthdistribution") == "histogram"
     return bool(config.value(name))
@@ -75,7 +79,7 @@ def playground_files(spec: Spec) -> list[FileWithRole]:
     return [*files_with_role("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
 
 
-def measurement_files(job: Job) -> list[FileWithRole]:
+def measurement_output_files(job: Job) -> list[FileWithRole]:
     """Return the files to which a job may write measurements, such as latency logs. If an option gives only a file name
     prefix, list every file that could be created with that prefix."""
     outputs = job.outputs

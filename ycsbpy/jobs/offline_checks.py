@@ -25,18 +25,18 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import WorkloadSettings
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.data_limits import DataLimits
-    from ycsbpy.jobs.database import Database
+    from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
 
-__all__ = ["check_driver_supports_job", "check_job", "job_intent"]
+__all__ = ["check_driver_supports_job", "check_job", "summarize_job_for_driver"]
 
 _MAX_KEY_HASH_DIGITS = 19
 
 
 def check_job(
     job: Job, warn: Notify, *, is_local: bool = True, is_worker: bool = False, is_dry_run: bool = False
-) -> Database:
-    """Validate a job without connecting, and return its ``Database``.
+) -> DatabaseUnderTest:
+    """Validate a job without connecting, and return its ``DatabaseUnderTest``.
 
     ``is_local`` is false if remote workers run the job. ``is_worker`` is true if this process is a worker. Raises
     ``UsageError``, or ``DriverError`` if the driver cannot be imported.
@@ -51,10 +51,12 @@ def check_job(
     if settings.batch > 1:
         check_batch_support(job.driver or database.choice.driver_class, job.workload)
     if settings.start_at_ns is None and not is_worker:
-        _check_shard_inserts(job)
+        _require_start_at_for_inserts(job)
     _check_data_limits(job, capabilities.data_limits)
     if (driver := database.driver_for_validation()) is not None:
-        check_driver_supports_job(job, driver, replace(job_intent(job, warn, is_new=is_new), is_dry_run=is_dry_run))
+        check_driver_supports_job(
+            job, driver, replace(summarize_job_for_driver(job, warn, is_new=is_new), is_dry_run=is_dry_run)
+        )
     database.check_job(job, warn)
     _check_dropdata_option(job, warn)
     validate_check_option(job, is_worker=is_worker)
@@ -89,7 +91,7 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobIntent) -
         capabilities.check_job(driver, intent)
 
 
-def job_intent(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
+def summarize_job_for_driver(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
     """Summarise the job's operations and record sizes, so that a driver can check whether it supports them.
 
     ``is_new`` means that the database starts empty, so that even a run has to load records first.
@@ -124,7 +126,7 @@ def _check_dropdata_option(job: Job, warn: Notify) -> None:
         warn(no_effect_warning("dropdata", "a table is dropped only before a load"))
 
 
-def _check_shard_inserts(job: Job) -> None:
+def _require_start_at_for_inserts(job: Job) -> None:
     """Require a common start time (``--start-at``) if several load generators (shards) insert records in one run.
 
     Each shard must find the first unused record number before any other shard starts to insert. Raises ``UsageError``.

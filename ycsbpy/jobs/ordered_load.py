@@ -96,7 +96,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
                 _incomplete_load_problem(running, "after_load was not called, because the load has ended early")
             )
         return
-    problem = await _run_after_load(running, driver, table) if is_first else None
+    problem = await _run_after_load_hooks(running, driver, table) if is_first else None
     if problem is not None:
         running.problems.append(problem)
     if await running.all_workers_ok(problem is None) and isinstance(checkpointer, MultiStepLoadCheckpointer):
@@ -104,7 +104,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
         await running.stop.unless_requested(checkpointer.ensure_checkpoint_stored(running.notify, running.warn))
 
 
-async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
+async def _run_after_load_hooks(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
     """Run a scenario's post-load hooks, such as index builds, after checking that the database has lost no loaded rows.
 
     Return a problem for the report if rows are missing or the hooks did not finish, and ``None`` on success.

@@ -25,7 +25,7 @@ from ycsbpy.tables.table import Table
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from ycsbpy.jobs.database import Database
+    from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.jobs.server_checks import JobResources
@@ -34,7 +34,9 @@ __all__ = ["drop_data", "prepared_table"]
 
 
 @asynccontextmanager
-async def prepared_table(running: RunningJob, database: Database, resources: JobResources) -> AsyncIterator[None]:
+async def prepared_table(
+    running: RunningJob, database: DatabaseUnderTest, resources: JobResources
+) -> AsyncIterator[None]:
     """Create the job's table on entry, and check it for lost records on exit.
 
     In between, a heartbeat in the database shows other commands that the table is in use. A stop request cuts the setup
@@ -49,7 +51,7 @@ async def prepared_table(running: RunningJob, database: Database, resources: Job
 
 
 async def _prepare_table(
-    running: RunningJob, database: Database, resources: JobResources, stack: AsyncExitStack
+    running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
 ) -> Heartbeat | None:
     job, driver, table, heartbeat = running.job, resources.driver, resources.table, None
     lifecycle = lifecycle_for(job.workload)

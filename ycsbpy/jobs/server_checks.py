@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
 from ycsbpy.jobs.finalize import check_output_paths
-from ycsbpy.jobs.offline_checks import check_driver_supports_job, job_intent
+from ycsbpy.jobs.offline_checks import check_driver_supports_job, summarize_job_for_driver
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.driver_calls import get_custom_calls
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.jobs.database import Database
+    from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.tables.table import Table
@@ -60,7 +60,7 @@ class JobResources(NamedTuple):
 
 
 @asynccontextmanager
-async def find_or_start_database(job: Job, database: Database, notify: Notify) -> AsyncIterator[None]:
+async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: Notify) -> AsyncIterator[None]:
     """Discover the job's database, or start one for the duration of the context."""
     deferred_error = None if job.deferred_config is None else job.deferred_config.missing_properties_error
     may_start = job.settings.shard.is_unsharded and not job.needs_existing_data and deferred_error is None
@@ -72,7 +72,7 @@ async def find_or_start_database(job: Job, database: Database, notify: Notify) -
         yield
 
 
-async def connect(running: RunningJob, database: Database, stack: AsyncExitStack) -> JobResources:
+async def connect(running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> JobResources:
     """Open the driver, read the table's metadata, and fill in the job's properties from it.
 
     The database must already have been discovered. The driver stays open until ``stack`` closes.
@@ -110,7 +110,7 @@ async def _check_table_has_data(table: Table) -> None:
                 raise RunError(f"no such table, or an empty one: {printable(table.name)}; {advice}")
 
 
-async def _open_job_driver(running: RunningJob, database: Database, stack: AsyncExitStack) -> None:
+async def _open_job_driver(running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> None:
     driver = database.driver()
     if database.user_driver is None:
         await stack.enter_async_context(open_driver(driver, running.notify, running.warn))
@@ -118,7 +118,7 @@ async def _open_job_driver(running: RunningJob, database: Database, stack: Async
     running.driver_info = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
 
 
-async def _open_job_resources(job: Job, database: Database) -> JobResources:
+async def _open_job_resources(job: Job, database: DatabaseUnderTest) -> JobResources:
     driver = database.driver()
     is_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
     table = None if is_new else open_table(driver, job.config, job.workload.table)
@@ -128,17 +128,17 @@ async def _open_job_resources(job: Job, database: Database) -> JobResources:
 
 
 async def check_server(
-    running: RunningJob, database: Database, resources: JobResources, stack: AsyncExitStack
+    running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
 ) -> JobResources:
     """Validate the job against the live server. Return ``resources`` with the workload's key range fitted to the table.
 
     Safety monitoring starts too, and lasts until ``stack`` closes. It stops the job if a disk fills up, for example.
     """
     job, driver, table = running.job, resources.driver, resources.table
-    intent = job_intent(job, running.warn_once, is_new=resources.is_new_database)
+    intent = summarize_job_for_driver(job, running.warn_once, is_new=resources.is_new_database)
     check_driver_supports_job(job, driver, intent)
     get_custom_calls(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
-    await stack.enter_async_context(database.protect_from_job(running, driver, intent))
+    await stack.enter_async_context(database.enforce_safety_checks(running, driver, intent))
     if database.capabilities.check_server is not None:
         await database.capabilities.check_server(driver, intent)
     if table is not None and job.command == "load":

@@ -75,7 +75,7 @@ def workload_from_write_logs(
             data.load_write_log(os.fsencode(log))
         except RuntimeError as error:
             if os.path.isfile(log):  # noqa: PTH113  it raises nothing
-                _check_log_version(log)
+                _check_write_log_version(log)
             raise UsageError(f"{log}: {error}") from None
     data.allow_missing_from(min((gap.start for gap in gaps), default=loaded_end))
     if data.logged_records_end > loaded_end:  # runs have inserted records
@@ -84,7 +84,7 @@ def workload_from_write_logs(
     return CoreWorkload(WorkloadSettings.from_config(config), seed=0, strict_data=data), config
 
 
-def _check_log_version(log: str) -> None:
+def _check_write_log_version(log: str) -> None:
     with suppress(OSError), Path(log).open("rb", buffering=0) as file:
         if first_line := re.match(rb"ycsbpy acks (\d+)\n", file.read(16)):
             Format("log of writes").check_version({"version": int(first_line[1])}, log)

@@ -29,8 +29,8 @@ __all__ = [
     "fetch_manifest",
     "fetch_table_config",
     "is_table_empty",
+    "needs_settings_from_table",
     "query_table",
-    "reads_table_properties",
     "uses_table_metadata",
     "with_manifest_warning",
 ]
@@ -48,7 +48,7 @@ def fetch_table_config(
     cluster is unreachable. With ``on_workers``, an unreachable cluster only causes a warning, because remote workers
     may still reach it.
     """
-    if not reads_table_properties(database, config, driver):
+    if not needs_settings_from_table(database, config, driver):
         return config
     try:
         return query_table(
@@ -105,7 +105,7 @@ def uses_table_metadata(database: str, config: Config, driver: DriverBase | None
     return capabilities_of(driver_class(database) if driver is None else driver).has_catalog
 
 
-def reads_table_properties(database: str, config: Config, driver: DriverBase | None) -> bool:
+def needs_settings_from_table(database: str, config: Config, driver: DriverBase | None) -> bool:
     """Return whether a run must query the database to complete its settings, either by reading the table's manifest or
     by detecting the size of a scenario's tables."""
     can_find_size = isinstance(config, LoadConfig) and config.can_detect_table_size

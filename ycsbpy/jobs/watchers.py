@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Watcher
-    from ycsbpy.jobs.database import Database
+    from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.server_info import LivenessProbe
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 __all__ = ["with_metrics_endpoint", "with_server_monitoring"]
 
-_WATCHER_LEAD_TIME_S = 3.0
+_MONITORING_HEAD_START_S = 3.0
 
 
 @asynccontextmanager
@@ -48,7 +48,7 @@ async def with_metrics_endpoint(observer: Observer, job: Job, notify: Notify) ->
         yield ObserverGroup(observer, metrics)
 
 
-def with_server_monitoring(job: Job, database: Database, driver: DriverBase) -> Job:
+def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: DriverBase) -> Job:
     """Return the job with server monitoring around each measured phase. Only the first shard monitors the servers."""
     new_watcher = database.capabilities.create_server_watcher
     if new_watcher is None or job.settings.shard.index:
@@ -78,7 +78,7 @@ async def _start_watcher_and_run(watcher: Watcher, job: Job, request: PhaseReque
     """Start the server monitoring and run the phase. If ``--start-at`` delays the phase, monitoring starts shortly
     before that time."""
     begin = partial(watcher.begin, reads=job.config.boolean("diagnosis"))
-    pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _WATCHER_LEAD_TIME_S
+    pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _MONITORING_HEAD_START_S
     if pause_s <= 0:
         await begin()
         return await job.phase_runner(request)

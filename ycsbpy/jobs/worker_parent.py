@@ -24,7 +24,7 @@ from ycsbpy.runner.phases import check_clients_connect
 if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
-    from ycsbpy.jobs.database import Database
+    from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.jobs.server_checks import JobResources
     from ycsbpy.measure.summary import Summary
@@ -41,7 +41,9 @@ class WorkerLauncher(Protocol):
     def are_remote(self) -> bool:
         """Whether the workers are on other machines. If so, the parent may be unable to reach the database."""
 
-    async def start(self, running: RunningJob, database: Database, stack: AsyncExitStack) -> StartedWorkers | None:
+    async def start(
+        self, running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
+    ) -> StartedWorkers | None:
         """Start the workers and let them validate the job. They run until ``stack`` closes.
 
         Return ``None`` if this process should run the job alone.
@@ -56,7 +58,9 @@ class StartedWorkers(Protocol):
         """Wait for the workers to finish, and return a report with their warnings, problems and events."""
 
 
-async def connect_if_possible(running: RunningJob, database: Database, stack: AsyncExitStack) -> JobResources | None:
+async def connect_if_possible(
+    running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
+) -> JobResources | None:
     """Connect the parent process to the database, in a job whose workers run on other machines.
 
     The parent needs a connection only to read the table's stored settings or to drop the table, and otherwise returns
@@ -76,7 +80,7 @@ async def connect_if_possible(running: RunningJob, database: Database, stack: As
 
 
 async def prepare_for_workers(
-    running: RunningJob, database: Database, resources: JobResources, stack: AsyncExitStack
+    running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
 ) -> None:
     """Before the workers load, drop the table if requested, and check that the server accepts enough connections.
 

@@ -24,23 +24,23 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
 
-__all__ = ["run_workload_checks", "validate_check_option", "with_hint_for_checks"]
+__all__ = ["run_workload_checks", "validate_check_option", "with_consistency_check_hint"]
 
-_CHECK_AFTER_PROPERTY = "check.after"
-_RUN_ONLY_SECTIONS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)
+_POST_RUN_CHECK_PROPERTY = "check.after"
+_RUN_ONLY_PROPERTY_SECTIONS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)
 
 
 def validate_check_option(job: Job, *, is_worker: bool) -> None:
     """Raise ``UsageError`` if ``--check`` is set, but the workload has no checks or other shards may still write."""
-    if not job.config.boolean(_CHECK_AFTER_PROPERTY):
+    if not job.config.boolean(_POST_RUN_CHECK_PROPERTY):
         return
     if not job.workload.checks_table:
         raise job.config.error(
-            _CHECK_AFTER_PROPERTY, "this workload has no checks of its own; ycsbpy verify data reads its records"
+            _POST_RUN_CHECK_PROPERTY, "this workload has no checks of its own; ycsbpy verify data reads its records"
         )
     if not job.settings.shard.is_unsharded and not is_worker:
         raise job.config.error(
-            _CHECK_AFTER_PROPERTY, "other shards may still write; run ycsbpy verify data when all have ended"
+            _POST_RUN_CHECK_PROPERTY, "other shards may still write; run ycsbpy verify data when all have ended"
         )
 
 
@@ -50,7 +50,7 @@ async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
     With workers, the first worker runs the checks after all have finished.
     """
     job = running.job
-    if not job.config.boolean(_CHECK_AFTER_PROPERTY):
+    if not job.config.boolean(_POST_RUN_CHECK_PROPERTY):
         return
     have_all_ended = await running.all_workers_ok(is_ok=True)
     if job.settings.shard.index != 0:
@@ -74,13 +74,13 @@ async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
         running.passed_checks.append(proof)
 
 
-def with_hint_for_checks(job: Job, document: Document) -> Document:
+def with_consistency_check_hint(job: Job, document: Document) -> Document:
     """Add a hint about ``--check`` to a run's report, if the workload has consistency checks that were not run."""
     is_plain_run = job.command == "run" and not job.needs_existing_data and document.capacity is None
     has_verdict = (
         document.proofs
         or has_problem(document.problems, ProblemKind.NOT_PROVEN)
-        or job.config.boolean(_CHECK_AFTER_PROPERTY)
+        or job.config.boolean(_POST_RUN_CHECK_PROPERTY)
     )
     if not (is_plain_run and job.workload.checks_table and document.phases) or has_verdict:
         return document
@@ -110,7 +110,7 @@ def _build_verify_command(job: Job, document: Document) -> str:
             args += ["-P", models.get(file, file.removeprefix(f"{Path.cwd()}/"))]
     secrets = []
     for name, text in config.non_default().items():
-        is_for_runs = config.properties[name].section in _RUN_ONLY_SECTIONS or name.startswith("weight.")
+        is_for_runs = config.properties[name].section in _RUN_ONLY_PROPERTY_SECTIONS or name.startswith("weight.")
         is_derived = config.settings[name]._is_derived  # noqa: SLF001  the command finds such a value again
         is_in_command = config.rank(name) >= Rank.OPTION or config.origin(name) is Origin.URL_SCHEME
         if not is_in_command or is_for_runs or is_derived:

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.capabilities import catalog_of
 from ycsbpy.jobs.connection import connect_driver
-from ycsbpy.jobs.event_loop import JobLoop
+from ycsbpy.jobs.event_loop import JobEventLoop
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
@@ -48,7 +48,7 @@ class ShellDatabase:
         self._thread = threading.Thread(target=self._run_event_loop, name="database")
         self._executor = ThreadPoolExecutor(1, thread_name_prefix="blocking driver")
         self._open_cancelled = False
-        self._open_databases: list[database.Database] = []
+        self._open_databases: list[database.DatabaseUnderTest] = []
         self._writable_tables: set[str] = set()
         self._existing_tables: set[object] = set()
 
@@ -117,7 +117,7 @@ class ShellDatabase:
         self._executor.shutdown(wait=False)
 
     def _run_event_loop(self) -> None:
-        with asyncio.Runner(loop_factory=JobLoop) as runner:
+        with asyncio.Runner(loop_factory=JobEventLoop) as runner:
             try:
                 runner.run(self._keep_driver_open())
             except asyncio.CancelledError:

@@ -27,7 +27,7 @@ from ycsbpy.experiment.execute import run_sweep
 from ycsbpy.experiment.folder import SweepFolder
 from ycsbpy.experiment.legacy import default_output_folder
 from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_vary_option
-from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
+from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
 from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
@@ -149,9 +149,9 @@ def sweep(
             )
         )
         return
-    printer, stop, loop = _SweepProgressPrinter(), StopSignal(last_resort=exit_immediately), JobLoop()
+    printer, stop, loop = _SweepProgressPrinter(), StopSignal(last_resort=exit_immediately), JobEventLoop()
     with printer.line or nullcontext(), stop_on_signals(loop, stop, printer.notify):
-        result = run_and_close(loop, run_sweep(plan, folder, stop=stop, notify=printer.notify, observer=printer))
+        result = run_and_close_loop(loop, run_sweep(plan, folder, stop=stop, notify=printer.notify, observer=printer))
     failures = [failure for variant in result.variants for failure in variant.failures]
     if result.points and len(filter_script_errors(failures)) == len(result.points):
         raise ScriptError(dict.fromkeys(failures), [file for case in plan.cases for file in case.config.files])

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config import Rank, TikvSettings
 from ycsbpy.databases.tidb.pre_split import check_pre_split, check_server_can_split, pre_split
-from ycsbpy.jobs.database import Database
+from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["TidbDatabase"]
 
 
-class TidbDatabase(Database):
+class TidbDatabase(DatabaseUnderTest):
     _tikv_settings: TikvSettings | None = None
     """The TiKV cluster's settings, once it is verified to belong to this TiDB."""
     _scenario_tables: Sequence[str] = ()
@@ -34,7 +34,7 @@ class TidbDatabase(Database):
             check_pre_split(job)
 
     @asynccontextmanager
-    async def protect_from_job(
+    async def enforce_safety_checks(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
     ) -> AsyncIterator[None]:
         if running.job.requests_pre_split:

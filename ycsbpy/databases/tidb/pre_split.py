@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.properties import MAX_PRE_SPLIT_REGIONS
 from ycsbpy.databases.mysql.table_design import NONCLUSTERED_KEY_LABEL
 from ycsbpy.errors import ClusterError, NotSupportedError
-from ycsbpy.jobs.offline_checks import job_intent
+from ycsbpy.jobs.offline_checks import summarize_job_for_driver
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.wording import format_count
 from ycsbpy.workload.region_boundaries import (
@@ -54,7 +54,7 @@ class _Region(NamedTuple):
 
 def check_pre_split(job: Job) -> None:
     """Raise ``NotSupportedError`` for a workload whose table cannot be split."""
-    if not job_intent(job, lambda _: None, is_new=False).is_scenario:
+    if not summarize_job_for_driver(job, lambda _: None, is_new=False).is_scenario:
         check_supports_presplit(job.workload)
         return
     if not (tables := lifecycle_for(job.workload).pre_split_key_ranges()):

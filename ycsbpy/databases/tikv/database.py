@@ -18,7 +18,7 @@ from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
 from ycsbpy.databases.tikv.pre_split import check_pre_split, pre_split
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.registry import DriverChoice
-from ycsbpy.jobs.database import Database
+from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.observe.clock_check import clock_skew_warnings
@@ -43,7 +43,7 @@ _DEFAULT_MAX_ENTRY_BYTES = 8 * 2**20
 """TiKV's default ``raftstore.raft-entry-max-size``."""
 
 
-class TikvDatabase(Database):
+class TikvDatabase(DatabaseUnderTest):
     def __init__(
         self,
         choice: DriverChoice,
@@ -107,7 +107,7 @@ class TikvDatabase(Database):
     def with_discovered_address(self, config: Config) -> Config:
         return config if self._discovered_pd is None else config.with_value("tikv.pd", *self._discovered_pd)
 
-    def for_other_event_loop(self) -> Database:
+    def for_other_event_loop(self) -> DatabaseUnderTest:
         return (
             self if self._explicit_settings is None else TikvDatabase(_PYTHON_DRIVER, self.config, settings=self.tikv)
         )
@@ -129,7 +129,7 @@ class TikvDatabase(Database):
         return ClusterSafetyChecker(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
 
     @asynccontextmanager
-    async def protect_from_job(
+    async def enforce_safety_checks(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
     ) -> AsyncIterator[None]:
         job, guard = running.job, ClusterSafetyChecker(self._cluster(), running.report_problem, driver, running.notify)
@@ -153,7 +153,7 @@ class TikvDatabase(Database):
     def check_writes_are_safe(self, notify: Notify, table: str = "") -> None:
         self._new_safety_checker(notify).check_writes_are_safe(table or self.config.text("table"))
 
-    def check_compatible_with(self, others: Iterable[Database]) -> None:
+    def check_compatible_with(self, others: Iterable[DatabaseUnderTest]) -> None:
         guard, tikv = self._new_safety_checker(lambda _: None), self.tikv
         same = (other for other in others if isinstance(other, TikvDatabase) and other.identity == self.identity)
         if (
@@ -176,7 +176,7 @@ class TikvDatabase(Database):
             self._new_safety_checker(notify), replace(self.tikv, type="raw")
         )  # deletions count as raw writes
 
-    def drop_prompt(self, *, all_keys: bool) -> str:
+    def drop_confirmation_prompt(self, *, all_keys: bool) -> str:
         table, cluster = printable(self.config.text("table")), f"the cluster at {self.cluster_info['pd']}"
         if all_keys:
             return f'Delete all keys that begin with "{table}:" from {cluster}?'
@@ -185,7 +185,7 @@ class TikvDatabase(Database):
     # -- writing
 
     @asynccontextmanager
-    async def open_for_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
+    async def open_driver_for_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
         # The driver would refuse a table that has both raw and transactional data, so it is opened for another one.
         config = self.config.with_value("table", "ycsbpy.none", "drop")
         driver = TikvPythonDriver.from_settings(replace(self.tikv, replica_read="leader"), config)
@@ -218,7 +218,7 @@ class TikvDatabase(Database):
         return self.tikv
 
     @contextmanager
-    def with_dashboard(self, observer: Observer) -> Iterator[Observer]:
+    def publishing_to_dashboard(self, observer: Observer) -> Iterator[Observer]:
         """Yield an observer that also feeds the playground's web page, if the cluster is this user's playground."""
         home = None if self._discovered_pd is None else find_playground_by_pd(self.tikv.pd)
         if home is None:
