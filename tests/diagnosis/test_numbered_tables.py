@@ -8,7 +8,7 @@ from planted_causes import recorded
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.drivers.sessions import StatementCountersByText
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
-from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
+from ycsbpy.measure.diagnosis import get_most_time_consuming_call, get_server_counters
 from ycsbpy.measure.statement_groups import sum_statement_groups
 
 USUAL = StatementCounts(10, sum_ns=100, max_ns=10)
@@ -60,8 +60,12 @@ def test_scans_of_all_tables_add_up():
     part = replace(whole, count=whole.count // 8, sum_ns=whole.sum_ns // 8)
     calls = replace(calls, statements={f"SELECT id FROM {table} WHERE k = $1": part for table in tables})
     names = ("full_scans", "scanned_rows")
-    growth = {f"{name}:{table}": sum(counters.growth_by_name(name).values()) / 8 for name in names for table in tables}
+    growth = {
+        f"{name}:{table}": sum(counters.increase_by_table_or_command(name).values()) / 8
+        for name in names
+        for table in tables
+    }
     recording = replace(summary.diagnosis, _counters=replace(counters, growth=growth))
     diagnosis = diagnose_from_recorded_metrics(replace(summary, calls={operation: calls}), recording)
     assert "rows of sbtest* for each call" in diagnosis.findings[0].evidence
-    assert dominant_call_of(diagnosis).text == "SELECT id FROM sbtest* WHERE k = $1"
+    assert get_most_time_consuming_call(diagnosis).text == "SELECT id FROM sbtest* WHERE k = $1"

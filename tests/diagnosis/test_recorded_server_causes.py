@@ -6,7 +6,7 @@ import pytest
 from planted_causes import PLANTED, recorded
 
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
-from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
+from ycsbpy.measure.diagnosis import get_most_time_consuming_call, get_server_counters
 
 OF_THE_CLIENT = {"few_clients", "client_cpu", "other_programs"}
 """These tell about the machine on which the runs were recorded."""
@@ -27,7 +27,7 @@ def test_only_the_planted_cause_is_named(planted):
         assert diagnosis.findings[0].rule == planted.rule
         assert planted.words in str(causes[0])
     if planted.statement:
-        assert dominant_call_of(diagnosis).text.startswith(planted.statement)
+        assert get_most_time_consuming_call(diagnosis).text.startswith(planted.statement)
 
 
 @pytest.mark.parametrize(

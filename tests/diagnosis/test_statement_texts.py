@@ -11,7 +11,7 @@ from planted_causes import recorded
 from ycsbpy.diagnosis.call_profiles import CallProfile, choose_dominant_call
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
-from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
+from ycsbpy.measure.diagnosis import get_most_time_consuming_call, get_server_counters
 from ycsbpy.measure.problems import ProblemCause
 from ycsbpy.report.comparison.statement_changes import CallTotals, describe_largest_change
 from ycsbpy.report.document import Document
@@ -48,7 +48,7 @@ def test_on_redis_the_cause_is_named_and_not_its_victim():
     summary = diagnosed("rare_keys_command-redis")
     times = {name: counts.statements for name, counts in summary.calls.items()}
     assert times["get"]["GET"].sum_ns > times["find"]["KEYS"].sum_ns
-    assert dominant_call_of(summary.diagnosis).operation == "find"
+    assert get_most_time_consuming_call(summary.diagnosis).operation == "find"
     assert format_diagnosis(summary)[0][1].startswith("find takes")
 
 
@@ -93,7 +93,7 @@ def test_the_time_in_a_pooler_is_not_the_servers():
 
 def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
     summary = diagnosed(ONE_BRANCH)
-    subject = replace(dominant_call_of(summary.diagnosis), text="SELECT '<b>'")
+    subject = replace(get_most_time_consuming_call(summary.diagnosis), text="SELECT '<b>'")
     page = render_diagnosis_section(replace(summary, diagnosis=replace(summary.diagnosis, _subject=subject)))
     assert "<code>SELECT &#x27;&lt;b&gt;&#x27;</code>" in page
     (panel,) = json.loads(re.search(r'json">(.*?)</script>', render_session_activity_section(summary))[1])["panels"]

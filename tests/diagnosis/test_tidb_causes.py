@@ -8,7 +8,7 @@ from tidb_recordings import answers, recorded, statement_counters
 
 from ycsbpy.databases.tidb.statement_summary import parse_rows, row_deltas
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
-from ycsbpy.measure.diagnosis import dominant_call_of, get_server_counters
+from ycsbpy.measure.diagnosis import get_most_time_consuming_call, get_server_counters
 from ycsbpy.measure.statement_names import normalize_statement
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.formatting.details import phase_details
@@ -84,7 +84,7 @@ def test_the_largest_part(name, largest):
 
 def test_findings_name_their_subjects():
     assert "about 4,900 rows of item" in phase("full_scan").findings[0].evidence
-    assert dominant_call_of(phase("hot_row_in_transaction").diagnosis).text.endswith("FOR UPDATE")
+    assert get_most_time_consuming_call(phase("hot_row_in_transaction").diagnosis).text.endswith("FOR UPDATE")
     assert phase("deadlocks").findings[0].title == "Deadlocks"
     holders = {
         name: get_server_counters(phase(name).diagnosis).waits.holders for name in CAUSES if name.endswith("root")

@@ -15,8 +15,8 @@ from ycsbpy.measure.summary import (
     ErrorCount,
     LoadGenerator,
     Summary,
-    counts_of,
-    summary_of,
+    counts_from_summary,
+    summary_from_counts,
 )
 
 RUN = reportkit.summary(3)
@@ -72,8 +72,8 @@ def test_each_field_adds_up(field):
     assert field.metadata, "it declares no rule"
     assert ours + theirs == expected
     if field.name != "begun":
-        merged = summary_of(ours).merged(summary_of(theirs))
-        assert getattr(merged, field.name) == getattr(summary_of(expected), field.name)
+        merged = summary_from_counts(ours).merged(summary_from_counts(theirs))
+        assert getattr(merged, field.name) == getattr(summary_from_counts(expected), field.name)
 
 
 def test_a_later_part_of_a_phase_has_only_its_own_calls_and_errors():
@@ -91,4 +91,4 @@ def test_a_summary_has_only_the_counts_and_what_is_found_in_them():
     """So a new figure cannot be left out when summaries are merged."""
     beside = {field.name for field in fields(Summary)} - {field.name for field in fields(PhaseCounts)}
     assert beside == {"objectives", "recovery", "diagnosis"}
-    assert summary_of(counts_of(RUN)) == replace(RUN, objectives=(), recovery=None, diagnosis=None)
+    assert summary_from_counts(counts_from_summary(RUN)) == replace(RUN, objectives=(), recovery=None, diagnosis=None)

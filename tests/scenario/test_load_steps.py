@@ -11,7 +11,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.measure.load_steps import LoadStepSize, operations_to_records, records_to_operations
+from ycsbpy.measure.load_steps import LoadStepSize, count_batches_for_records, count_records_in_batches
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import make_relative_schedule
 from ycsbpy.runner.plan import PhasePlan
@@ -211,9 +211,9 @@ def test_each_block_is_due_with_its_first_record(sizes):
     ]
     plan = PhasePlan(Phase.LOAD, sum(blocks), target=1000.0, batch=9, steps=steps)
     times = make_relative_schedule(plan)
-    assert plan.shard_operation_count == len(blocks) == records_to_operations(steps, sum(blocks))
+    assert plan.shard_operation_count == len(blocks) == count_batches_for_records(steps, sum(blocks))
     for number in range(len(blocks)):
-        assert operations_to_records(steps, number) == sum(blocks[:number])
+        assert count_records_in_batches(steps, number) == sum(blocks[:number])
         assert times.due_ns(number) == sum(blocks[:number]) * 1_000_000
         assert times.due_before(times.due_ns(number) + 1) == number + 1
 

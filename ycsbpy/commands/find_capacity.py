@@ -31,7 +31,7 @@ from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.sinks import Sinks
-from ycsbpy.measure.summary import TOTAL, counts_of, summary_of
+from ycsbpy.measure.summary import TOTAL, counts_from_summary, summary_from_counts
 from ycsbpy.measure.windows import added
 from ycsbpy.runner.client_estimate import clients_needed
 from ycsbpy.runner.run_problems import (
@@ -570,8 +570,10 @@ class RateSearch:
 
         The summary reports a problem if more operations failed than the user's ``plan`` allows.
         """
-        summary = summary_of(
-            counts_of(full_summary).delta_since(step.warmup_counts, step.series, step.read_modify_write_series)
+        summary = summary_from_counts(
+            counts_from_summary(full_summary).delta_since(
+                step.warmup_counts, step.series, step.read_modify_write_series
+            )
         )
         if (known := full_summary.diagnosis) is not None:
             if (counters := get_server_counters(known)) is not None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS, StatementCounts, timed_calls
-from ycsbpy.measure.diagnosis import DominantCall
+from ycsbpy.measure.diagnosis import MostTimeConsumingCall
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.statement_groups import group_statements, sum_statement_groups
 from ycsbpy.measure.waits import Activity
@@ -153,7 +153,7 @@ def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile
 
 def choose_dominant_call(
     calls: Sequence[CallProfile], cause: BottleneckCause | None, operations: Collection[str]
-) -> DominantCall | None:
+) -> MostTimeConsumingCall | None:
     """Choose the statement that a diagnosis shows as the main consumer of time, or return ``None``.
 
     If the bottleneck ``cause`` was traced to a statement, that statement is chosen. Otherwise, the choice is the
@@ -173,6 +173,6 @@ def choose_dominant_call(
     if call.statement in ("", OTHER_STATEMENTS):
         return None
     share, per_operation = round(call.fraction_of_operation_time, 4), round(call.calls_per_operation, 2)
-    return DominantCall(
+    return MostTimeConsumingCall(
         call.operation, call.statement, call.counts.places, share, per_operation, round(server_share, 4)
     )

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from ycsbpy.diagnosis.call_profiles import BottleneckCause
-    from ycsbpy.measure.diagnosis import Breakdown, DominantCall, Finding, KeyMap
+    from ycsbpy.measure.diagnosis import Breakdown, Finding, KeyMap, MostTimeConsumingCall
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
 
@@ -128,7 +128,7 @@ def diagnose_from_recorded_metrics(
     )
 
 
-def _find_dominant_call(run: PhaseMetrics, causes: Sequence[BottleneckCause]) -> DominantCall | None:
+def _find_dominant_call(run: PhaseMetrics, causes: Sequence[BottleneckCause]) -> MostTimeConsumingCall | None:
     """Choose the statement that the diagnosis names as the main consumer of time.
 
     Return ``None`` if most of the latency arises in the client or the network, which delay all statements alike.

@@ -214,7 +214,7 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
     rows = server.counters.of("changed_rows") / run.operation_count + (
         counts.keys_found / operation.count if counts else 0
     )
-    scanned = sum(server.counters.growth_by_name("scanned_rows").values()) / run.operation_count
+    scanned = sum(server.counters.increase_by_table_or_command("scanned_rows").values()) / run.operation_count
     if kind is Activity.ROW_LOCK and max(rows, scanned / MIN_SIGNIFICANT_EVENTS) > _MAX_NORMAL_LOCKED_ROWS:
         return evidence, "Let a transaction read and lock fewer rows"
     if kind is Activity.TABLE_LOCK:

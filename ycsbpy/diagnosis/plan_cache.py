@@ -35,7 +35,7 @@ def find_poorly_cached_statements(summary: Summary, counters: ServerCounters) ->
     groups = group_statements(statements, keep_slow=False)
     names = {frozenset(map(normalize_statement, texts)): name for name, texts in groups.items()}
     if not names:  # the statements of a built-in workload are known only by their verbs
-        names = {frozenset([verb]): verb.upper() for verb in counters.growth_by_name("executions")}
+        names = {frozenset([verb]): verb.upper() for verb in counters.increase_by_table_or_command("executions")}
     found = []
     for subjects, name in names.items():
         executions, misses, uncacheable, plans = (

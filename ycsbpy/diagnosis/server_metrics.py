@@ -129,7 +129,10 @@ class ServerMetrics:
 
         ``EXEC`` is excluded, because its time would count the commands of the transaction twice.
         """
-        counts, seconds = self.counters.growth_by_name("commands"), self.counters.growth_by_name("command_s")
+        counts, seconds = (
+            self.counters.increase_by_table_or_command("commands"),
+            self.counters.increase_by_table_or_command("command_s"),
+        )
         return {name: (counts[name], seconds[name]) for name in seconds if counts.get(name) and name != "EXEC"}
 
     # ---- samples

@@ -20,7 +20,7 @@ from ycsbpy.measure.diagnosis import (
     EVICTIONS_RULE,
     RESTART_RULE,
     SLOW_NETWORK_RULE,
-    UNEXPLAINED_LATENCY_KEYS,
+    UNEXPLAINED_LATENCY_COMPONENTS,
     Finding,
 )
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
@@ -94,7 +94,7 @@ _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
     ("timestamps",): (tidb_rules.detect_slow_timestamps,),
     ("retries",): (tidb_rules.detect_cluster_bottleneck, tidb_rules.report_backoff),
     ("quota",): (tidb_rules.report_throttling,),
-    UNEXPLAINED_LATENCY_KEYS: (
+    UNEXPLAINED_LATENCY_COMPONENTS: (
         wait_rules.detect_exhausted_pooler,
         *_EXPENSIVE_STATEMENT_RULES,
         _detect_many_round_trips,
@@ -176,7 +176,7 @@ def find_server_causes(server: ServerMetrics) -> list[BottleneckCause]:
         causes += filter(None, [lock_rules.detect_frequent_aborts(server)])
     if traffic := detect_other_traffic(server):
         causes.append(BottleneckCause(traffic))
-    if not causes and components and components[0].component_names == UNEXPLAINED_LATENCY_KEYS:
+    if not causes and components and components[0].component_names == UNEXPLAINED_LATENCY_COMPONENTS:
         causes += filter(None, [_apply_rules(components[0], [work_rules.detect_unexplained_time], server)])
     if not causes or causes[0].finding.rule == SLOW_NETWORK_RULE:
         last = None if causes else detect_client_cpu(run) or detect_busy_machine(server)
@@ -256,7 +256,7 @@ def _explain_long_held_locks(locks: _LatencyComponentTime, server: ServerMetrics
     largest = components[0]
     if largest.component_names in (
         CLIENT_WAIT_COMPONENTS,
-        UNEXPLAINED_LATENCY_KEYS,
+        UNEXPLAINED_LATENCY_COMPONENTS,
     ):  # on a busy machine, these hide the work of a server
         cause = _apply_rules(largest, [work_rules.detect_wasteful_scans], server)
     else:
@@ -272,7 +272,7 @@ def detect_other_traffic(server: ServerMetrics) -> Finding | None:
     """Detect that the server receives many requests from other clients."""
     counters, run = server.counters, server.phase
     in_server_ns = run.time_in_components(
-        "running", "queues", *UNEXPLAINED_LATENCY_KEYS, *tidb_rules.CLUSTER_LATENCY_COMPONENTS
+        "running", "queues", *UNEXPLAINED_LATENCY_COMPONENTS, *tidb_rules.CLUSTER_LATENCY_COMPONENTS
     ).mean_ns
     for counter in ("requests", "writes") if run.covers_all_shards and counters.seconds else ():
         others, received = (
@@ -296,7 +296,7 @@ def detect_busy_machine(server: ServerMetrics) -> Finding | None:
         "running",
         "queues",
         "other_waits",
-        *UNEXPLAINED_LATENCY_KEYS,
+        *UNEXPLAINED_LATENCY_COMPONENTS,
         *tidb_rules.CLUSTER_LATENCY_COMPONENTS,
     ).mean_ns
     if (

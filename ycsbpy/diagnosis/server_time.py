@@ -83,7 +83,7 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
     most statements, so they are processed last.
     """
     counters = server.counters
-    executions = counters.growth_by_name("executions")
+    executions = counters.increase_by_table_or_command("executions")
     for fingerprint in sorted(executions, key=lambda fingerprint: {"select": 1, "begin": 2}.get(fingerprint, 0)):
         times_s = {activity: counters.of(f"{activity}_s:{fingerprint}") for activity in LATENCY_COMPONENT_BY_ACTIVITY}
         calls = calls_matching_fingerprint(server.phase.call_profiles, fingerprint)

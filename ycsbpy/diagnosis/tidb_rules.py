@@ -82,7 +82,7 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
     timestamps are also reported if they could account for half of an operation's latency.
     """
     counters, time = server.counters, _latency_component(server, operation, "timestamps")
-    waited_s = counters.of("all_timestamps_s") or sum(counters.growth_by_name("timestamp_s").values())
+    waited_s = counters.of("all_timestamps_s") or sum(counters.increase_by_table_or_command("timestamp_s").values())
     each_ns = waited_s * NS_PER_SECOND / (counters.of("all_timestamps") or counters.of("timestamps") or math.inf)
     fastest_ns = min(call.fastest_operation_ns for call in server.call_profiles_of(operation))
     may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
@@ -165,7 +165,9 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     """Detect small commits that take long in the stores."""
     counters, time = server.counters, _latency_component(server, operation, "store_writes")
     commits = counters.of("commits")
-    each_ns = sum(counters.growth_by_name("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
+    each_ns = (
+        sum(counters.increase_by_table_or_command("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
+    )
     is_small = counters.of("written_keys") <= _MAX_SMALL_COMMIT_KEYS * commits
     if (
         time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION
@@ -203,8 +205,10 @@ def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottl
 def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
     """Detect a TiDB node that saturates its CPU cores."""
     counters = server.counters
-    used = {node: cpu_s / counters.seconds for node, cpu_s in counters.growth_by_name("node_cpu_s").items()}
-    cores = counters.growth_by_name("node_cores")
+    used = {
+        node: cpu_s / counters.seconds for node, cpu_s in counters.increase_by_table_or_command("node_cpu_s").items()
+    }
+    cores = counters.increase_by_table_or_command("node_cores")
     full = [node for node in used if used[node] >= rules.SATURATION_THRESHOLD * cores.get(node, math.inf)]
     if not full:
         return None

@@ -18,7 +18,7 @@ from ycsbpy.diagnosis.phase_metrics import sum_stall_latencies_ns
 from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
 from ycsbpy.diagnosis.server_time import calls_matching_fingerprint, find_call_sending_command, is_ycsb_redis_command
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
-from ycsbpy.measure.diagnosis import UNEXPLAINED_LATENCY_KEYS, UNEXPLAINED_TIME_RULE, Finding
+from ycsbpy.measure.diagnosis import UNEXPLAINED_LATENCY_COMPONENTS, UNEXPLAINED_TIME_RULE, Finding
 from ycsbpy.measure.stalls import has_outage, total_stall_ns
 from ycsbpy.measure.statement_groups import wildcard_table_name
 from ycsbpy.measure.statement_names import TRUNCATION_SUFFIX, normalize_statement
@@ -126,7 +126,7 @@ def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
     tables are summed too.
     """
     sums: dict[str, float] = {}
-    for table, value in server.counters.growth_by_name(counter).items():
+    for table, value in server.counters.increase_by_table_or_command(counter).items():
         names = (
             name
             for name in (table, wildcard_table_name(table))
@@ -143,7 +143,7 @@ def rows_per_call(server: ServerMetrics, call: CallProfile, counter: str) -> flo
     counters, calls = server.counters, server.phase.call_profiles
     ours = {
         fingerprint: rows
-        for fingerprint, rows in counters.growth_by_name(counter).items()
+        for fingerprint, rows in counters.increase_by_table_or_command(counter).items()
         if call in calls_matching_fingerprint(calls, fingerprint)
     }
     if len(call.grouped_statements) > 1:
@@ -428,7 +428,7 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Bott
     """Detect slow calls that no measurement explains."""
     summary, calls = server.phase.summary, server.call_profiles_of(operation)
     call = max(calls, key=lambda call: call.time_in_statement_ns - server.activity_time_ns(call, *Activity))
-    ns = min(call.time_in_statement_ns, operation.of(*UNEXPLAINED_LATENCY_KEYS) * operation.count)
+    ns = min(call.time_in_statement_ns, operation.of(*UNEXPLAINED_LATENCY_COMPONENTS) * operation.count)
     if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
         return None
     if stalls := _describe_stalls(server, operation):

@@ -22,7 +22,7 @@ from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.measure.progress import NullObserver, Progress
-from ycsbpy.measure.summary import Accounting, counts_of
+from ycsbpy.measure.summary import Accounting, counts_from_summary
 from ycsbpy.processes.shared_limits import WORKER_COUNT, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.phase_runner import run_in_process
@@ -278,7 +278,7 @@ class _ProgressSender(NullObserver):
         done, failed = summary.accounting.done, sum(error.count for error in summary.errors)
         window = summary.windows[-1] if summary.windows else None
         ended = sum(summary.by_kind.values(), Accounting())
-        counts = replace(counts_of(summary), accounting=ended, series={}, inner={}, windows=(), problems=())
+        counts = replace(counts_from_summary(summary), accounting=ended, series={}, inner={}, windows=(), problems=())
         last = Progress(
             plan.phase, done, plan.shard_operation_count, summary.elapsed_ns, plan.seconds, failed, window, counts
         )

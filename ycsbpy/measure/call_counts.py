@@ -32,7 +32,7 @@ OTHER_STATEMENTS = "(all others)"
 BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _MISSING_ROWS_EVENT = "missing rows"
 """The name of the event that a scenario counts when a statement finds no row but should have."""
-_MAX_MISSING_FRACTION = 0.01
+_MAX_MISSING_ROWS_FRACTION = 0.01
 _REDIS_COMMAND_PATTERN = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
 
@@ -161,7 +161,7 @@ def missing_share(calls: Mapping[str, CallCounts]) -> float:
 
 def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
     """Return a warning if over 1 % of the statements unexpectedly found no row, which is less work for the server."""
-    if (share := missing_share(calls)) <= _MAX_MISSING_FRACTION:
+    if (share := missing_share(calls)) <= _MAX_MISSING_ROWS_FRACTION:
         return None
     return make_problem(
         ProblemKind.ROWS_NOT_FOUND,

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Collector", "ErrorLog", "make_window", "new_latency_recorder", "truncated_time_series_warnings"]
 
-_INITIAL_WINDOWS_KEPT = 60
+_FIRST_TIME_WINDOWS_TO_KEEP = 60
 
 HistogramKey = tuple[int, int, bool]
 """The kind of operation, its outcome, and whether the latencies are response times instead of service times."""
@@ -145,7 +145,7 @@ class Collector:
         self._last_window_end_ns = end
         self.windows.append(window)
         if isinstance(self.windows, list):
-            del self.windows[_INITIAL_WINDOWS_KEPT:-2]
+            del self.windows[_FIRST_TIME_WINDOWS_TO_KEEP:-2]
         else:
             index_windows(self.windows)
         return window

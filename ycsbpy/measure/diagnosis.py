@@ -22,7 +22,7 @@ RESTART_RULE, EVICTIONS_RULE = "restart", "evictions"
 
 SLOW_NETWORK_RULE, UNEXPLAINED_TIME_RULE, SLOW_STORES_RULE = "slow_network", "unexplained_time", "slow_stores"
 
-RULES_THAT_BLAME_A_CALL = (
+STATEMENT_LEVEL_RULES = (
     *("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips"),
     *(SLOW_NETWORK_RULE, UNEXPLAINED_TIME_RULE),
 )
@@ -62,7 +62,7 @@ CLIENT_WAIT_COMPONENTS = ("python", "engine", "core")
 
 SERVER_WAIT_COMPONENTS = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
 
-UNEXPLAINED_LATENCY_KEYS = ("unexplained", "server")
+UNEXPLAINED_LATENCY_COMPONENTS = ("unexplained", "server")
 """The keys in ``Breakdown.parts_ns`` for latency whose cause is unknown.
 
 If the server reports its execution time, the remainder is under ``unexplained``. Otherwise, the server's time and the
@@ -98,12 +98,12 @@ PARTS = {
 }
 """All parts of a latency breakdown, with their display names."""
 
-_LEGACY_SERVER_LATENCY_KEYS = (
+_LEGACY_SERVER_TIME_COMPONENTS = (
     *CLIENT_WAIT_COMPONENTS,
     "network",
     "running",
     *SERVER_WAIT_COMPONENTS,
-    *UNEXPLAINED_LATENCY_KEYS,
+    *UNEXPLAINED_LATENCY_COMPONENTS,
 )
 
 
@@ -136,7 +136,7 @@ class Breakdown:
         """
         if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_STORE_WAIT_COMPONENTS)):
             parts = (
-                *_LEGACY_SERVER_LATENCY_KEYS,
+                *_LEGACY_SERVER_TIME_COMPONENTS,
                 "timestamps",
                 "retries",
                 *IN_STORES,
@@ -144,7 +144,7 @@ class Breakdown:
                 "tidb",
             )
         elif parts == ("server",) and self.parts_ns.keys().isdisjoint(("rest", *IN_STORES)):
-            parts = _LEGACY_SERVER_LATENCY_KEYS
+            parts = _LEGACY_SERVER_TIME_COMPONENTS
         return sum(self.parts_ns.get(part, 0.0) for part in parts)
 
 
@@ -168,7 +168,7 @@ class Finding:
 
 
 @dataclass(frozen=True, slots=True)
-class DominantCall:
+class MostTimeConsumingCall:
     """The statement, command or key-value call that took the most time, according to the bottleneck diagnosis.
 
     - ``operation``: the name of the operation that makes the call.
@@ -232,7 +232,7 @@ class Diagnosis:
     """The database's write durability, and its main settings that affect performance."""
     _counters: ServerCounters | None = field(default=None, repr=False)
     """The growth of the servers' counters. For TiKV, see ``stores`` instead."""
-    _subject: DominantCall | None = field(default=None, repr=False)
+    _subject: MostTimeConsumingCall | None = field(default=None, repr=False)
     _operation: str = field(default="", repr=False)
     """The name of the operation, such as ``READ``, that the main bottleneck slows down; empty if it affects all."""
 
@@ -268,7 +268,7 @@ class Diagnosis:
             missed=tuple(map(_parse_breakdown, data.get("missed", ()))),
             setup=from_json_value(Setup | None, data.get("setup"), "setup"),
             _counters=from_json_value(ServerCounters | None, data.get("counters"), "counters"),
-            _subject=from_json_value(DominantCall | None, data.get("statement"), "statement"),
+            _subject=from_json_value(MostTimeConsumingCall | None, data.get("statement"), "statement"),
             _operation=from_json_value(str, data.get("operation", ""), "operation"),
         )
 
@@ -278,7 +278,7 @@ def get_server_counters(diagnosis: Diagnosis) -> ServerCounters | None:
     return diagnosis._counters  # noqa: SLF001
 
 
-def dominant_call_of(diagnosis: Diagnosis) -> DominantCall | None:
+def get_most_time_consuming_call(diagnosis: Diagnosis) -> MostTimeConsumingCall | None:
     """Return the call that a diagnosis singles out as taking the most time. It is not part of the public API."""
     return diagnosis._subject  # noqa: SLF001
 

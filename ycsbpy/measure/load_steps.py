@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 __all__ = [
     "LoadStepSize",
     "RecordDeltaCounter",
+    "count_batches_for_records",
+    "count_records_in_batches",
     "mean_batch_sizes",
     "mean_planned_batch_size",
-    "operations_to_records",
-    "records_to_operations",
 ]
 
 
@@ -34,7 +34,7 @@ class LoadStepSize(NamedTuple):
         return -(-self.records // self.batch_size)
 
 
-def operations_to_records(steps: Sequence[LoadStepSize], operations: int) -> int:
+def count_records_in_batches(steps: Sequence[LoadStepSize], operations: int) -> int:
     """Return the number of records in the first ``operations`` batches of a data load."""
     records = 0
     for step in steps:
@@ -43,7 +43,7 @@ def operations_to_records(steps: Sequence[LoadStepSize], operations: int) -> int
     return records
 
 
-def records_to_operations(steps: Sequence[LoadStepSize], records: int) -> int:
+def count_batches_for_records(steps: Sequence[LoadStepSize], records: int) -> int:
     """Return the number of batches needed to write the first ``records`` records of a data load."""
     operations = 0
     for step in steps:

@@ -14,10 +14,10 @@ if TYPE_CHECKING:
 
 __all__ = [
     "counter_delta",
+    "field_merged_by",
     "first_nonempty_field",
     "merge_fields",
-    "merged_field",
-    "optional_merged_field",
+    "optional_field_merged_by",
     "summed_field",
     "summed_mapping_field",
 ]
@@ -25,7 +25,7 @@ __all__ = [
 _DataclassT = TypeVar("_DataclassT")
 
 
-def merged_field(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
+def field_merged_by(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
     """Declare a dataclass field that ``merge_fields`` combines by calling ``rule(left, right)``.
 
     ``options`` are passed to ``dataclasses.field``.
@@ -35,26 +35,28 @@ def merged_field(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
 
 def summed_field(**options: Any) -> Any:
     """Declare a field that is merged with ``+``."""
-    return merged_field(operator.add, **options)
+    return field_merged_by(operator.add, **options)
 
 
 def summed_mapping_field() -> Any:
     """Declare a mapping field that is merged by adding the values of equal keys."""
-    return merged_field(lambda left, right: added((left, right)), default_factory=dict)
+    return field_merged_by(lambda left, right: added((left, right)), default_factory=dict)
 
 
 def first_nonempty_field(default: object) -> Any:
     """Declare a field that is merged by taking the first non-empty value."""
-    return merged_field(lambda left, right: left or right, default=default)
+    return field_merged_by(lambda left, right: left or right, default=default)
 
 
-def optional_merged_field(rule: Callable[[Any, Any], Any]) -> Any:
+def optional_field_merged_by(rule: Callable[[Any, Any], Any]) -> Any:
     """Declare an optional field that is merged by ``rule``, or becomes ``None`` if either value is ``None``."""
-    return merged_field(lambda left, right: None if left is None or right is None else rule(left, right), default=None)
+    return field_merged_by(
+        lambda left, right: None if left is None or right is None else rule(left, right), default=None
+    )
 
 
 def merge_fields(left: _DataclassT, right: _DataclassT) -> _DataclassT:
-    """Merge two instances of a dataclass, using the merge function that each field declares with ``merged_field``.
+    """Merge two instances of a dataclass, using the merge function that each field declares with ``field_merged_by``.
 
     Other fields keep the value of ``left``.
     """

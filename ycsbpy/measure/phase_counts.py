@@ -1,4 +1,4 @@
-"""The raw counters of a benchmark phase, from which ``summary_of`` builds a ``Summary``.
+"""The raw counters of a benchmark phase, from which ``summary_from_counts`` builds a ``Summary``.
 
 The runner publishes the counters once a second in ``Progress``. If a run is killed or a worker is lost, a summary can
 therefore still be built from the last update. Each field declares how to merge the values of two load generators.
@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.count_types import Accounting, ClientLoad, merge_errors
 from ycsbpy.measure.merge_rules import (
     counter_delta,
+    field_merged_by,
     first_nonempty_field,
     merge_fields,
-    merged_field,
-    optional_merged_field,
+    optional_field_merged_by,
     summed_field,
     summed_mapping_field,
 )
@@ -73,42 +73,42 @@ class PhaseCounts:
     # From the plan: see ``PhasePlan.build_summary``.
     phase: str = first_nonempty_field("")
     clients: int = summed_field(default=0)
-    target: float | None = optional_merged_field(operator.add)
-    targets: _RatePoints = merged_field(_add_rate_schedules, default=())
-    batch: int = merged_field(max, default=1)
+    target: float | None = optional_field_merged_by(operator.add)
+    targets: _RatePoints = field_merged_by(_add_rate_schedules, default=())
+    batch: int = field_merged_by(max, default=1)
     # Counted while the phase runs.
     begun: int = summed_field(default=0)
     """The number of operations started so far, including those in flight. ``Summary`` has no such field."""
-    started_wall_ns: int = merged_field(min, default=0)
-    elapsed_ns: int = merged_field(max, default=0)
+    started_wall_ns: int = field_merged_by(min, default=0)
+    elapsed_ns: int = field_merged_by(max, default=0)
     cpu_ns: int = summed_field(default=0)
     accounting: Accounting = summed_field(default=Accounting())
-    by_kind: Mapping[str, Accounting] = merged_field(
+    by_kind: Mapping[str, Accounting] = field_merged_by(
         lambda *both: dict(sorted(added(both).items())), default_factory=dict
     )
-    errors: tuple[ErrorCount, ...] = merged_field(merge_errors, default=())
+    errors: tuple[ErrorCount, ...] = field_merged_by(merge_errors, default=())
     integrity_violations: int = summed_field(default=0)
     integrity_example: str = first_nonempty_field("")
-    attempts: Attempts | None = optional_merged_field(operator.add)
-    times: _TimesByKind = merged_field(_sum_request_stage_times, default_factory=dict)
+    attempts: Attempts | None = optional_field_merged_by(operator.add)
+    times: _TimesByKind = field_merged_by(_sum_request_stage_times, default_factory=dict)
     calls: Mapping[str, CallCounts] = summed_mapping_field()
     records_by_kind: Mapping[str, int] = summed_mapping_field()
-    engine: str = merged_field(_merge_engine_names, default="")
+    engine: str = field_merged_by(_merge_engine_names, default="")
     why_python: str = first_nonempty_field("")
     sql_scenario: str = first_nonempty_field("")
     tpmc_operation: str = first_nonempty_field("")
     # Too large for ``Progress``. A ``WindowSink`` receives them once a second.
     series: Mapping[str, Series] = summed_mapping_field()
     inner: Mapping[str, Series] = summed_mapping_field()
-    windows: Sequence[Window] = merged_field(merged_windows, default=())
+    windows: Sequence[Window] = field_merged_by(merged_windows, default=())
     # Known when the phase has ended.
     stopped_by: str = first_nonempty_field("")
-    scheduled_ns: int = merged_field(max, default=0)
+    scheduled_ns: int = field_merged_by(max, default=0)
     short_batch: int = summed_field(default=0)
-    client_load: ClientLoad | None = optional_merged_field(ClientLoad.merged)
-    stores: Mapping[int, str] = merged_field(operator.or_, default_factory=dict)
+    client_load: ClientLoad | None = optional_field_merged_by(ClientLoad.merged)
+    stores: Mapping[int, str] = field_merged_by(operator.or_, default_factory=dict)
     load_generators: tuple[LoadGenerator, ...] = summed_field(default=())
-    problems: tuple[Problem, ...] = merged_field(lambda left, right: worst_first((*left, *right)), default=())
+    problems: tuple[Problem, ...] = field_merged_by(lambda left, right: worst_first((*left, *right)), default=())
 
     def __add__(self, other: PhaseCounts) -> PhaseCounts:
         """Merge the counts of two load generators that ran at the same time."""

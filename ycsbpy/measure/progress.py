@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.measure.load_steps import mean_batch_sizes
-from ycsbpy.measure.merge_rules import merged_field, optional_merged_field, summed_field, summed_mapping_field
+from ycsbpy.measure.merge_rules import field_merged_by, optional_field_merged_by, summed_field, summed_mapping_field
 from ycsbpy.measure.phase_counts import PhaseCounts
 
 if TYPE_CHECKING:
@@ -45,16 +45,16 @@ class Progress:
 
     phase: Phase
     ended: int = summed_field(default=0)
-    planned: int | None = optional_merged_field(operator.add)
+    planned: int | None = optional_field_merged_by(operator.add)
     elapsed_ns: int = 0
     seconds: float | None = None
     errors: int = summed_field(default=0)
     window: Window | None = None
     counts: PhaseCounts = summed_field(default_factory=PhaseCounts)
     """The counters since the phase began, without histograms."""
-    target: float | None = optional_merged_field(operator.add)
+    target: float | None = optional_field_merged_by(operator.add)
     objectives: tuple[Verdict, ...] = ()
-    lost_stores: tuple[LostStore, ...] = merged_field(_merge_lost_stores, default=())
+    lost_stores: tuple[LostStore, ...] = field_merged_by(_merge_lost_stores, default=())
     """The stores that are currently not responding."""
     events: tuple[ClusterEvent, ...] = ()
     """The latest events in the cluster, the newest last."""

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
-    "RARE_OPERATION_FRACTION",
+    "SCRIPT_ERROR_ABORT_FRACTION",
     "ScriptError",
     "ScriptErrorResult",
     "always_failing_operations",
@@ -36,7 +36,7 @@ __all__ = [
     "script_error_problems",
 ]
 
-RARE_OPERATION_FRACTION = 0.1
+SCRIPT_ERROR_ABORT_FRACTION = 0.1
 """The threshold for aborting a run because of bugs in the user's scenario.
 
 The run is aborted if the operation types that always fail make up at least this fraction of all operations.
@@ -100,7 +100,7 @@ def always_failing_operations(
     """Return the names of the operations that keep failing because of a bug in the user's scenario.
 
     An operation qualifies if it never succeeded, and a bug caused over half of its failures. Except in a data load,
-    rare failures are tolerated: the list is empty if these operations make up less than ``RARE_OPERATION_FRACTION`` of
+    rare failures are tolerated: the list is empty if these operations make up less than ``SCRIPT_ERROR_ABORT_FRACTION`` of
     the run.
     """
     error_counts: Counter[str] = Counter()
@@ -109,7 +109,7 @@ def always_failing_operations(
             error_counts[error.kind] += error.count
     names = [name for name, ended in by_kind.items() if not ended.ok and 2 * error_counts[name] > ended.done]
     failed, done = sum(by_kind[name].done for name in names), sum(ended.done for ended in by_kind.values())
-    return names if is_load or failed >= RARE_OPERATION_FRACTION * done else []
+    return names if is_load or failed >= SCRIPT_ERROR_ABORT_FRACTION * done else []
 
 
 def script_error_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:

@@ -137,7 +137,7 @@ class ServerCounters:
         """Return the growth of a counter, or 0 if the database lacks it."""
         return self.growth.get(name, 0.0)
 
-    def growth_by_name(self, counter: str) -> dict[str, float]:
+    def increase_by_table_or_command(self, counter: str) -> dict[str, float]:
         """Return the growth of a counter for each table or command."""
         prefix = f"{counter}:"
         return {name.removeprefix(prefix): value for name, value in self.growth.items() if name.startswith(prefix)}

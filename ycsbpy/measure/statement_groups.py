@@ -21,7 +21,7 @@ __all__ = ["group_statements", "statement_group_key", "sum_statement_groups", "w
 _TABLE_NAME_PATTERN = re.compile(r"""\b(?:FROM|JOIN|INTO|UPDATE|TABLE) ([\w.`"]+)""", re.IGNORECASE)
 _IDENTIFIER_PATTERN = re.compile(r"\b([^\W\d]\w*)")
 _MIN_TABLES_PER_GROUP = 3
-_OUTLIER_LATENCY_FACTOR, _OUTLIER_TIME_FRACTION = 3, 0.25
+_OUTLIER_LATENCY_FACTOR, _MIN_OUTLIER_TIME_FRACTION = 3, 0.25
 
 
 def wildcard_table_name(table: str) -> str:
@@ -69,7 +69,7 @@ def _find_unusually_slow_statements(group: Mapping[str, StatementCounts]) -> lis
     Each copy's slowest execution is ignored, because a server stall can hit any table by chance.
     """
     usual_ns = median(each.sum_ns / max(1, each.count) for each in group.values())
-    large_ns = _OUTLIER_TIME_FRACTION * sum(each.sum_ns for each in group.values())
+    large_ns = _MIN_OUTLIER_TIME_FRACTION * sum(each.sum_ns for each in group.values())
     return [
         text
         for text, each in group.items()

@@ -112,7 +112,7 @@ class LatencyStats:
 _EMPTY_STATS = LatencyStats(0, 0.0, 0, 0, {})
 
 
-def _compute_key_metrics(
+def _compute_overview_metrics(
     name: str, seconds: float, stats: LatencyStats, series: Mapping[str, Series], block_sizes: Mapping[str, float]
 ) -> Glance:
     ended = {key: part.count for key, part in series.items()}
@@ -181,7 +181,7 @@ class Interval:
         """Return the key metrics of all operations that ended in this interval."""
         series = self.window.get(TOTAL)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
-        return _compute_key_metrics(TOTAL, self.seconds, stats, self.window, self.block_sizes)
+        return _compute_overview_metrics(TOTAL, self.seconds, stats, self.window, self.block_sizes)
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -407,7 +407,7 @@ class Summary:
         """Return the key metrics of one kind of operation, or of all operations together."""
         series = self.series.get(name)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
-        return _compute_key_metrics(name, self.seconds, stats, self.series, self.block_sizes)
+        return _compute_overview_metrics(name, self.seconds, stats, self.series, self.block_sizes)
 
     def glances(self, *, service: bool = False, over_time: bool = False) -> list[Glance]:
         """Return the key metrics of each kind of operation, sorted by name. ``over_time`` adds the p99 over time, which
@@ -465,13 +465,13 @@ class Summary:
 
         Counts and histograms are added. The elapsed time is the longer of the two.
         """
-        return summary_of(counts_of(self) + counts_of(other))
+        return summary_from_counts(counts_from_summary(self) + counts_from_summary(other))
 
 
 _FIELDS_FROM_PHASE_COUNTS = tuple(one.name for one in fields(PhaseCounts) if one.name != "begun")
 
 
-def summary_of(counts: PhaseCounts) -> Summary:
+def summary_from_counts(counts: PhaseCounts) -> Summary:
     """Build a phase's summary from its counters. SLO verdicts, recovery and diagnosis are added later."""
     values = {name: getattr(counts, name) for name in _FIELDS_FROM_PHASE_COUNTS}
     if counts.records_by_kind:  # each load step has its own batch size and a short last batch
@@ -490,7 +490,7 @@ def sql_throughputs(summary: Summary) -> dict[str, float]:
     return {name: count / summary.seconds for name, count in counts.items()}
 
 
-def counts_of(summary: Summary) -> PhaseCounts:
+def counts_from_summary(summary: Summary) -> PhaseCounts:
     """Return the raw counters that a summary was built from."""
     return PhaseCounts(
         begun=summary.accounting.done, **{name: getattr(summary, name) for name in _FIELDS_FROM_PHASE_COUNTS}

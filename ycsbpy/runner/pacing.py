@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native import workload as native
 from ycsbpy._native.workload import LATE_THRESHOLD_NS
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.load_steps import operations_to_records, records_to_operations
+from ycsbpy.measure.load_steps import count_batches_for_records, count_records_in_batches
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -66,10 +66,10 @@ class _VariableBatchSchedule:
         self.end_ns = record_schedule.end_ns
 
     def due_ns(self, number: int) -> int:
-        return self._record_schedule.due_ns(operations_to_records(self._plan.steps, number))
+        return self._record_schedule.due_ns(count_records_in_batches(self._plan.steps, number))
 
     def due_before(self, offset_ns: int) -> int:
-        return records_to_operations(self._plan.steps, self._record_schedule.due_before(offset_ns))
+        return count_batches_for_records(self._plan.steps, self._record_schedule.due_before(offset_ns))
 
     def gap_before(self, number: int) -> int:
         return self.due_ns(number) - self.due_ns(number - 1) if number else 0

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.config.stages import mean_rate
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.measure.summary import summary_of
+from ycsbpy.measure.summary import summary_from_counts
 
 if TYPE_CHECKING:
     from ycsbpy.config.stages import Stage
@@ -110,7 +110,7 @@ class PhasePlan:
             targets=self.target_rate_curve,
             batch=self.batch,
         )
-        return summary_of(planned)
+        return summary_from_counts(planned)
 
     @property
     def target_rate_curve(self) -> tuple[tuple[float, float], ...]:

@@ -16,7 +16,7 @@ from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows, rows_not_found
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
-from ycsbpy.measure.diagnosis import FEW_CLIENTS, RULES_THAT_BLAME_A_CALL
+from ycsbpy.measure.diagnosis import FEW_CLIENTS, STATEMENT_LEVEL_RULES
 from ycsbpy.measure.problems import (
     PROBLEM_KIND_BY_RULE,
     Problem,
@@ -510,7 +510,7 @@ def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCau
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
     if total_stall_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (stall := stall_warning(summary)):
         return ProblemCause.NO_ANSWERS, f"the cluster was the bottleneck: {stall.text}"
-    has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (*RULES_THAT_BLAME_A_CALL, "conflicts")
+    has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (*STATEMENT_LEVEL_RULES, "conflicts")
     if _is_delayed_by_python(summary) and not has_measured_cause:
         return ProblemCause.PYTHON, "Python was the bottleneck"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
@@ -542,7 +542,7 @@ def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCount
     if advice is not None:
         reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_busy_machine_suffix(summary)}"
         return ProblemCause.FEW_CLIENTS, reason
-    if summary.findings and summary.findings[0].rule in RULES_THAT_BLAME_A_CALL:
+    if summary.findings and summary.findings[0].rule in STATEMENT_LEVEL_RULES:
         return ProblemCause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
     mean = format_latency(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
     if summary.findings or has_stall_or_slowdown(summary):

@@ -15,7 +15,7 @@ from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.load_steps import LoadStepSize, operations_to_records
+from ycsbpy.measure.load_steps import LoadStepSize, count_records_in_batches
 from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_loader import BatchLoader
 from ycsbpy.scenario.batch_order import StripedBatchOrder
@@ -216,7 +216,7 @@ class ScenarioLoad(ScenarioWorkload):
     def first_unloaded_record(self) -> int:
         """Return the record number from which this process's load could be resumed: it has written all of its records
         below that number. Records are numbered consecutively across all load steps."""
-        return self.records.start + operations_to_records(
+        return self.records.start + count_records_in_batches(
             self.sizes, self._checkpointable_operations(self._first_unfinished_operation() - self._shard.index)
         )
 

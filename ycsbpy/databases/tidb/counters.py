@@ -116,7 +116,7 @@ def _incomplete_summary_warning(phase: Summary, counters: ServerCounters) -> str
     if phase.calls:
         statements = (each for counts in phase.calls.values() for each in counts.statements.values())
         sent = sum(each.count - each.failed for each in statements) if phase.phase != "load" else 0  # a load merges
-    found = sum(counters.growth_by_name("executions").values())
+    found = sum(counters.increase_by_table_or_command("executions").values())
     if found >= _MIN_SUMMARY_COVERAGE * sent:
         return ""
     settings = "tidb_stmt_summary_history_size and tidb_stmt_summary_max_stmt_count"

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import CallCounts, timed_calls
-from ycsbpy.measure.diagnosis import dominant_call_of
+from ycsbpy.measure.diagnosis import get_most_time_consuming_call
 from ycsbpy.measure.statement_groups import sum_statement_groups
 from ycsbpy.measure.statement_names import legacy_statement_name
 from ycsbpy.measure.windows import added
@@ -63,7 +63,7 @@ class CallTotals(NamedTuple):
 
 def find_bottleneck_command(run: Summary) -> str:
     """Return the command that server-side timing identified as the bottleneck; empty if there is none."""
-    subject = dominant_call_of(run.diagnosis) if run.diagnosis else None
+    subject = get_most_time_consuming_call(run.diagnosis) if run.diagnosis else None
     return subject.text if subject and subject.server_share else ""
 
 

@@ -14,10 +14,10 @@ from ycsbpy.measure.diagnosis import (
     SERVER_WAIT_COMPONENTS,
     SLOW_STORES_RULE,
     TIDB_STORE_WAIT_COMPONENTS,
-    UNEXPLAINED_LATENCY_KEYS,
+    UNEXPLAINED_LATENCY_COMPONENTS,
     UNEXPLAINED_TIME_RULE,
-    dominant_call_of,
     get_diagnosed_operation_name,
+    get_most_time_consuming_call,
     get_server_counters,
 )
 from ycsbpy.measure.problems import PROBLEM_KIND_BY_RULE, ProblemKind, has_problem
@@ -28,7 +28,7 @@ from ycsbpy.wording import format_latency, format_rate
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ycsbpy.measure.diagnosis import Breakdown, DominantCall, Finding
+    from ycsbpy.measure.diagnosis import Breakdown, Finding, MostTimeConsumingCall
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
@@ -69,7 +69,7 @@ _WAIT_DESCRIPTIONS = {
     "sleep": "while it sleeps",
     "quota": "for its resource group",
 }
-_LATENCY_KEYS_WITH_UNKNOWN_CAUSE = (*UNEXPLAINED_LATENCY_KEYS, "rest", "calls")
+_LATENCY_KEYS_WITH_UNKNOWN_CAUSE = (*UNEXPLAINED_LATENCY_COMPONENTS, "rest", "calls")
 _MIN_SHOWN_LATENCY_FRACTION = 0.1
 _MAX_LATENCY_CATEGORIES_SHOWN = 3
 _MIN_SHOWN_UNATTRIBUTED_NS = 2_000_000
@@ -176,7 +176,7 @@ def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
     if summary.accounting.ok and not (diagnosis.findings or is_scenario_time or total_stall_ns(summary)):
         endings.append("No bottleneck stands out")
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
-    call = dominant_call_of(diagnosis)
+    call = get_most_time_consuming_call(diagnosis)
     is_only_call = call is not None and call.share >= 1 - _MIN_SHOWN_LATENCY_FRACTION and call.per_operation < 2
     works_long = any(
         _sum_latency_components_ns(each, _SERVER_EXECUTION_LATENCY_KEYS) >= _LONG_SERVER_WORK_NS for each in shown
@@ -197,7 +197,7 @@ def _too_short_message(summary: Summary) -> str:
     return "The run was too short to find a bottleneck" + ("." if summary.stopped_by else "; try --duration 10s.")
 
 
-def _format_call_fraction(call: DominantCall) -> str:
+def _format_call_fraction(call: MostTimeConsumingCall) -> str:
     if call.server_share:
         return f". The server spends {call.server_share:.0%} of its time on "
     if call.share >= 1 - _MIN_SHOWN_LATENCY_FRACTION / 2:
@@ -205,7 +205,7 @@ def _format_call_fraction(call: DominantCall) -> str:
     return f". {call.share:.0%} of {call.operation}'s service time is "
 
 
-def _format_call_name(call: DominantCall, *, is_one_word: bool) -> str:
+def _format_call_name(call: MostTimeConsumingCall, *, is_one_word: bool) -> str:
     name = call.text if is_one_word else "this statement"
     if call.text == "commit":
         name = "its commit"

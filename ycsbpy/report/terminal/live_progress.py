@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.load_steps import operations_to_records
+from ycsbpy.measure.load_steps import count_records_in_batches
 from ycsbpy.wording import format_clock, format_count, format_latency
 
 if TYPE_CHECKING:
@@ -159,7 +159,7 @@ def _fraction_done(progress: Progress) -> float | None:
     shares = []
     if len(progress.steps) > 1:
         shares.append(
-            operations_to_records(progress.steps, progress.ended) / sum(step.records for step in progress.steps)
+            count_records_in_batches(progress.steps, progress.ended) / sum(step.records for step in progress.steps)
         )
     elif progress.planned:
         shares.append(progress.ended / progress.planned)
