@@ -15,7 +15,7 @@ from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.statement_names import normalize_statement, statement_name
-from ycsbpy.observe.events import with_ddl_jobs
+from ycsbpy.observe.events import with_ddl_job_events
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.page.diagnosis_sections import render_diagnosis_section
@@ -104,13 +104,13 @@ def test_ddl_jobs_of_the_phase_are_findings_and_events(monkeypatch):
     ]
     summary = watched(jobs=([earlier], jobs))
     assert [finding.rule for finding in summary.findings] == ["ddl_job", "full_scan"]
-    events = with_ddl_jobs([], [summary])
+    events = with_ddl_job_events([], [summary])
     assert [(event.wall_ns, event.text) for event in events] == [
         (phase.started_wall_ns, "DDL job 5 (add index on item) is running"),
         (phase.started_wall_ns, "DDL job 3 (add index on another table) is running"),
         (end_ns - 1_000_000, "DDL job 3 (add index on another table) ended"),
     ]
-    assert with_ddl_jobs(events, [summary]) == events
+    assert with_ddl_job_events(events, [summary]) == events
 
 
 @pytest.mark.parametrize(

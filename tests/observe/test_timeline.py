@@ -9,7 +9,14 @@ from unit_pictures import GOOD
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.snapshot import StoreFacts
-from ycsbpy.observe.timeline import BALANCE_IDLE_S, MAX_EVENTS, MAX_SAMPLES, Sample, Timeline, fetch_cluster_counts
+from ycsbpy.observe.timeline import (
+    MAX_EVENTS,
+    MAX_SAMPLES,
+    REBALANCE_DONE_AFTER_IDLE_S,
+    Sample,
+    Timeline,
+    fetch_cluster_counts,
+)
 
 
 class Told:
@@ -69,7 +76,7 @@ def test_stores_come_change_and_go() -> None:
 
 def test_balance_is_done_when_nothing_was_under_way_for_long_enough() -> None:
     told = Told()
-    for second, operators in enumerate([0, 2, 0, 1, 0, *[0] * int(BALANCE_IDLE_S)]):
+    for second, operators in enumerate([0, 2, 0, 1, 0, *[0] * int(REBALANCE_DONE_AFTER_IDLE_S)]):
         told.see(second, operators=operators)
     assert told.events == [(4, "PD has stopped moving Regions")]
     told.see(100)

@@ -11,7 +11,7 @@ from ycsbpy.errors import (
     RunError,
 )
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.observe.events import with_ddl_jobs, with_recovery_stats
+from ycsbpy.observe.events import with_ddl_job_events, with_recovery_stats
 from ycsbpy.report.document import replace_document_fields
 from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
@@ -114,6 +114,6 @@ class RunningJob:
             driver=driver,
             warnings=(*self.job.warnings, *self.warnings),
             problems=problems,
-            events=with_ddl_jobs(self.events, phases),
+            events=with_ddl_job_events(self.events, phases),
         )
         return replace_document_fields(document, proofs=tuple(self.passed_checks))

@@ -84,7 +84,7 @@ class BenchmarkMetrics:
         """Return the throughput and latency charts, whose time axis begins at ``started_at``. The list is empty until a
         benchmark has reported metrics."""
         with self._lock:
-            lines = {name: _with_line_breaks(line.samples) for name, line in self._series.items()}
+            lines = {name: _with_gaps_between_benchmarks(line.samples) for name, line in self._series.items()}
         rates, latencies = [], []
         for colour, (name, samples) in enumerate(lines.items()):
             at = _sample_times(samples, started_at)
@@ -100,7 +100,7 @@ class BenchmarkMetrics:
         return [Panel("Operations per second", rates), Panel("Latency", latencies, unit="us", log=True)]
 
 
-def _with_line_breaks(samples: Sequence[tuple[str, _MetricSample]]) -> list[_MetricSample | None]:
+def _with_gaps_between_benchmarks(samples: Sequence[tuple[str, _MetricSample]]) -> list[_MetricSample | None]:
     """Return the per-second samples, with ``None`` inserted between benchmarks to break the chart line."""
     values: list[_MetricSample | None] = []
     for _, part in groupby(samples, key=itemgetter(0)):

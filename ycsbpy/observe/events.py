@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.observe.snapshot import RegionFacts, StoreFacts
 
-__all__ = ["ClusterChangeDetector", "EventLog", "record_cluster_events", "with_ddl_jobs", "with_recovery_stats"]
+__all__ = ["ClusterChangeDetector", "EventLog", "record_cluster_events", "with_ddl_job_events", "with_recovery_stats"]
 
 POLL_INTERVAL_S = 1.0
 PD_TIMEOUT_S = 2.0
@@ -63,7 +63,7 @@ def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Sum
     return replace(summary, recovery=recovery)
 
 
-def with_ddl_jobs(events: Iterable[ClusterEvent], phases: Iterable[Summary]) -> list[ClusterEvent]:
+def with_ddl_job_events(events: Iterable[ClusterEvent], phases: Iterable[Summary]) -> list[ClusterEvent]:
     """Merge cluster events with the starts and ends of the DDL jobs that the server ran during ``phases``. The result
     is in time order, without duplicates."""
     found = list(events)

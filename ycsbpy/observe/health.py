@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replication", "with_reads"]
 
-EMPTY_REGION_MIB = 1
+MAX_EMPTY_REGION_SIZE_MIB = 1
 EMPTY_REGION_BALANCE_LIMIT = 100
 MIN_REGIONS_TO_BALANCE = 5
 """The number of Regions that some store must hold before PD is expected to move any to an empty store. PD does not even
@@ -346,7 +346,7 @@ def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: 
         "size": Spread.of([store.size_mib for store in stores]),
         "score": Spread.of([store.score for store in stores]),
     }
-    empty = [store.id for store in stores if store._lacks_regions and store.id not in new_stores]  # noqa: SLF001  ours
+    empty = [store.id for store in stores if store._is_unexpectedly_empty and store.id not in new_stores]  # noqa: SLF001  ours
     warnings = base.warnings
     if reason := _reason_for_empty_stores(snapshot):
         warnings += tuple(f"store {store_id} holds no Region; {reason}" for store_id in empty)
@@ -425,7 +425,7 @@ def _imbalance_hints(snapshot: Snapshot, stores: list[StoreFacts], tolerance: fl
     limits_apply = snapshot.schedule.get("store-limit-version", "v1") == "v1"
     if slow and limits_apply and snapshot.operators:
         yield f"store limits allow only a few new replicas per minute ({', '.join(slow[:MAX_LISTED_IDS])})"
-    empty = sum(region.size_mib <= EMPTY_REGION_MIB for region in snapshot.regions)
+    empty = sum(region.size_mib <= MAX_EMPTY_REGION_SIZE_MIB for region in snapshot.regions)
     if empty and len(snapshot.regions) >= EMPTY_REGION_BALANCE_LIMIT:
         rule = f"PD does not move empty Regions if a cluster has {EMPTY_REGION_BALANCE_LIMIT} Regions or more"
         yield f"{empty} Regions are empty (at most 1 MiB); {rule}"

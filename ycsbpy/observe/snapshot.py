@@ -70,7 +70,7 @@ class StoreFacts:
         return self.state == "Up"
 
     @property
-    def _lacks_regions(self) -> bool:
+    def _is_unexpectedly_empty(self) -> bool:
         """Whether the store is empty, although it is meant to hold Regions."""
         is_reserved = self.tiflash or not self._weight or "specialuse" in self.labels
         return self.up and not self.regions and not is_reserved

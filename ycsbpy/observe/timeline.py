@@ -30,7 +30,7 @@ __all__ = ["Event", "PdSampler", "Sample", "Timeline", "fetch_cluster_counts"]
 
 MAX_SAMPLES = 1_800
 MAX_EVENTS = 200
-BALANCE_IDLE_S = 10.0
+REBALANCE_DONE_AFTER_IDLE_S = 10.0
 """Balancing counts as finished once PD has moved nothing for this long."""
 SPLIT_GROUPING_WINDOW_S = 5.0
 """Splits that follow each other within this time are one event."""
@@ -168,7 +168,7 @@ class Timeline:
                 self._add_event(Event(after.at_s, "store", f"store {store.id} is {store.state}"))
         for gone in previous.values():
             self._add_event(Event(after.at_s, "store", f"store {gone.id} left the cluster"))
-        self._detect_balance_end(before, after)
+        self._record_rebalancing_end(before, after)
 
     def _record_split(self, before: int, after: Sample) -> None:
         """Add a Region split to the timeline. Splits in quick succession are combined into one event, which shows the
@@ -182,7 +182,7 @@ class Timeline:
             self._add_event(Event(after.at_s, "split", _format_split_event(before, after.regions)))
         self._last_split_s = after.at_s
 
-    def _detect_balance_end(self, before: Sample, after: Sample) -> None:
+    def _record_rebalancing_end(self, before: Sample, after: Sample) -> None:
         """Add a timeline event once PD has stopped moving Regions.
 
         PD counts as busy while it has scheduling operators, or while the stores' replica counts change. The counts
@@ -199,8 +199,8 @@ class Timeline:
         elif self._is_balancing:
             if self._idle_since is None:
                 self._idle_since = after.at_s
-            elif after.at_s - self._idle_since >= BALANCE_IDLE_S:
-                empty = sum(store._lacks_regions for store in after.stores)  # noqa: SLF001  ours
+            elif after.at_s - self._idle_since >= REBALANCE_DONE_AFTER_IDLE_S:
+                empty = sum(store._is_unexpectedly_empty for store in after.stores)  # noqa: SLF001  ours
                 remark = f", with {format_count(empty, 'store')} still empty" if empty else ""
                 self._add_event(Event(self._idle_since, "balance", f"PD has stopped moving Regions{remark}"))
                 self._is_balancing, self._idle_since = False, None

@@ -26,7 +26,7 @@ SNAPSHOT_INTERVAL_S = 2.0
 BUSY_SNAPSHOT_INTERVAL_S = 15.0
 """The interval between fetches of all Regions while PD is still moving some. It is long, because a balance check cannot
 pass during moves, and the data only serve to show progress."""
-SNAPSHOT_PAUSE_FACTOR = 10
+MIN_PAUSE_TO_FETCH_TIME_RATIO = 10
 """The minimum pause between two fetches of all Regions, as a multiple of the last fetch's duration. This limits the
 load on PD."""
 
@@ -146,7 +146,7 @@ class _SnapshotPoller:
         if self.refresh_stores is not None and last is not None:
             pause = max(
                 BUSY_SNAPSHOT_INTERVAL_S if last.snapshot.operators else SNAPSHOT_INTERVAL_S,
-                SNAPSHOT_PAUSE_FACTOR * self.fetch_duration_s,
+                MIN_PAUSE_TO_FETCH_TIME_RATIO * self.fetch_duration_s,
             )
             is_outdated = not last.verdict.good or _store_region_counts(last.snapshot) != self.store_region_counts
             if not is_outdated or began - self.fetched_at < pause:
