@@ -30,7 +30,7 @@ row, the request and the send buffer."""
 _CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
 _RESERVED_MEMORY_BYTES = 256 * 2**20
 """Memory kept free for threads, operations in flight and the report. Libraries crash when memory is exhausted."""
-_CHECK_INTERVAL_BYTES = 8 * 2**20
+_BYTES_BETWEEN_MEMORY_CHECKS = 8 * 2**20
 
 
 def memory_limit() -> int:
@@ -82,7 +82,7 @@ class MemoryGuard:
     def track_allocation(self, size: int) -> None:
         """Account for about ``size`` more bytes, and periodically check the free memory."""
         self._unchecked_bytes += size
-        if self._unchecked_bytes >= _CHECK_INTERVAL_BYTES:
+        if self._unchecked_bytes >= _BYTES_BETWEEN_MEMORY_CHECKS:
             self._unchecked_bytes = 0
             if free_memory() < size:
                 raise _MemoryExhausted(f"{self._label} is full")
