@@ -13,7 +13,7 @@ from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import get_most_time_consuming_call, get_server_counters
 from ycsbpy.measure.problems import ProblemCause
-from ycsbpy.report.comparison.statement_changes import CallTotals, describe_largest_change
+from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.document import Document
 from ycsbpy.report.formatting.diagnosis import describe_latency_breakdown, format_diagnosis
 from ycsbpy.report.page.diagnosis_sections import render_diagnosis_section, render_session_activity_section
@@ -113,7 +113,8 @@ def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
 )
 def test_the_statement_whose_time_differs_most(old, new, ending):
     text = describe_largest_change(
-        [CallTotals.from_runs("before", [recorded(old)]), CallTotals.from_runs("now", [recorded(new)])], min_factor=1.5
+        [DatabaseCallTotals.from_runs("before", [recorded(old)]), DatabaseCallTotals.from_runs("now", [recorded(new)])],
+        min_factor=1.5,
     )
     assert text.endswith(ending)
     assert bool(text) == bool(ending)

@@ -30,7 +30,7 @@ from ycsbpy.jobs.job_files import measurement_output_files
 from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
-from ycsbpy.report.sweep.variants import WORKLOAD_VARIABLE, variant_name
+from ycsbpy.report.sweep.variants import WORKLOAD_SETTING_NAME, variant_name
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinIdentity, find_builtin_identity
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
@@ -314,8 +314,8 @@ class SweepPlan:
         suite: bool = False,
     ) -> SweepPlan:
         """Build the plan from all combinations of the varied values. Raises ``UsageError`` for an invalid variant."""
-        variables = _validate_varied_settings([*[(WORKLOAD_VARIABLE, _SUITE_WORKLOADS)] * suite, *vary], options)
-        if WORKLOAD_VARIABLE in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
+        variables = _validate_varied_settings([*[(WORKLOAD_SETTING_NAME, _SUITE_WORKLOADS)] * suite, *vary], options)
+        if WORKLOAD_SETTING_NAME in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
         databases = [split_database(_format_varied_value(value))[0] for value in variables.get(_DATABASE_VARIABLE, ())]
@@ -418,7 +418,9 @@ def _validate_varied_settings(
     variables: dict[str, Sequence[Any]] = {}
     for written, values in vary:
         name = (
-            WORKLOAD_VARIABLE if written == "script" else _VARIED_SETTING_ALIASES.get(written.lower(), written.lower())
+            WORKLOAD_SETTING_NAME
+            if written == "script"
+            else _VARIED_SETTING_ALIASES.get(written.lower(), written.lower())
         )
         if name in variables or not values:
             raise UsageError(f"--vary {printable(name)}: {'is varied twice' if values else 'has no values'}")
@@ -454,9 +456,12 @@ def _build_variant(
         for name, text in texts.items()
         if name not in (_DATABASE_VARIABLE, _FILE_VARIABLE) and not name.startswith(_ENV_PREFIX)
     }
-    if WORKLOAD_VARIABLE in values and (file := _to_workload_file_argument(values[WORKLOAD_VARIABLE])) is not None:
+    if (
+        WORKLOAD_SETTING_NAME in values
+        and (file := _to_workload_file_argument(values[WORKLOAD_SETTING_NAME])) is not None
+    ):
         files = [file, *files]
-        del flags[WORKLOAD_VARIABLE]
+        del flags[WORKLOAD_SETTING_NAME]
     database, in_url = split_database(texts.get(_DATABASE_VARIABLE, options.database))
     flags = {**in_url, **flags}
     config = configure(

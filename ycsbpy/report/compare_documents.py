@@ -21,7 +21,7 @@ from ycsbpy.report.comparison.rows import (
     format_percent_change,
 )
 from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
-from ycsbpy.report.comparison.statement_changes import CallTotals, describe_largest_change
+from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.formatting.caveats import (
     ClientEngine,
@@ -407,8 +407,8 @@ def _describe_most_changed_statement(
     If no metric changed significantly, the statement is named only if its time has at least doubled or halved.
     """
     is_proven = any(row.change.speed in (Speed.SLOWER, Speed.FASTER) for row in rows)
-    before = CallTotals.from_runs("before", (each.measured_phase for each in old if each.has_metrics))
-    now = CallTotals.from_runs("now", (each.measured_phase for each in new if each.has_metrics))
+    before = DatabaseCallTotals.from_runs("before", (each.measured_phase for each in old if each.has_metrics))
+    now = DatabaseCallTotals.from_runs("now", (each.measured_phase for each in new if each.has_metrics))
     return describe_largest_change([before, now], min_factor=1.1 if is_proven else 2)
 
 

@@ -48,7 +48,7 @@ _POST_RUN_PROBLEM_KINDS = (
     ProblemKind.INCONCLUSIVE,
     ProblemKind.FILE_NOT_WRITTEN,
 )
-_RESULT_NEUTRAL_PROPERTIES = {entry.name for entry in PROPERTIES if not entry.affects_result}
+_PROPERTIES_NOT_AFFECTING_RESULTS = {entry.name for entry in PROPERTIES if not entry.affects_result}
 
 
 @dataclass(frozen=True)
@@ -71,7 +71,9 @@ class NamedDocument:
     @property
     def settings(self) -> dict[str, str]:
         """The properties that change what is measured."""
-        excluded = _RESULT_NEUTRAL_PROPERTIES | set(str(self.document.environment.get("not_affecting", "")).split())
+        excluded = _PROPERTIES_NOT_AFFECTING_RESULTS | set(
+            str(self.document.environment.get("not_affecting", "")).split()
+        )
         everything = upgrade_legacy_settings(self.document.everything)
         settings = {name: text for name, text in everything.items() if name not in excluded}
         if "cluster" in settings:  # a scenario's parameter; comparisons use this key for the kind of cluster

@@ -27,9 +27,9 @@ from ycsbpy.measure.problems import (
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import OVERALL_METRICS, format_percent_change
 from ycsbpy.report.comparison.scenario_changes import changed_load_warnings, changed_statement_warnings
-from ycsbpy.report.comparison.statement_changes import CallTotals, describe_largest_change
+from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.document import read_document
-from ycsbpy.report.formatting.call_counts import compute_hit_ratio_and_data_rates, format_traffic
+from ycsbpy.report.formatting.call_counts import compute_hit_ratio_and_data_rates, format_hit_ratio_and_data_rates
 from ycsbpy.report.formatting.caveats import (
     describe_detectable_change,
     engine_mismatch_warning,
@@ -51,7 +51,7 @@ from ycsbpy.report.sweep.server_comparison import (
     server_comparison_title,
     summarize_server_verdicts,
 )
-from ycsbpy.report.sweep.variants import SERVER_VARIABLE, Point, Variant, format_metric, run_info_of
+from ycsbpy.report.sweep.variants import SERVER_SETTING_NAME, Point, Variant, format_metric, run_info_of
 from ycsbpy.report.sweep.winner import WinnerDecision, pick_winners, ranking_metric, select_client_limited_variants
 from ycsbpy.statistics.comparison import RATE, Speed, compare
 from ycsbpy.wording import format_count, format_latency, format_rate
@@ -274,7 +274,7 @@ class SweepResult:
         differing_names = differing_settings([point.settings for point in self.points]) if self.is_sweep else []
         for setting, variables in (
             ("recordcount", ["recordcount"]),
-            ("cluster", ["tikv.pd", "database", SERVER_VARIABLE]),
+            ("cluster", ["tikv.pd", "database", SERVER_SETTING_NAME]),
         ):
             if setting in differing_names and {*variables, "file"}.isdisjoint(self.variants[0].values):
                 yield make_problem(ProblemKind.UNEQUAL_RUNS, f"they differ in {setting}, which was not to vary")
@@ -370,7 +370,7 @@ def with_server_names(result: SweepResult) -> SweepResult:
         return result
 
     def renamed(name: str, value: str) -> tuple[str, str]:
-        return (SERVER_VARIABLE, servers.get(value, value)) if name == "database" else (name, value)
+        return (SERVER_SETTING_NAME, servers.get(value, value)) if name == "database" else (name, value)
 
     variants = (replace(each, values=dict(starmap(renamed, each.values.items()))) for each in result.variants)
     return replace(result, variants=tuple(variants))
@@ -390,7 +390,9 @@ def _short_server_names(urls: Collection[str]) -> dict[str, str]:
 
 def traffic_by_variant(rows: Sequence[Variant]) -> list[tuple[str, str]]:
     """Return the name of each variant that ran a scenario, with its hit ratio and data rates as text."""
-    return [(row.name, text) for row in rows if (text := format_traffic(*_sum_calls_and_duration(row)))]
+    return [
+        (row.name, text) for row in rows if (text := format_hit_ratio_and_data_rates(*_sum_calls_and_duration(row)))
+    ]
 
 
 def _summarize_bottlenecks(rows: Sequence[Variant]) -> str:
@@ -400,11 +402,11 @@ def _summarize_bottlenecks(rows: Sequence[Variant]) -> str:
     return text and f"Limited by: {text}"
 
 
-def _variant_call_totals(row: Variant) -> CallTotals:
+def _variant_call_totals(row: Variant) -> DatabaseCallTotals:
     runs = [run_info_of(point) for point in row.points if point.figures]
     calls, _ = _sum_calls_and_duration(row)
     blocking = max((run.blocking_command for run in runs), default="")
-    return CallTotals(f"with {row.name}", calls, sum(run.operation_count for run in runs), blocking)
+    return DatabaseCallTotals(f"with {row.name}", calls, sum(run.operation_count for run in runs), blocking)
 
 
 def _sum_calls_and_duration(row: Variant) -> tuple[CallCounts, float]:

@@ -22,7 +22,7 @@ __all__ = [
     "RegressionCheck",
     "format_change_verdict",
     "format_confidence_interval",
-    "format_max_change",
+    "format_largest_plausible_change",
     "format_percent_change",
 ]
 
@@ -34,7 +34,7 @@ _FAIL_ON_PATTERN = re.compile(
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
 )
 _UNIT_BY_METRIC = {RATE: "1/s", CAPACITY: "1/s", "tps": "1/s", "qps": "1/s", "tpmc": "1/min"}
-_MAX_INTERVAL_RATIO = 100
+_MAX_CONFIDENCE_BOUNDS_RATIO = 100
 """A confidence interval is too wide to show if its upper bound is more than this many times its lower bound."""
 
 
@@ -135,7 +135,7 @@ def format_percent_change(change: float) -> str:
 def format_confidence_interval(change: Change) -> str:
     """Format the interval of a change; empty if it is too wide to be useful."""
     low, high = change.low, change.high
-    if 1 + high > _MAX_INTERVAL_RATIO * (1 + low):
+    if 1 + high > _MAX_CONFIDENCE_BOUNDS_RATIO * (1 + low):
         if low > 0:
             return f"{format_percent_change(low)} or more"
         return f"{format_percent_change(high)} or less" if high < 0 else ""
@@ -145,7 +145,7 @@ def format_confidence_interval(change: Change) -> str:
     )
 
 
-def format_max_change(*changes: Change) -> str:
+def format_largest_plausible_change(*changes: Change) -> str:
     """Format the largest change, up or down, that any of the confidence intervals allows.
 
     For example, an interval from -4 % to +2 % gives ``4%``.
@@ -155,4 +155,4 @@ def format_max_change(*changes: Change) -> str:
 
 def format_change_verdict(change: Change) -> str:
     """Format a change's verdict. "No difference" is shown as ``within ±N%``, so that it is not taken literally."""
-    return f"within ±{format_max_change(change)}" if change.speed is Speed.SAME else change.speed.value
+    return f"within ±{format_largest_plausible_change(change)}" if change.speed is Speed.SAME else change.speed.value

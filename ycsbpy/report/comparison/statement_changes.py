@@ -18,15 +18,15 @@ if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import StatementCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["CallTotals", "describe_largest_change", "find_bottleneck_command"]
+__all__ = ["DatabaseCallTotals", "describe_largest_change", "find_bottleneck_command"]
 
-_MIN_CHANGE_FRACTION = 0.1
+_MIN_REPORTED_CHANGE_FRACTION = 0.1
 """A change in a statement's time is reported only if it is at least this fraction of the total time in database
 calls."""
 _MAX_STATEMENT_CHARS = 160
 
 
-class CallTotals(NamedTuple):
+class DatabaseCallTotals(NamedTuple):
     """The database call statistics of a group of compared runs, such as all old runs or all new runs.
 
     ``name`` labels the group in messages, such as ``before`` or ``now``. ``blocking_command`` is the command that the
@@ -39,7 +39,7 @@ class CallTotals(NamedTuple):
     blocking_command: str = ""
 
     @classmethod
-    def from_runs(cls, name: str, runs: Iterable[Summary]) -> CallTotals:
+    def from_runs(cls, name: str, runs: Iterable[Summary]) -> DatabaseCallTotals:
         calls, operations, blocking = CallCounts(), 0, ""
         for run in runs:
             calls = sum(run.calls.values(), calls)
@@ -67,7 +67,7 @@ def find_bottleneck_command(run: Summary) -> str:
     return subject.text if subject and subject.server_share else ""
 
 
-def describe_largest_change(sides: Sequence[CallTotals], *, min_factor: float) -> str:
+def describe_largest_change(sides: Sequence[DatabaseCallTotals], *, min_factor: float) -> str:
     """Describe the statement whose time per operation differs most between the compared sets of runs.
 
     Return an empty string if no statement's time differs by a factor of at least ``min_factor``.
@@ -84,7 +84,7 @@ def describe_largest_change(sides: Sequence[CallTotals], *, min_factor: float) -
     text = max(changed, key=lambda text: (text in blocking, max(times[text]) - min(times[text])))
     ns = times[text]
     all_ns = max(sum(each.values()) for each in times_by_side)
-    if text not in blocking and max(ns) - min(ns) < _MIN_CHANGE_FRACTION * all_ns:
+    if text not in blocking and max(ns) - min(ns) < _MIN_REPORTED_CHANGE_FRACTION * all_ns:
         return ""
     extremes = [sides[index] for index in sorted({ns.index(min(ns)), ns.index(max(ns))})]
     locations = next(
@@ -95,7 +95,7 @@ def describe_largest_change(sides: Sequence[CallTotals], *, min_factor: float) -
     return f"the time of this call{where} differs most, {values}: {printable(text, _MAX_STATEMENT_CHARS)}"
 
 
-def _format_statement_time(side: CallTotals, text: str, both: Sequence[CallTotals]) -> str:
+def _format_statement_time(side: DatabaseCallTotals, text: str, both: Sequence[DatabaseCallTotals]) -> str:
     """Format a statement's mean latency on one side of a comparison.
 
     If the two sides sent it a different number of times per operation, that number is included: ``3 x 2 ms``.

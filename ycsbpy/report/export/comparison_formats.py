@@ -12,7 +12,7 @@ from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import (
     format_change_verdict,
     format_confidence_interval,
-    format_max_change,
+    format_largest_plausible_change,
     format_percent_change,
 )
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
@@ -136,7 +136,10 @@ def comparison_headlines(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
     if rows[Speed.UNKNOWN]:
         yield f"{names}: inconclusive (no change is proven, but there may be one)", Speed.UNKNOWN
     else:
-        yield f"{names}: no difference above {format_max_change(*(row.change for row in comparison.rows))}", Speed.SAME
+        yield (
+            f"{names}: no difference above {format_largest_plausible_change(*(row.change for row in comparison.rows))}",
+            Speed.SAME,
+        )
 
 
 def describe_fail_on_results(comparison: Comparison) -> Iterator[tuple[str, str]]:

@@ -37,7 +37,9 @@ def write_junit(document: Document, path: str) -> None:
     verdicts = [verdict for phase in document.phases for verdict in phase.objectives]
     slo_problems = {verdict.problem for verdict in verdicts}
     cases = [
-        _case_for_problems(document.command, (problem for problem in document.headlines if problem not in slo_problems))
+        _problems_to_test_case(
+            document.command, (problem for problem in document.headlines if problem not in slo_problems)
+        )
     ]
     cases += [_JunitCase(str(each.objective), each.text, "" if each.met else "failure") for each in verdicts]
     if (capacity := document.capacity) is not None:
@@ -56,7 +58,7 @@ def comparison_junit(comparison: Comparison) -> str:
     outcomes: dict[str, _Outcome] = {"failed": "failure", "slower": "failure"}
     outcomes["inconclusive"] = "failure" if comparison.fail_inconclusive else "skipped"
     tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]
-    cases = [_case_for_problems("new runs", (*comparison.failed, *comparison.behind))]
+    cases = [_problems_to_test_case("new runs", (*comparison.failed, *comparison.behind))]
     for name, row, result in tests or [(row.name, row, format_change_verdict(row.change)) for row in comparison.rows]:
         _, old, new, _, interval, _ = format_comparison_row(row)
         text = f"{result}: from {old} to {new}"
@@ -66,7 +68,7 @@ def comparison_junit(comparison: Comparison) -> str:
     return _render_xml("ycsbpy.compare", cases, 0.0)
 
 
-def _case_for_problems(name: str, problems: Iterable[Problem]) -> _JunitCase:
+def _problems_to_test_case(name: str, problems: Iterable[Problem]) -> _JunitCase:
     found = list(problems)
     return _JunitCase(name, "; ".join(map(str, found)), "failure" if any(each.exit_code for each in found) else "")
 

@@ -79,15 +79,15 @@ def _operation_labels(kinds: Sequence[str], *, as_go_ycsb: bool) -> list[list[tu
 
     Each entry has the operation's label, the outcome's label, and whether the operation counts towards ``TOTAL``.
     """
-    name = _go_ycsb_labels if as_go_ycsb else _default_labels
+    name = _go_ycsb_csv_row_labels if as_go_ycsb else _default_csv_row_labels
     return [[name(kind, outcome) for outcome in Outcome] for kind in kinds]
 
 
-def _default_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
+def _default_csv_row_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
     return kind, outcome.name, outcome is Outcome.OK
 
 
-def _go_ycsb_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
+def _go_ycsb_csv_row_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
     """Return (operation label, outcome label, counts towards ``TOTAL``) for a raw latency line in go-ycsb's format.
 
     A failed read-modify-write has the same label as a successful one. Only its read and its update count towards

@@ -23,9 +23,9 @@ __all__ = [
     "compute_hit_ratio_and_data_rates",
     "describe_hit_ratios_and_data_rates",
     "describe_notable_calls",
+    "format_hit_ratio_and_data_rates",
     "format_scenario_event_table",
     "format_statement_table",
-    "format_traffic",
 ]
 
 _MIN_SHOWN_CONFLICT_FRACTION = 0.05
@@ -54,7 +54,7 @@ def describe_notable_calls(summary: Summary) -> list[tuple[str, str]]:
             operations = format_count(summary.by_kind[name].done if name in summary.by_kind else 0, "operation")
             lines.append((DetailTitle.EXPECTED, f"{name}: {outcomes} in {operations}"))
     for name, counts in sorted(summary.calls.items()):
-        events = [f"{count:,} x {event}" for event, count in _events_by_count(counts)]
+        events = [f"{count:,} x {event}" for event, count in _events_sorted_by_count(counts)]
         if len(events) > _MAX_EVENTS_SHOWN:
             events[_MAX_EVENTS_SHOWN:] = [f"and {len(events) - _MAX_EVENTS_SHOWN} more"]
         if events:
@@ -96,7 +96,7 @@ def format_scenario_event_table(summary: Summary) -> list[list[str]]:
     return [
         [name, event, f"{count:,}"]
         for name, counts in sorted(summary.calls.items())
-        for event, count in _events_by_count(counts)
+        for event, count in _events_sorted_by_count(counts)
     ]
 
 
@@ -142,7 +142,7 @@ def compute_hit_ratio_and_data_rates(counts: CallCounts, seconds: float) -> dict
     return metrics
 
 
-def format_traffic(counts: CallCounts, seconds: float) -> str:
+def format_hit_ratio_and_data_rates(counts: CallCounts, seconds: float) -> str:
     """Format the hit ratio and any significant data rates: ``hit ratio 93.1%, 12.5 MB/s read``."""
     return _join_traffic_cells(_format_traffic_cells(counts, seconds))
 
@@ -191,6 +191,6 @@ def _mean_scenario_time_ns(summary: Summary, name: str) -> float:
     return summary.calls[name].own_ns / ended.done if ended and ended.done else 0.0
 
 
-def _events_by_count(counts: CallCounts) -> list[tuple[str, int]]:
+def _events_sorted_by_count(counts: CallCounts) -> list[tuple[str, int]]:
     names = sorted(counts.events, key=lambda name: (-counts.events[name], name))
     return [(name, counts.events[name]) for name in names]

@@ -38,7 +38,7 @@ __all__ = [
     "stop_reason",
 ]
 
-_SLOW_SHARD_RATIO, _MAX_SLOW_SHARDS_SHOWN = 0.8, 3
+_SLOW_SHARD_THROUGHPUT_RATIO, _MAX_SLOW_SHARDS_SHOWN = 0.8, 3
 _NEGLIGIBLE_MISS_RATIO = 0.001
 
 
@@ -94,7 +94,7 @@ def _describe_load_generators(summary: Summary) -> list[tuple[str, str]]:
     if limited := [one for one in generators if one.load is not None and one.load.is_limit]:
         text += f"; the CPU limited {len(limited)} of them"
     clients = summary.clients / len(generators)  # some have one client fewer
-    slow_rate = _SLOW_SHARD_RATIO * median_high(rates) * floor(clients) / ceil(clients)
+    slow_rate = _SLOW_SHARD_THROUGHPUT_RATIO * median_high(rates) * floor(clients) / ceil(clients)
     outliers = [one for one in generators if one.throughput < slow_rate or (one in limited and limited != generators)]
     outliers.sort(key=lambda one: one.throughput)
     return [("Shards", text), *(("Shard", one.text) for one in outliers[:_MAX_SLOW_SHARDS_SHOWN])]

@@ -166,7 +166,7 @@ def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
     """Describe where the main operations spent their time, or state that the phase was too short for that."""
     diagnosis, shown = summary.diagnosis, select_breakdowns_to_show(summary)
     if diagnosis is not None and diagnosis.is_short and summary.accounting.ok:
-        return DiagnosisIntro(_too_short_message(summary))
+        return DiagnosisIntro(_run_too_short_message(summary))
     if diagnosis is None or not shown:
         return DiagnosisIntro("")
     # A capacity search diagnoses the step that overloaded the database.
@@ -185,19 +185,19 @@ def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
     if call is None or (is_only_call and not is_about_call):
         return DiagnosisIntro(f"{times}. {ending}".strip())
     is_one_word = " " not in call.text
-    text = times + _format_call_fraction(call) + _format_call_name(call, is_one_word=is_one_word)
+    text = times + _format_call_time_percentage(call) + _format_call_name(call, is_one_word=is_one_word)
     if is_one_word:
         return DiagnosisIntro(f"{text}. {ending}".strip())
     return DiagnosisIntro(f"{text}:", printable(call.text, _MAX_STATEMENT_CHARS), ending)
 
 
-def _too_short_message(summary: Summary) -> str:
+def _run_too_short_message(summary: Summary) -> str:
     if summary.phase == "load":
         return "The load was too short to find a bottleneck."
     return "The run was too short to find a bottleneck" + ("." if summary.stopped_by else "; try --duration 10s.")
 
 
-def _format_call_fraction(call: MostTimeConsumingCall) -> str:
+def _format_call_time_percentage(call: MostTimeConsumingCall) -> str:
     if call.server_share:
         return f". The server spends {call.server_share:.0%} of its time on "
     if call.share >= 1 - _MIN_SHOWN_LATENCY_FRACTION / 2:

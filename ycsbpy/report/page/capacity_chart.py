@@ -6,7 +6,11 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.chart import AxisBand, ChartLine, Panel, ReferenceLine, render_chart
-from ycsbpy.report.formatting.capacity_curve import describe_capacity, explain_rejected_rate, format_rounded_rate
+from ycsbpy.report.formatting.capacity_curve import (
+    describe_capacity,
+    explain_capacity_below_passed_rate,
+    format_rounded_rate,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -23,7 +27,7 @@ def render_capacity_section(capacity: Capacity) -> str:
     ]
     notes = "\n".join(
         f"<p>{escape(line)}</p>"
-        for line in (*describe_capacity(capacity)[1:], *explain_rejected_rate(capacity), *reasons)
+        for line in (*describe_capacity(capacity)[1:], *explain_capacity_below_passed_rate(capacity), *reasons)
     )
     return f"<h2>Latency at each rate</h2>\n{notes}\n{_render_capacity_chart(capacity)}\n<h2>The run at this rate</h2>"
 

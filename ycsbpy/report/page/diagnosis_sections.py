@@ -33,7 +33,7 @@ __all__ = [
     "store_settings_section",
 ]
 
-_MIN_LEGEND_FRACTION = 0.01
+_MIN_LATENCY_FRACTION_IN_LEGEND = 0.01
 """A latency component below this fraction of the total is omitted from the chart's legend, and has only a tooltip."""
 _HEAT_MAP_SHADES, _HEAT_MAP_ROW_PX, _HEAT_MAP_LABEL_COUNT = 12, 9, 6
 
@@ -110,7 +110,7 @@ def _render_latency_breakdown_bar(breakdown: Breakdown) -> str:
             f'<rect class="{style}" x="{begin:.2%}" width="{share:.2%}" height="100%">'
             f"<title>{name}: {format_latency(ns)}, {share:.0%}</title></rect>"
         )
-        if share >= _MIN_LEGEND_FRACTION:
+        if share >= _MIN_LATENCY_FRACTION_IN_LEGEND:
             names.append(f'<li><i class="swatch {style}"></i>{name} <b>{format_latency(ns)}</b></li>')
         begin += share
     return (

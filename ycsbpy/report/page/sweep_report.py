@@ -23,7 +23,7 @@ from ycsbpy.report.page.elements import page_title, render_heading, render_table
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.report.sweep.server_comparison import compare_servers, server_comparison_table, server_comparison_title
-from ycsbpy.report.sweep.variants import SERVER_VARIABLE, WORKLOAD_VARIABLE, Variant, run_info_of, variant_name
+from ycsbpy.report.sweep.variants import SERVER_SETTING_NAME, WORKLOAD_SETTING_NAME, Variant, run_info_of, variant_name
 from ycsbpy.report.sweep.winner import ranking_metric
 from ycsbpy.report.sweep_result import build_overall_metrics_table, traffic_by_variant, with_server_names
 from ycsbpy.statistics.comparison import RATE
@@ -107,7 +107,7 @@ def sweep_report(result: SweepResult) -> str:
             tables,
         ]
     else:
-        charts = _charts_by_varied_value(result.variants)
+        charts = _render_metric_vs_setting_charts(result.variants)
         parts += [*charts[:1], "<h2>Each variant</h2>", tables, *charts[1:]]
         if not result.is_sweep:
             parts.append(_render_trend_section(result.variants))
@@ -126,16 +126,16 @@ def _describe_sweep(result: SweepResult) -> str:
     subjects = [point.subject for point in result.points if point.subject]
     named = set()
     if len({each.work for each in subjects}) > 1:
-        named.add(WORKLOAD_VARIABLE)
+        named.add(WORKLOAD_SETTING_NAME)
     if len({each.database for each in subjects}) > 1:
-        named |= {"database", SERVER_VARIABLE}
+        named |= {"database", SERVER_SETTING_NAME}
     varied = [name for name in result.variants[0].values if name not in named]
     if subjects and varied:
         return f"{format_report_title(subjects)}, by {join_names(varied, 'setting')}"
     return format_report_title(subjects)
 
 
-def _charts_by_varied_value(variants: Sequence[Variant]) -> list[str]:
+def _render_metric_vs_setting_charts(variants: Sequence[Variant]) -> list[str]:
     """Render charts that show how each metric depends on the settings that a sweep varied.
 
     The x axis is the numeric setting with the most values. Each combination of the other settings is a line. The metric

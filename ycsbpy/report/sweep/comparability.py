@@ -11,10 +11,10 @@ from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.report.formatting.caveats import hit_ratio_warning
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.variants import (
-    SERVER_VARIABLE,
+    SERVER_SETTING_NAME,
     SIGNIFICANCE_LEVEL,
-    WORKLOAD_VARIABLE,
-    has_changed_statements,
+    WORKLOAD_SETTING_NAME,
+    has_sql_changed_between_runs,
     run_info_of,
     variant_name,
 )
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "DATA_SIZE_PROPERTIES",
-    "describe_work_difference",
+    "describe_workload_mismatch",
     "estimate_pooled_noise",
     "find_equivalent_variants",
     "find_varied_server_setting",
@@ -40,7 +40,7 @@ __all__ = [
 _LATENCY_SIGNIFICANCE_LEVEL = 0.005
 _WORKLOAD_DEFINING_PROPERTIES = {
     "command",
-    WORKLOAD_VARIABLE,
+    WORKLOAD_SETTING_NAME,
     *PROPORTION_PROPERTIES,
     "minscanlength",
     "maxscanlength",
@@ -60,16 +60,16 @@ def group_by_workload_and_size(variants: Sequence[Variant]) -> list[list[Variant
     groups: dict[object, list[Variant]] = {}
     for variant, point in zip(variants, points, strict=True):
         values = ((name, point.settings.get(name)) for name in names if name not in run_info_of(point).unused_settings)
-        groups.setdefault((variant.values.get(WORKLOAD_VARIABLE), *values), []).append(variant)
+        groups.setdefault((variant.values.get(WORKLOAD_SETTING_NAME), *values), []).append(variant)
     return list(groups.values())
 
 
-def describe_work_difference(variants: Sequence[Variant]) -> str:
+def describe_workload_mismatch(variants: Sequence[Variant]) -> str:
     """Explain why variants of the same workload did unequal work: their SQL or their hit ratios differed.
 
     Return an empty string if the work was equal.
     """
-    if has_changed_statements(variants):
+    if has_sql_changed_between_runs(variants):
         return "the runs sent different statements"
     return hit_ratio_warning([run_info_of(point).hit_ratio for point in each.points] for each in variants)
 
@@ -100,7 +100,7 @@ def find_varied_server_setting(variants: Sequence[Variant]) -> str:
     """Return the name of the varied setting that selects the server, such as ``database``; empty if there is none."""
     varied = differing_settings([variant.values for variant in variants])
     names = [
-        name for name in varied if name in ("database", SERVER_VARIABLE) or name.endswith((".pd", ".host", ".port"))
+        name for name in varied if name in ("database", SERVER_SETTING_NAME) or name.endswith((".pd", ".host", ".port"))
     ]
     names += [name for name in varied if name.startswith("env.")]  # --before may install each version in turn
     return next(iter(names), "")

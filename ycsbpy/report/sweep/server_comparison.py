@@ -10,12 +10,12 @@ from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import (
     format_change_verdict,
     format_confidence_interval,
-    format_max_change,
+    format_largest_plausible_change,
     format_percent_change,
 )
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
-    describe_work_difference,
+    describe_workload_mismatch,
     estimate_pooled_noise,
     find_equivalent_variants,
     find_varied_server_setting,
@@ -83,7 +83,7 @@ def _compare_variants(
         return None, "failed"
     if metric not in old.figures or metric not in new.figures:
         return None, "not run"
-    if len(group_by_workload_and_size([old, new])) > 1 or describe_work_difference([old, new]):
+    if len(group_by_workload_and_size([old, new])) > 1 or describe_workload_mismatch([old, new]):
         return None, "different work"
     if find_equivalent_variants([old, new]):
         return None, "no effect"
@@ -116,7 +116,7 @@ def summarize_server_verdicts(changes: Sequence[ServerComparison]) -> Iterator[s
         if len(rows) > 1:
             counts = Counter(row.verdict for row in rows)
             if same := [row.change for row in rows if row.change and row.verdict == Speed.SAME.value]:
-                counts[f"within ±{format_max_change(*same)}"] = counts.pop(Speed.SAME.value)
+                counts[f"within ±{format_largest_plausible_change(*same)}"] = counts.pop(Speed.SAME.value)
             worst_first = sorted(counts, key=lambda verdict: (verdict != "failed", verdict != Speed.SLOWER.value))
             yield (
                 f"{title} of {server_comparison_title(rows)}: "

@@ -31,20 +31,20 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.comparison import Estimate, IntervalEstimate
 
 __all__ = [
-    "SERVER_VARIABLE",
+    "SERVER_SETTING_NAME",
     "SIGNIFICANCE_LEVEL",
-    "WORKLOAD_VARIABLE",
+    "WORKLOAD_SETTING_NAME",
     "Point",
     "Variant",
     "format_metric",
     "group_into_variants",
-    "has_changed_statements",
+    "has_sql_changed_between_runs",
     "run_info_of",
     "variant_name",
 ]
 
-WORKLOAD_VARIABLE = "workload"
-SERVER_VARIABLE = "server"
+WORKLOAD_SETTING_NAME = "workload"
+SERVER_SETTING_NAME = "server"
 """The name shown for a varied ``database`` setting once its URLs are replaced by names such as ``MariaDB 10.11``."""
 _PERCENTILES = (50.0, 99.0, 99.9)
 SIGNIFICANCE_LEVEL = 0.05
@@ -207,14 +207,14 @@ def format_metric(name: str, value: float) -> str:
     return format_rate(value) if name == RATE or name in THROUGHPUT_TITLES else format_latency(value)
 
 
-def has_changed_statements(variants: Sequence[Variant]) -> bool:
+def has_sql_changed_between_runs(variants: Sequence[Variant]) -> bool:
     """Whether the runs were made with ycsbpy releases that send different SQL for the same built-in scenario."""
     return bool(changed_statement_warnings([point.settings for variant in variants for point in variant.points]))
 
 
 def variant_name(values: Mapping[str, str]) -> str:
     """Return the name of the variant with these values: ``workload=a threadcount=8``."""
-    words = (value if name in ("label", SERVER_VARIABLE) else f"{name}={value}" for name, value in values.items())
+    words = (value if name in ("label", SERVER_SETTING_NAME) else f"{name}={value}" for name, value in values.items())
     return " ".join(words) or "all runs"
 
 
@@ -239,7 +239,7 @@ def group_into_variants(points: Sequence[Point]) -> tuple[Variant, ...]:
     count = len(groups(names))
     has_labels = all(point.label for point in points) and len(groups(["label"])) == len(groups([*names, "label"]))
     # Keep only the settings that distinguish the variants, preferring the command and the workload.
-    for name in sorted(names, key=lambda name: name in ("command", WORKLOAD_VARIABLE)):
+    for name in sorted(names, key=lambda name: name in ("command", WORKLOAD_SETTING_NAME)):
         if len(groups(fewer := [other for other in names if other != name])) == count:
             names = fewer
     if has_labels and len(groups(["label"])) == count > 1:

@@ -10,7 +10,7 @@ from ycsbpy.report.comparison.rows import format_percent_change
 from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
-    describe_work_difference,
+    describe_workload_mismatch,
     estimate_pooled_noise,
     find_equivalent_variants,
     group_by_workload_and_size,
@@ -87,7 +87,7 @@ def _pick_winner(
     by_rate = metric != "p99"
     bound = "a lower bound" if by_rate else "an upper bound"
     first, *others = sorted(rivals, key=lambda variant: variant.figures[metric].value, reverse=by_rate)
-    if reason := describe_work_difference(rivals) or find_equivalent_variants(rivals).get(first.name):
+    if reason := describe_workload_mismatch(rivals) or find_equivalent_variants(rivals).get(first.name):
         return WinnerDecision(None, f"No best {subject}: {reason}")
     if select_client_limited_variants(others):  # any of them could be ahead with a faster client
         limited = select_client_limited_variants(rivals)
@@ -113,7 +113,7 @@ def _pick_winner(
         text = f"Best {subject}: too close to call ({format_truncated_list(map(name, [first, *close]))})"
         return WinnerDecision(None, text, inconclusive_comparisons=changes)
     text = f"Best {subject}: {best} ({format_percent_change(changes[0].change)} against {name(others[0])})"
-    return WinnerDecision(first, text, tuple(_notes_if_best_at_range_edge(first, rivals)))
+    return WinnerDecision(first, text, tuple(_suggest_wider_sweep_ranges(first, rivals)))
 
 
 def _metric_title(metric: str) -> str:
@@ -129,7 +129,7 @@ def _disk_sync_settings(variant: Variant) -> set[bool | None]:
     }
 
 
-def _notes_if_best_at_range_edge(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
+def _suggest_wider_sweep_ranges(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
     """Yield a note for each setting whose best value was the largest or smallest one tested.
 
     A value outside the tested range may be better still.
