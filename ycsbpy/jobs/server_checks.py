@@ -17,7 +17,7 @@ from ycsbpy.jobs.finalize import check_output_paths
 from ycsbpy.jobs.offline_checks import check_driver_supports_job, summarize_job_for_driver
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
-from ycsbpy.runner.driver_calls import get_custom_calls
+from ycsbpy.runner.driver_calls import get_custom_operation_handlers
 from ycsbpy.runner.phases import check_clients_connect
 from ycsbpy.tables.actions.record_range import adapt_to_remaining_records
 from ycsbpy.tables.checks.before_run import check_expected_records_exist, lacks_all_records
@@ -137,7 +137,7 @@ async def check_server(
     job, driver, table = running.job, resources.driver, resources.table
     intent = summarize_job_for_driver(job, running.warn_once, is_new=resources.is_new_database)
     check_driver_supports_job(job, driver, intent)
-    get_custom_calls(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
+    get_custom_operation_handlers(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
     await stack.enter_async_context(database.enforce_safety_checks(running, driver, intent))
     if database.capabilities.check_server is not None:
         await database.capabilities.check_server(driver, intent)

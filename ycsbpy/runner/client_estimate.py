@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
 
 __all__ = [
-    "ClientCountCheck",
+    "TooFewClientsDetector",
     "clients_needed",
     "diagnose_too_few_clients",
     "has_slow_writes",
@@ -52,22 +52,22 @@ __all__ = [
 
 _MIN_WINDOW_OPERATIONS = 20
 """The number of operations that a measurement window needs for its mean latency to be reliable."""
-_MAX_BASELINE_WINDOWS = 60
+_MAX_WINDOWS_TO_FIND_BASELINE = 60
 _MIN_STALL_LATENCY_NS = NS_PER_SECOND
 """A latency this high counts as a stall, which makes the mean unrepresentative."""
 _SLOWDOWN_LATENCY_RATIO = 1.5
 """The cluster has slowed down if the mean service time exceeds its initial value by this factor."""
 _FAILED_SERIES_SUFFIXES = ("-FAILED", "-UNKNOWN")
-_BUSY_CLIENTS_FRACTION = 0.8
+_HIGH_CLIENT_UTILIZATION = 0.8
 _MAX_STALL_FRACTION = 0.1
 """The fraction of a phase for which the server may be unresponsive. Beyond it, the mean latency is too distorted to
 recommend a client count."""
-_SCRIPT_BOUND_FRACTION = 0.75
+_HIGH_USER_CODE_TIME_FRACTION = 0.75
 """The fraction of operation time spent in a scenario's own code or sleeps above which the script, not the database,
 limits each client's rate."""
 _SLOW_WRITE_EXTRA_LATENCY_NS = 4_000_000
 """A write that takes this much longer than a read may be waiting for a slow disk or replica."""
-_SLOW_WRITES_FRACTION = 0.4
+_HIGH_WRITE_WAIT_FRACTION = 0.4
 """The fraction of total latency above which slow writes are the likely bottleneck. More clients may not help then, so
 they are recommended only if server metrics show what the writes wait for."""
 _MIN_CALLS_PER_HEAVY_OPERATION = 20
@@ -107,9 +107,9 @@ def diagnose_too_few_clients(
     if not mean_ns or is_worthless or describe_contention(summary):
         return None
     busy = rate * mean_ns / NS_PER_SECOND if rate else _mean_in_flight(summary)
-    if busy < _BUSY_CLIENTS_FRACTION * summary.clients:
+    if busy < _HIGH_CLIENT_UTILIZATION * summary.clients:
         return None
-    if not _is_script_bound(summary) and (
+    if not _is_limited_by_user_code(summary) and (
         has_stall_or_slowdown(summary) or _may_be_queueing_in_cluster(summary, stores, has_headroom=has_headroom)
     ):
         return None
@@ -137,7 +137,7 @@ def has_slow_writes(summary: Summary) -> bool:
     read_ns = min((ns for kind, ns in median_ns.items() if kind not in writes), default=0)
     slow = [kind for kind in writes if median_ns[kind] - read_ns >= _SLOW_WRITE_EXTRA_LATENCY_NS]
     waited_ns = sum((median_ns[kind] - read_ns) * completed[kind].total for kind in slow)
-    return not _is_script_bound(summary) and waited_ns > _SLOW_WRITES_FRACTION * _total_service_ns(summary)
+    return not _is_limited_by_user_code(summary) and waited_ns > _HIGH_WRITE_WAIT_FRACTION * _total_service_ns(summary)
 
 
 def _is_write(summary: Summary, kind: str) -> bool:
@@ -158,19 +158,19 @@ def has_stall_or_slowdown(summary: Summary) -> bool:
     ]
     count = max(1, sum(counts.total for counts in completed))
     median_ns = sum(counts.value_at_percentile(50) * counts.total for counts in completed) / count
-    if rate * median_ns / NS_PER_SECOND < _BUSY_CLIENTS_FRACTION * summary.clients:
+    if rate * median_ns / NS_PER_SECOND < _HIGH_CLIENT_UTILIZATION * summary.clients:
         return True
     if max(counts.max_ns for counts in latencies) >= _MIN_STALL_LATENCY_NS and mean_ns > 2 * median_ns:
         return True
     if summary.phase == "load" and len(summary.by_kind) > 1:  # a later step does other work than the first
         return False
     early_ns = next(
-        filter(None, map(_reliable_mean_service_ns, islice(summary.windows, _MAX_BASELINE_WINDOWS))), math.inf
+        filter(None, map(_reliable_mean_service_ns, islice(summary.windows, _MAX_WINDOWS_TO_FIND_BASELINE))), math.inf
     )
     return mean_ns > _SLOWDOWN_LATENCY_RATIO * early_ns
 
 
-class ClientCountCheck:
+class TooFewClientsDetector:
     """Warns once, early in a phase, if there are too few clients to reach the peak target rate."""
 
     def __init__(self, plan: PhasePlan, observer: Observer, current_summary: Callable[[], Summary]) -> None:
@@ -214,7 +214,7 @@ class ClientCountCheck:
         if _may_have_other_bottleneck(current_summary):
             return False
         service_ns = sum(part.service.sum_ns for part in window.series.values())
-        if service_ns >= _BUSY_CLIENTS_FRACTION * self._plan.clients * (window.end_ns - window.start_ns):
+        if service_ns >= _HIGH_CLIENT_UTILIZATION * self._plan.clients * (window.end_ns - window.start_ns):
             return diagnose_too_few_clients(current_summary) is not None
         # With free clients, the cluster is not full yet. If operations wait all the same, the client lacks CPU time.
         waited_ns = sum(part.latencies().sum_ns for part in window.series.values()) - service_ns
@@ -230,7 +230,7 @@ def _may_have_other_bottleneck(summary: Summary) -> bool:
     cause.
     """
     counts = sum(summary.calls.values(), CallCounts())
-    if counts.own_ns - counts.own_in_transactions_ns >= _SCRIPT_BOUND_FRACTION * _total_service_ns(summary):
+    if counts.own_ns - counts.own_in_transactions_ns >= _HIGH_USER_CODE_TIME_FRACTION * _total_service_ns(summary):
         return False
     has_custom_statements = bool(counts.statements) and not counts.key_calls
     return (
@@ -284,8 +284,8 @@ def _mean_in_flight(summary: Summary) -> float:
     return _total_service_ns(summary) / max(1, summary.elapsed_ns)
 
 
-def _is_script_bound(summary: Summary) -> bool:
-    return sum(counts.own_ns for counts in summary.calls.values()) >= _SCRIPT_BOUND_FRACTION * _total_service_ns(
+def _is_limited_by_user_code(summary: Summary) -> bool:
+    return sum(counts.own_ns for counts in summary.calls.values()) >= _HIGH_USER_CODE_TIME_FRACTION * _total_service_ns(
         summary
     )
 

@@ -57,15 +57,15 @@ class ConnectedClients:
         driver = unwrapped(self.driver)
         connect = self.workload._ycsbpy_connect(self.driver, self.plan.phase, self.plan.active_client_count)  # noqa: SLF001
         if not await self.stop.unless_requested(connect) and capabilities_of(driver).has_expect_clients_method:
-            await self.stop.unless_requested(_announce_client_count(driver, self.plan.active_client_count))
+            await self.stop.unless_requested(_notify_driver_of_client_count(driver, self.plan.active_client_count))
 
     async def start_engine_for_python_clients(self) -> EngineCountsReader | None:
         """Start a native engine that sends the requests of the Python clients, if the driver supports this."""
         if self.engine_adapter is None:
             return None
-        from ycsbpy.runner.engine import start_call_engine
+        from ycsbpy.runner.engine import start_engine_as_transport
 
-        return await start_call_engine(
+        return await start_engine_as_transport(
             self.engine_adapter, self.workload.table, self.stop, self.plan.active_client_count
         )
 
@@ -132,7 +132,7 @@ async def _connect_engine(
     return ""
 
 
-async def _announce_client_count(driver: Any, count: int) -> None:
+async def _notify_driver_of_client_count(driver: Any, count: int) -> None:
     expect = partial(driver.expect_clients, count)
     result = await run_to_completion(expect) if isinstance(driver, SyncDriver) else expect()
     if isawaitable(result):

@@ -16,7 +16,7 @@ from ycsbpy.runner.driver_calls import (
     make_dispatch_table,
     require_result,
     result_from_exception,
-    with_custom_calls,
+    with_custom_operation_handlers,
 )
 from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, ClientsResult
 from ycsbpy.runner.python_delays import EventLoopWatch
@@ -47,7 +47,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     plan = phase.plan
     driver_methods = with_read_update_timing(make_dispatch_table(driver, phase.workload), phase)
     with override_client_count(plan.total_client_count or plan.clients):
-        methods = with_custom_calls(driver_methods, driver, phase.workload, plan.phase)
+        methods = with_custom_operation_handlers(driver_methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):
         if isinstance(step := getattr(method, "__self__", None), ScenarioFunctionCaller):
             phase.call_counters[phase.workload.kind_names[kind]] = step.call_counters

@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 __all__ = [
     "INTERRUPTED_ERROR_NAME",
     "DispatchTable",
-    "get_custom_calls",
+    "get_custom_operation_handlers",
     "interrupted_result",
     "make_dispatch_table",
     "require_result",
     "result_from_exception",
-    "with_custom_calls",
+    "with_custom_operation_handlers",
 ]
 
 INTERRUPTED_ERROR_NAME = "interrupted"
@@ -50,15 +50,15 @@ def make_dispatch_table(driver: Driver | SyncDriver, workload: Workload) -> Disp
     )
 
 
-def with_custom_calls(
+def with_custom_operation_handlers(
     methods: DispatchTable, driver: Driver | SyncDriver, workload: Workload, phase: Phase
 ) -> DispatchTable:
     """Add the workload's custom calls to a table of driver methods."""
-    by_kind = {**dict(enumerate(methods)), **get_custom_calls(driver, workload, phase)}
+    by_kind = {**dict(enumerate(methods)), **get_custom_operation_handlers(driver, workload, phase)}
     return tuple(by_kind.get(kind, _raise_unhandled_kind) for kind in range(len(workload.kind_names)))
 
 
-def get_custom_calls(
+def get_custom_operation_handlers(
     driver: Driver | SyncDriver, workload: Workload, phase: Phase
 ) -> Mapping[int, Callable[[Operation], Any]]:
     """Return the functions with which a workload executes operations itself, by operation kind. They need an async

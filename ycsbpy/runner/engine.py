@@ -4,7 +4,7 @@ Python passes the plan to the engine, and reads its counters periodically. Opera
 the rare cases where the engine calls back into the database's Python adapter. The engine generates built-in workloads
 itself; Python generates other workloads ahead of time (``look_ahead.py``).
 
-Clients that run in Python can also use an engine, only to send their requests (``start_call_engine``).
+Clients that run in Python can also use an engine, only to send their requests (``start_engine_as_transport``).
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["ConnectedEngine", "EngineCountsReader", "connect_native_engine", "start_call_engine"]
+__all__ = ["ConnectedEngine", "EngineCountsReader", "connect_native_engine", "start_engine_as_transport"]
 
 _CONNECT_TIMEOUT_S = 2.0
 """How long the phase waits for connections before it begins without them."""
@@ -70,7 +70,7 @@ async def connect_native_engine(
         _cancel_engine(native)
 
 
-async def start_call_engine(
+async def start_engine_as_transport(
     adapter: EngineAdapter, table: str, stop: StopSignal, clients: int = 1
 ) -> EngineCountsReader | None:
     """Start a native engine that only sends the database requests of clients that run in Python.

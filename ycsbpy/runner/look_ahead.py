@@ -26,7 +26,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.runner.batches import generate_batch
 from ycsbpy.runner.pacing import make_relative_schedule
-from ycsbpy.runner.python_delays import GenerationLagWatch
+from ycsbpy.runner.python_delays import SlowGeneratorDetector
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -93,7 +93,7 @@ class OperationPregenerator:
         self._error: Exception | None = None
         self._unsent_operations: list[Any] = []
         """Operations that were generated but that the engine will not send."""
-        self._watch = GenerationLagWatch(is_paced=self._times is not None)
+        self._watch = SlowGeneratorDetector(is_paced=self._times is not None)
 
     def _count_operations_to_generate(self) -> int:
         """Return how many operations to generate for the phase.
@@ -158,7 +158,7 @@ class OperationPregenerator:
             and not self.queue.is_full()
             and time.monotonic() < until
         ):
-            self._generate_chunk(generate, count)
+            self._generate_and_enqueue(generate, count)
 
     async def run_and_feed_engine(
         self, run_engine: Callable[[], Awaitable[EngineResult]], state: PhaseState
@@ -185,14 +185,14 @@ class OperationPregenerator:
                     await has_space.wait()
                     continue
                 first = self.queue.count
-                if waiting_since_ns := self._generate_chunk(self._generate, self._count):
+                if waiting_since_ns := self._generate_and_enqueue(self._generate, self._count):
                     self._record_generation_lag(state, first, waiting_since_ns)
                 await asyncio.sleep(0)
         finally:
             self.queue.close()
             loop.remove_reader(self.queue.free_space_fd())
 
-    def _generate_chunk(self, generate: Callable[[Phase, int], Any], count: int) -> int:
+    def _generate_and_enqueue(self, generate: Callable[[Phase, int], Any], count: int) -> int:
         """Generate a chunk of operations and add it to the native engine's queue. ``count`` limits the total for the
         phase.
 

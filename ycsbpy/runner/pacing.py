@@ -30,7 +30,7 @@ CATCH_UP_POLICIES = {"burst": native.CATCH_UP_BURST, "paced": native.CATCH_UP_PA
 """Maps each catch-up policy to its native constant. Operations more than ``LATE_THRESHOLD_NS`` behind schedule are sent
 at once (``burst``), sent at twice the target rate (``paced``), or dropped (``none``)."""
 
-_MAX_BACKLOG_BUCKETS = 1000
+_MAX_WAIT_TIME_BUCKETS = 1000
 _INT64_LIMIT = 2**63
 
 
@@ -103,7 +103,7 @@ class Schedule:
         To limit the number of pairs, consecutive operations are grouped, and each group reports its longest wait.
         """
         count = len(numbers)
-        groups = min(count, _MAX_BACKLOG_BUCKETS)
+        groups = min(count, _MAX_WAIT_TIME_BUCKETS)
         for group in range(groups):
             begin, end = count * group // groups, count * (group + 1) // groups
             yield max(0, end_ns - self.due_ns(numbers[begin])), end - begin

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Attempts, ClientLoad
     from ycsbpy.ops import Operation
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.runner.python_delays import EventLoopWatch, GenerationLagWatch, GilContentionWatch
+    from ycsbpy.runner.python_delays import EventLoopWatch, GilContentionWatch, SlowGeneratorDetector
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
@@ -48,7 +48,7 @@ class ClientsResult:
     """When the last operation ended; the start of the phase if there was none."""
     attempts: Attempts | None = None
     client_load: ClientLoad | None = None
-    python_delay_watch: EventLoopWatch | GenerationLagWatch | GilContentionWatch | None = None
+    python_delay_watch: EventLoopWatch | SlowGeneratorDetector | GilContentionWatch | None = None
     """The monitor that reports whether Python delayed the operations."""
 
 

@@ -27,7 +27,7 @@ from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.summary import Accounting, Attempts
 from ycsbpy.ops import TOTAL
-from ycsbpy.runner.client_estimate import ClientCountCheck
+from ycsbpy.runner.client_estimate import TooFewClientsDetector
 from ycsbpy.runner.connected_clients import connected_clients
 from ycsbpy.runner.coroutines import run_coroutines
 from ycsbpy.runner.phase_state import PhaseState
@@ -163,7 +163,7 @@ class _PhaseRun:
             state.plan, state.stop, observer, state.origin_ns, unreachable, state.operations_in_flight
         )
         self._slo_monitor = SloMonitor(state.plan, state.stop, self._target_rate_at)
-        self._client_count_check = ClientCountCheck(
+        self._client_count_check = TooFewClientsDetector(
             state.plan, observer, lambda: self._plan.build_summary(self._snapshot_with_histograms())
         )
         followers: list[WindowSink] = [self._slo_monitor] if state.plan.slos else []
@@ -277,7 +277,7 @@ class _PhaseRun:
                 next_window += (1 + (now - next_window) // window) * window
 
     def _finish_report_interval(self) -> Interval:
-        interval, records = self._collector.close_interval(), self._records_by_load_step()
+        interval, records = self._collector.close_interval(), self._record_counts_by_load_step()
         sizes = mean_batch_sizes(self._interval_records.take_delta(records), interval.window)
         target = mean_target_rate(self._plan.target_rate_curve, interval.start_ns, interval.end_ns)
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
@@ -311,7 +311,7 @@ class _PhaseRun:
             )
         )
 
-    def _records_by_load_step(self) -> Mapping[str, int]:
+    def _record_counts_by_load_step(self) -> Mapping[str, int]:
         return self._state.workload._ycsbpy_records_by_kind()  # noqa: SLF001  ours
 
     def _target_rate_at(self, offset_ns: int) -> float | None:
@@ -347,7 +347,7 @@ class _PhaseRun:
         plan = self._plan
         return bool(plan.stages) or plan.arrival_seed is not None or plan.trace_schedule is not None
 
-    def _last_batch_shortfall(self) -> int:
+    def _unused_slots_in_last_batch(self) -> int:
         """Return how far the phase's final batch is from being full: for example, 5 when 95 records are sent in batches
         of 10. Return 0 if this process did not send that batch."""
         plan = self._plan
@@ -374,7 +374,7 @@ class _PhaseRun:
             attempts=attempts if state.retries is None else state.retries.request_counts(ended.done, attempts),
             times={kind: dict(sums) for kind, sums in self._latency_breakdown.items()},
             calls={**state.call_counts(), **self._calls_in_engine},
-            records_by_kind=self._records_by_load_step(),
+            records_by_kind=self._record_counts_by_load_step(),
             sql_scenario=state.workload._ycsbpy_sql_scenario,  # noqa: SLF001  ours
             tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
             engine=self._engine_name,
@@ -403,7 +403,7 @@ class _PhaseRun:
             stopped_by=self._dispenser.stopped_by,
             attempts=result.attempts if retries is None else retries.request_counts(accounting.done, result.attempts),
             client_load=result.client_load,
-            short_batch=self._last_batch_shortfall(),
+            short_batch=self._unused_slots_in_last_batch(),
             stores={} if self._counting_engine is None else self._counting_engine.store_addresses(),
         )
         summary = self._plan.build_summary(counts)

@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 
 __all__ = ["max_auto_processes", "python_bottleneck_advice", "useful_process_count"]
 
-_BYTES_PER_PROCESS = 200 * 2**20
+_MEMORY_BYTES_PER_PROCESS = 200 * 2**20
 _MIN_CLIENTS_PER_PROCESS = 2
-_RATE_PER_PROCESS = 1000
+_OPS_PER_SECOND_PER_PROCESS = 1000
 """The operations per second that one process easily sustains, even with several calls per operation."""
 _MIN_OPERATIONS_PER_PROCESS = 10_000
 _MIN_BATCHED_RECORDS_PER_PROCESS = 100_000
@@ -32,7 +32,7 @@ work per process, starting them takes more time than they save."""
 
 def max_processes() -> int:
     """Return how many processes this machine's cores and memory allow."""
-    return max(1, min(usable_cores(), memory_limit() // _BYTES_PER_PROCESS))
+    return max(1, min(usable_cores(), memory_limit() // _MEMORY_BYTES_PER_PROCESS))
 
 
 def max_auto_processes(driver: DriverBase) -> int:
@@ -58,7 +58,7 @@ def useful_process_count(plan: PhasePlan, driver: DriverBase) -> int:
 def _process_limits_for_plan(plan: PhasePlan) -> Iterator[int]:
     seconds = plan.seconds or math.inf
     if highest_rate := max((rate for _, rate in plan.target_rate_curve), default=plan.target):
-        yield math.ceil(highest_rate / _RATE_PER_PROCESS)
+        yield math.ceil(highest_rate / _OPS_PER_SECOND_PER_PROCESS)
         if plan.count is not None:
             seconds = min(seconds, plan.count / highest_rate)
     elif plan.count is not None:
@@ -70,7 +70,7 @@ def _process_limits_for_plan(plan: PhasePlan) -> Iterator[int]:
 def python_bottleneck_advice(plan: PhasePlan, driver: DriverBase) -> str:
     """Return advice for the user when Python was the bottleneck of a phase."""
     if not plan.shard.is_unsharded:
-        return _advice_for_shards(plan.shard.count)
+        return _scaling_advice_for_sharded_run(plan.shard.count)
     if not plan.allows_workers:
         return "lower the load, because --workers cannot divide this kind of run"
     if max_auto_processes(driver) == 1:
@@ -88,7 +88,7 @@ def _advice_without_free_cores() -> str:
     return "use a machine that the server does not share, or more processes with --workers N"
 
 
-def _advice_for_shards(count: int) -> str:
+def _scaling_advice_for_sharded_run(count: int) -> str:
     if count >= max_processes():
         return "use a machine with more cores, or more machines"
     return f"use more than these {count} processes, each with a core of its own"

@@ -34,14 +34,14 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.engine_adapter import EngineAdapter
 
-__all__ = ["EventLoopWatch", "GenerationLagWatch", "GilContentionWatch", "detect_thread_saturation"]
+__all__ = ["EventLoopWatch", "GilContentionWatch", "SlowGeneratorDetector", "detect_thread_saturation"]
 
 _SAMPLE_INTERVAL_S = 0.02
 _MIN_REPORTED_DELAY_NS = 200_000_000
-_MAX_BLOCKED_FRACTION = 0.1
-_MAX_STALLED_FRACTION = 0.01
+_MAX_BLOCKED_TIME_FRACTION = 0.1
+_MAX_STALLED_TIME_FRACTION = 0.01
 """The fraction of a phase for which Python may stall all clients before the stalls affect the 99th percentile."""
-_MAX_BUSY_FRACTION = 0.75
+_SATURATED_CPU_UTILIZATION = 0.75
 """The CPU utilization at which the Python thread counts as saturated. At this level, a response queues for about three
 times as long as it takes to process."""
 _HIGH_RESPONSE_WAIT_FRACTION = 0.2
@@ -111,8 +111,8 @@ class EventLoopWatch:
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
         # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
         harmful = blocked if self._has_server else min(blocked, self._asleep_ns)
-        often = harmful >= max(_MIN_REPORTED_DELAY_NS, _MAX_BLOCKED_FRACTION * elapsed)
-        if not often and self._stalled_ns < max(_MIN_REPORTED_DELAY_NS, _MAX_STALLED_FRACTION * elapsed):
+        often = harmful >= max(_MIN_REPORTED_DELAY_NS, _MAX_BLOCKED_TIME_FRACTION * elapsed)
+        if not often and self._stalled_ns < max(_MIN_REPORTED_DELAY_NS, _MAX_STALLED_TIME_FRACTION * elapsed):
             return None
         return make_problem(
             ProblemKind.DELAYED_BY_PYTHON,
@@ -176,7 +176,7 @@ class GilContentionWatch:
                 self._gil_waits += 1
 
 
-class GenerationLagWatch:
+class SlowGeneratorDetector:
     """Detects whether Python generates operations too slowly for the native engine. Use it as a context manager on the
     generating thread."""
 
@@ -197,7 +197,7 @@ class GenerationLagWatch:
     def detect_python_delay(self, service_ns: int, advice: str) -> Problem | None:
         """Return a problem if Python generated operations too slowly. Time spent waiting for a CPU is discounted."""
         elapsed = max(1, self._elapsed_ns)
-        max_fraction = _MAX_STALLED_FRACTION if self._is_paced else _MAX_BLOCKED_FRACTION
+        max_fraction = _MAX_STALLED_TIME_FRACTION if self._is_paced else _MAX_BLOCKED_TIME_FRACTION
         if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_MIN_REPORTED_DELAY_NS, max_fraction * elapsed):
             return None
         effect = "response times include that wait" if self._is_paced else "the throughput is not the database's"
@@ -218,7 +218,7 @@ def detect_thread_saturation(
     """
     waited = wait_fraction >= _HIGH_RESPONSE_WAIT_FRACTION and load.cpu >= load.waiting / 2
     if 0 < wait_fraction < _NEGLIGIBLE_RESPONSE_WAIT_FRACTION or load.cpu < (
-        _MAX_BUSY_FRACTION / 2 if waited else _MAX_BUSY_FRACTION
+        _SATURATED_CPU_UTILIZATION / 2 if waited else _SATURATED_CPU_UTILIZATION
     ) * (1 - load.waiting):
         return None
     state = f"ran or waited for a core for {min(1, load.cpu + load.waiting):.0%} of the time"

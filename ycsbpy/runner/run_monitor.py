@@ -12,7 +12,7 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.ops import Phase
 from ycsbpy.runner.run_problems import (
-    MIN_CONCLUSIVE_FAILURES,
+    MIN_FAILURES_TO_ASSUME_BROKEN,
     count_misses_if_table_empty,
     describe_top_retried_error,
     failed_operations_problem,
@@ -43,7 +43,7 @@ MIN_OPERATIONS_FOR_MISS_CHECK = 100
 STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
 """How long a phase may go without a successful operation before ycsbpy checks for unreachable TiKV stores."""
 
-LOW_RATE_MIN_FAILURES, LOW_RATE_MIN_MISSES, LOW_RATE_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
+LOW_RATE_MIN_FAILURES, LOW_RATE_MIN_MISSES, LOWER_STOP_THRESHOLDS_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
 """The thresholds for stopping a broken phase that runs few operations per second. After 3 seconds, 3 script errors or
 10 missing records suffice; reaching the usual thresholds would take too long."""
 
@@ -92,7 +92,7 @@ class PhaseMonitor:
         the native engine cannot reach.
         """
         ended = sum(by_kind.values(), Accounting())
-        use_low_rate_limits = now_ns - self._began_ns >= LOW_RATE_AFTER_NS
+        use_low_rate_limits = now_ns - self._began_ns >= LOWER_STOP_THRESHOLDS_AFTER_NS
         if self._plan.stops_if_empty and self._is_table_empty(
             by_kind, started_operations - ended.done, use_low_rate_limits=use_low_rate_limits
         ):
@@ -102,7 +102,9 @@ class PhaseMonitor:
         if failing := suspected_script_errors(self._plan, by_kind, errors):
             failures = {name: by_kind[name].done for name in failing}
             if self._script_errors.should_stop(
-                failures, started_operations, LOW_RATE_MIN_FAILURES if use_low_rate_limits else MIN_CONCLUSIVE_FAILURES
+                failures,
+                started_operations,
+                LOW_RATE_MIN_FAILURES if use_low_rate_limits else MIN_FAILURES_TO_ASSUME_BROKEN,
             ):
                 self._stop_once(MISTAKE)
         else:

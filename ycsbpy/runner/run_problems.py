@@ -58,7 +58,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CACHE_MISSES_HINT",
-    "MIN_CONCLUSIVE_FAILURES",
+    "MIN_FAILURES_TO_ASSUME_BROKEN",
     "SUMMARY_PROBLEM_KINDS",
     "advice_for_cpu_bound_client",
     "commonest_error",
@@ -100,7 +100,7 @@ SUMMARY_PROBLEM_KINDS = (
 
 CACHE_MISSES_HINT = "for a cache that evicts, write -p allowmisses=100%"
 
-_INTENDED_MISS_HINTS = {
+_NOT_FOUND_HINT_BY_OPERATION = {
     "READ": "; -p absentreadfraction=SHARE asks for misses",
     "UPDATE": "; -p blindupdates=true writes without a load",
 }
@@ -126,7 +126,7 @@ MAX_SCHEDULE_LAG_NS = 100_000_000
 
 _MAX_EXCEPTION_CHARS = 160
 
-MIN_CONCLUSIVE_FAILURES = 10
+MIN_FAILURES_TO_ASSUME_BROKEN = 10
 """The number of failures without any success after which an operation counts as broken."""
 
 PYTHON_BOUND_UTILIZATION = 0.9
@@ -148,7 +148,7 @@ def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Pro
         _early_stop_problem(plan, summary, live_problems),
         missing_records_problem(plan, summary.by_kind),
         *_restart_and_eviction_problems(summary),
-        _nothing_found_problem(summary) or rows_not_found(summary.calls),
+        _detect_always_empty_reads(summary) or rows_not_found(summary.calls),
         failed_operations_problem(plan, _counts_without_lost_workers(summary), summary.errors, summary.calls),
         stall,
         missed,
@@ -172,7 +172,7 @@ def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
     names = suspected_script_errors(plan, summary.by_kind, summary.errors)
     if summary.stopped_by == MISTAKE:  # perhaps in only one of the workers
         return script_error_problems(summary, names or summary.by_kind)
-    is_enough = sum(summary.by_kind[name].done for name in names) >= MIN_CONCLUSIVE_FAILURES
+    is_enough = sum(summary.by_kind[name].done for name in names) >= MIN_FAILURES_TO_ASSUME_BROKEN
     is_certain = is_enough or plan.phase == Phase.LOAD or not summary.accounting.ok
     return script_error_problems(summary, names) if is_certain else []
 
@@ -200,7 +200,7 @@ def missing_records_problem(
     if is_running:
         return make_problem(ProblemKind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?", RunError.exit_code)
     missed = {kind.removeprefix("BATCH_") for kind, outcomes in by_kind.items() if outcomes.not_found}
-    on_purpose = _INTENDED_MISS_HINTS.get(missed.pop(), "") if len(missed) == 1 else ""
+    on_purpose = _NOT_FOUND_HINT_BY_OPERATION.get(missed.pop(), "") if len(missed) == 1 else ""
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
     if count_misses_if_table_empty(plan, by_kind):
         reason = f"load the table first, with ycsbpy load; if it has records, perhaps {other_keys}"
@@ -222,7 +222,7 @@ def count_misses_if_table_empty(plan: PhasePlan, by_kind: Mapping[str, Accountin
     return missing.not_found if plan.starts_with_empty_table or not missing.ok else 0
 
 
-def _nothing_found_problem(summary: Summary) -> Problem | None:
+def _detect_always_empty_reads(summary: Summary) -> Problem | None:
     """Return a warning if a read-only scenario operation never found any data.
 
     Operations that also write are exempt, because they may read absent keys on purpose.
@@ -426,7 +426,7 @@ def drop_more_clients_advice(summary: Summary, reason: str) -> Summary:
 def refer_to_few_clients_warning(missed: Problem, summary: Summary) -> Problem:
     """Reword a "target missed" problem so that it refers to the earlier warning about too few clients."""
     if missed.cause == ProblemCause.FEW_CLIENTS:
-        reason = f"see the warning about the clients above{_busy_machine_suffix(summary)}"
+        reason = f"see the warning about the clients above{_format_cpu_wait_notice(summary)}"
         return missed_target_problem(summary, ProblemCause.FEW_CLIENTS, reason)
     return replace(missed, text=f"{missed.text}; this replaces the warning about the clients above")
 
@@ -540,7 +540,7 @@ def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCount
     else:
         advice = diagnose_too_few_clients(summary)
     if advice is not None:
-        reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_busy_machine_suffix(summary)}"
+        reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_format_cpu_wait_notice(summary)}"
         return ProblemCause.FEW_CLIENTS, reason
     if summary.findings and summary.findings[0].rule in STATEMENT_LEVEL_RULES:
         return ProblemCause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
@@ -562,7 +562,7 @@ def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCount
     )
 
 
-def _busy_machine_suffix(summary: Summary) -> str:
+def _format_cpu_wait_notice(summary: Summary) -> str:
     """Return a sentence to append to the advice if the client often waited for a core; otherwise an empty string."""
     load = summary.client_load
     if (

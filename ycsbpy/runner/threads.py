@@ -18,7 +18,7 @@ from ycsbpy.runner.driver_calls import (
     make_dispatch_table,
     require_result,
     result_from_exception,
-    with_custom_calls,
+    with_custom_operation_handlers,
 )
 from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, ClientsResult
 from ycsbpy.runner.python_delays import GilContentionWatch
@@ -155,7 +155,7 @@ class _ThreadClient:
         phase, workload = self.phase, self.workload
         dispenser, now_ns, phase_kind = phase.dispenser, phase.clock.now_ns, phase.plan.phase
         methods = with_read_update_timing(make_dispatch_table(phase.driver, workload), phase)
-        methods = with_custom_calls(methods, phase.driver, workload, phase_kind)
+        methods = with_custom_operation_handlers(methods, phase.driver, workload, phase_kind)
         if phase.retries is not None:
             methods = phase.retries.wrap_sync(methods)
         while True:
