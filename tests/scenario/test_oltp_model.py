@@ -9,14 +9,14 @@ from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.simulation import DryRun
-from ycsbpy.scenario.step_executor import call_sync_step
+from ycsbpy.scenario.step_executor import call_with_scenario_parameters
 
 ZIPF = [rank**-0.8 for rank in range(1, 1001)]
 
 
 def keys_for(properties):
     config = load_config_with_scenario(["oltp"], ["recordcount=1000", *properties.split()])
-    return call_sync_step(config.scenario._derived["keys"], config.scenario, config)
+    return call_with_scenario_parameters(config.scenario._derived["keys"], config.scenario, config)
 
 
 def test_each_test_has_its_name_in_sysbench():

@@ -31,7 +31,7 @@ from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep.variants import WORKLOAD_SETTING_NAME, variant_name
-from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinIdentity, find_builtin_identity
+from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinScenarioIdentity, find_builtin_identity
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.workers_property import WORKERS_PROPERTY, workers_setting
@@ -154,7 +154,7 @@ class SweepCase:
         return self.job.database
 
     @property
-    def scenario_identity(self) -> BuiltinIdentity | None:
+    def scenario_identity(self) -> BuiltinScenarioIdentity | None:
         """The checksums and table parameters that identify the variant's built-in scenario; ``None`` for other
         workloads."""
         return find_builtin_identity(self.config.source) if isinstance(self.config, ScenarioConfig) else None

@@ -51,7 +51,7 @@ async def enforce_load_step_order(running: RunningJob, workload: Workload) -> As
     opening = asyncio.create_task(_start_load_steps_in_order(running, load, load.order))
     try:
         yield
-        if load.has_written_all:
+        if load.has_loaded_all_records:
             await opening  # other workers may still wait for this one at a barrier
     finally:
         opening.cancel()
@@ -91,7 +91,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
     is_first = job.settings.shard.index == 0
     if running.stop.reason or not await running.all_workers_ok(is_written):
         is_reported = has_failed or any(problem.exit_code for problem in summary.problems)
-        if is_first and not is_reported and load.config.has_after_load:
+        if is_first and not is_reported and load.config.has_after_load_hooks:
             running.problems.append(
                 _incomplete_load_problem(running, "after_load was not called, because the load has ended early")
             )

@@ -77,7 +77,7 @@ def _with_merged_inserts(load_batch: Function) -> Function:
 
 
 @dataclass(slots=True)
-class _BatchAttempts:
+class _BatchRetryState:
     """The retry state of a batch that has not succeeded yet."""
 
     last_txn_first_record: int
@@ -98,7 +98,7 @@ class BatchLoader:
     100 records. Committed batches are logged with this offset added."""
     committed_batch_log: CommittedBatchLog | None
     before_batch: Callable[[], Awaitable[None]]
-    _attempts_by_batch: dict[int, _BatchAttempts] = field(default_factory=dict)
+    _attempts_by_batch: dict[int, _BatchRetryState] = field(default_factory=dict)
     _txns_since_conflict: int = 0
     max_transaction_records: int = field(init=False)
     """The current limit on records per transaction, shared by all clients.
@@ -120,7 +120,7 @@ class BatchLoader:
 
         async def in_transactions(db: Db, draw: Draw) -> None:
             await self.before_batch()
-            attempts = self._attempts_by_batch.setdefault(draw.number, _BatchAttempts(draw.number))
+            attempts = self._attempts_by_batch.setdefault(draw.number, _BatchRetryState(draw.number))
             retries, attempts.count = attempts.count, attempts.count + 1
             batch, log, max_records = (
                 self._record_range_of_batch(draw.number),

@@ -12,7 +12,7 @@ import math
 
 __all__ = ["StripedBatchOrder"]
 
-_MAX_STRIPES = 512
+_MAX_KEY_RANGE_STRIPES = 512
 _GOLDEN_RATIO = 0.618
 
 
@@ -31,7 +31,7 @@ class StripedBatchOrder:
         self._group = shards if keeps_shards else 1
         """The number of consecutive batches that stay together."""
         groups, owners = count // self._group, shards // self._group
-        self._stripes = owners * max(1, min(_MAX_STRIPES, math.isqrt(groups)) // owners)
+        self._stripes = owners * max(1, min(_MAX_KEY_RANGE_STRIPES, math.isqrt(groups)) // owners)
         self._stripe_length = groups // self._stripes
         # With this step, even the first few batches are spread over the whole key space.
         steps = itertools.count(round(self._stripes * _GOLDEN_RATIO))

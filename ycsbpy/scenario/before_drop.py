@@ -38,7 +38,7 @@ _MISSING_OBJECT_ERRORS = frozenset({
     "mysql_1305", "mysql_1360", "mysql_1539", "mysql_4091", "mysql_4092",
     "namespace_not_found", "index_not_found",  # MongoDB
 })  # fmt: skip
-_REDIS_MISSING_LIBRARY = "Library not found"
+_REDIS_MISSING_LIBRARY_MESSAGE = "Library not found"
 
 
 class _BlockedStatement(NamedTuple):
@@ -49,7 +49,7 @@ class _BlockedStatement(NamedTuple):
     error_message: str
 
 
-class _BeforeDropDb(Db):
+class _DbForBeforeDropHooks(Db):
     """The ``db`` for ``before_drop`` hooks. Defers statements that fail on a dependency, and skips those whose object
     is missing."""
 
@@ -104,7 +104,9 @@ class _BeforeDropDb(Db):
 
         Inside a transaction every error is re-raised, because the transaction is already aborted.
         """
-        is_missing = error.result.error in _MISSING_OBJECT_ERRORS or _REDIS_MISSING_LIBRARY in error.result.detail
+        is_missing = (
+            error.result.error in _MISSING_OBJECT_ERRORS or _REDIS_MISSING_LIBRARY_MESSAGE in error.result.detail
+        )
         if not is_missing or self._outer is not None:
             raise error
         self.skipped.append(error.result.detail)
@@ -128,8 +130,8 @@ async def drop_with_hooks(
     if not steps:
         await drop_tables()
         return
-    with unmeasured_db(scenario, config, driver, only_reads=False, db_type=_BeforeDropDb) as plain:
-        db = cast("_BeforeDropDb", plain)
+    with unmeasured_db(scenario, config, driver, only_reads=False, db_type=_DbForBeforeDropHooks) as plain:
+        db = cast("_DbForBeforeDropHooks", plain)
         if (check_command := capabilities_of(driver).check_command) is not None:
             db.split_script = partial(check_command, driver)
         for name, step in steps.items():

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 __all__ = [
     "BUILTIN_IDENTITIES",
     "CHECKSUM_PROPERTY",
-    "BuiltinIdentity",
+    "BuiltinScenarioIdentity",
     "find_builtin_by_checksum",
     "find_builtin_identity",
 ]
@@ -29,7 +29,7 @@ CHECKSUM_PROPERTY = "scenario.checksum"
 """The name of the property that identifies the scenario in a stored result."""
 
 
-class BuiltinIdentity(NamedTuple):
+class BuiltinScenarioIdentity(NamedTuple):
     """Version information for a built-in scenario, used to recognise its saved results and loaded tables across ycsbpy
     releases."""
 
@@ -55,11 +55,11 @@ class BuiltinIdentity(NamedTuple):
 
 
 BUILTIN_IDENTITIES = {
-    "economy": BuiltinIdentity("4d80243a", ("balance",)),
-    "filesystem": BuiltinIdentity("621efdea", ("directories",)),
-    "indexed": BuiltinIdentity("151839fe"),
-    "leaderboard": BuiltinIdentity("2b402e60"),
-    "oltp": BuiltinIdentity(
+    "economy": BuiltinScenarioIdentity("4d80243a", ("balance",)),
+    "filesystem": BuiltinScenarioIdentity("621efdea", ("directories",)),
+    "indexed": BuiltinScenarioIdentity("151839fe"),
+    "leaderboard": BuiltinScenarioIdentity("2b402e60"),
+    "oltp": BuiltinScenarioIdentity(
         "e0d34c9f",
         ("tables",),
         legacy_checksum_0_4="8fcf0ee2",
@@ -70,16 +70,16 @@ BUILTIN_IDENTITIES = {
             ("rows_in_turn", "1000"),
         ),
     ),
-    "sessions": BuiltinIdentity("afee23d9", ("lifetime", "size")),
-    "tpcb": BuiltinIdentity(
+    "sessions": BuiltinScenarioIdentity("afee23d9", ("lifetime", "size")),
+    "tpcb": BuiltinScenarioIdentity(
         "8f6f8ff2", legacy_checksum_0_4="c1bbaeab", legacy_parameter_values=(("index_first", "true"),)
     ),
-    "tpcc": BuiltinIdentity("c3a9e517", ("customers", "items", "warehouses"), legacy_checksum_0_6="7451d53a"),
+    "tpcc": BuiltinScenarioIdentity("c3a9e517", ("customers", "items", "warehouses"), legacy_checksum_0_6="7451d53a"),
 }
 
 
-def find_builtin_identity(source: Script | Scenario) -> BuiltinIdentity | None:
-    """Return the ``BuiltinIdentity`` of a built-in scenario. Return ``None`` for a user's scenario, even if it is a
+def find_builtin_identity(source: Script | Scenario) -> BuiltinScenarioIdentity | None:
+    """Return the ``BuiltinScenarioIdentity`` of a built-in scenario. Return ``None`` for a user's scenario, even if it is a
     copy of a built-in file."""
     path = Path(getattr(source, "path", ""))
     if path.stem in BUILTIN_IDENTITIES and builtin_scenario_paths().get(path.stem) == path:

@@ -10,7 +10,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.scenario.db import Db, is_script_error, result_if_database_failed
-from ycsbpy.scenario.hooks import call_and_raise_unhandled, unmeasured_db
+from ycsbpy.scenario.hooks import call_and_check_db_errors, unmeasured_db
 from ycsbpy.scenario.step_executor import bind_parameters, exception_text
 
 if TYPE_CHECKING:
@@ -81,9 +81,9 @@ async def _run_check_on_nonempty_table(db: Db, check: Function) -> object:
     """
     if not db._table.has_sessions:  # noqa: SLF001  hidden from users
         await _raise_if_table_empty(db)
-        return await call_and_raise_unhandled(db, check)
+        return await call_and_check_db_errors(db, check)
     try:
-        return await call_and_raise_unhandled(db, check)
+        return await call_and_check_db_errors(db, check)
     finally:
         is_cancelled = isinstance(sys.exception(), asyncio.CancelledError)
         if db._calls.uses_keys and not is_cancelled and not result_if_database_failed(db):  # noqa: SLF001

@@ -25,7 +25,7 @@ from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES, Step, validate_trans
 from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, load_scenario
 from ycsbpy.scenario.signatures import check_signature
-from ycsbpy.scenario.step_executor import bind_parameters, call_sync_step
+from ycsbpy.scenario.step_executor import bind_parameters, call_with_scenario_parameters
 from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, workers_property, workers_setting
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ class ScenarioConfig(LoadConfig):
     def _declared_scenario(self) -> Scenario:
         return load_scenario(self.source) if isinstance(self.source, Script) else self.source
 
-    def _for_each_functions(self) -> list[Step]:
+    def _after_load_item_providers(self) -> list[Step]:
         """Return the ``for_each=`` callbacks of all ``after_load`` hooks that the scenario declares, even hooks that
         will be skipped. Each callback lists the items, such as table names, for which its hook is called."""
         return [step._for_each for step in self._declared_scenario._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
@@ -76,8 +76,12 @@ class ScenarioConfig(LoadConfig):
 
     def table_properties(self) -> Sequence[str]:
         scenario = self.scenario
-        hooks = (*scenario.schema_steps.values(), *scenario._after_load_steps.values(), *self._for_each_functions())  # noqa: SLF001  ours
-        names = scenario._argument_names([*scenario.load_steps, *_count_and_table_functions(scenario), *hooks])  # noqa: SLF001  ours
+        hooks = (
+            *scenario.schema_steps.values(),
+            *scenario._after_load_steps.values(),
+            *self._after_load_item_providers(),
+        )  # noqa: SLF001  ours
+        names = scenario._argument_names([*scenario.load_steps, *_row_count_and_table_callbacks(scenario), *hooks])  # noqa: SLF001  ours
         return [name for name in names if name in scenario.parameters]
 
     def schema_properties(self) -> Sequence[str]:
@@ -97,10 +101,10 @@ class ScenarioConfig(LoadConfig):
         scenario = self.scenario
         operations = scenario.operations.values()
         idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
-        steps = [step for step in (*scenario.steps, *_count_and_table_functions(scenario)) if step not in idle]
+        steps = [step for step in (*scenario.steps, *_row_count_and_table_callbacks(scenario)) if step not in idle]
         choices = [*(step.weight_function for step in operations), *(step._transaction_function for step in steps)]  # noqa: SLF001  ours
-        used = scenario._argument_names([*steps, *filter(None, choices), *self._for_each_functions()])  # noqa: SLF001  ours
-        load_inputs = scenario._argument_names([*scenario.load_steps, *_count_and_table_functions(scenario)])  # noqa: SLF001  ours
+        used = scenario._argument_names([*steps, *filter(None, choices), *self._after_load_item_providers()])  # noqa: SLF001  ours
+        load_inputs = scenario._argument_names([*scenario.load_steps, *_row_count_and_table_callbacks(scenario)])  # noqa: SLF001  ours
         return {
             "load_parameters": [name for name in scenario.parameters if name in load_inputs],
             "unused_parameters": [name for name in scenario.parameters if name not in used],
@@ -157,7 +161,7 @@ class ScenarioConfig(LoadConfig):
         return kind(self.scenario, self, seed)
 
 
-def _count_and_table_functions(scenario: Scenario) -> list[Step]:
+def _row_count_and_table_callbacks(scenario: Scenario) -> list[Step]:
     """Return the scenario's callbacks that compute record counts (``count=``) and table names (``tables=``) from its
     parameters."""
     functions = [*(step.count for step in scenario.load_steps), scenario._tables_function]  # noqa: SLF001  ours
@@ -228,7 +232,7 @@ def _checksum_of(source: Script | Scenario) -> str | None:
 def _scenario_properties(scenario: Scenario, checksum: str | None) -> list[Property]:
     timestamps = format_value(bool(scenario.read_timestamps))
     return [
-        *map(_with_sysbench_names, scenario.parameters.values()),
+        *map(_with_sysbench_test_aliases, scenario.parameters.values()),
         *(
             Property(
                 f"weight.{name}", Kind.FLOAT, format_value(float(step.weight)), "Its weight.", minimum=0, maximum=1e18
@@ -245,7 +249,7 @@ def _scenario_properties(scenario: Scenario, checksum: str | None) -> list[Prope
     ]
 
 
-def _with_sysbench_names(entry: Property) -> Property:
+def _with_sysbench_test_aliases(entry: Property) -> Property:
     """Add sysbench's test names, such as ``oltp_read_write``, as aliases for the choices of the ``test`` parameter. Any
     other parameter is returned unchanged."""
     aliases = tuple((name, test) for name, test in OLTP_TEST_BY_SYSBENCH_NAME.items() if test in entry.choices)
@@ -278,7 +282,7 @@ def _with_computed_weights(config: Config, scenario: Scenario) -> Config:
     weights = {}
     for name, step in scenario.operations.items():
         if step.weight_function is not None and not config.was_set(f"weight.{name}"):
-            weight = validate_weight(call_sync_step(step.weight_function, scenario, config), name)
+            weight = validate_weight(call_with_scenario_parameters(step.weight_function, scenario, config), name)
             if weight != step.weight:
                 weights[f"weight.{name}"] = Setting(weight, Origin.SCENARIO, Rank.FILE)
     return replace(config, settings={**config.settings, **weights})
@@ -287,7 +291,9 @@ def _with_computed_weights(config: Config, scenario: Scenario) -> Config:
 def _with_computed_transaction_modes(scenario: Scenario, config: Config) -> Scenario:
     """Return the scenario with each ``transaction=`` function evaluated for the configured parameters."""
     chosen = {
-        name: replace(step, transaction=validate_transaction_mode(call_sync_step(function, scenario, config), name))
+        name: replace(
+            step, transaction=validate_transaction_mode(call_with_scenario_parameters(function, scenario, config), name)
+        )
         for name, step in scenario.operations.items()
         if (function := step._transaction_function) is not None  # noqa: SLF001  ours
     }
@@ -310,12 +316,12 @@ def _validate_config(config: Config, scenario: Scenario) -> None:
     scenario._check_derived_names()  # noqa: SLF001  ours
     for step in scenario.steps:
         check_signature(step, scenario)
-    for step in (*scenario.steps, *_count_and_table_functions(scenario)):
+    for step in (*scenario.steps, *_row_count_and_table_callbacks(scenario)):
         bind_parameters(step, scenario, config)
 
 
 def _config_warnings(config: Config, scenario: Scenario) -> list[str]:
-    arguments = set(scenario._argument_names([*scenario.steps, *_count_and_table_functions(scenario)]))  # noqa: SLF001  ours
+    arguments = set(scenario._argument_names([*scenario.steps, *_row_count_and_table_callbacks(scenario)]))  # noqa: SLF001  ours
     used = _SUPPORTED_PROPERTIES | arguments
     has_custom_counts = scenario.load_steps and all(step.count is not None for step in scenario.load_steps)
     if has_custom_counts and "recordcount" not in arguments and config.origin("recordcount") is not Origin.SCENARIO:

@@ -130,7 +130,7 @@ class Scenario:
     ) -> None:
         self.name = name
         self.tables = () if callable(tables) else validate_table_names(tables)
-        self._tables_function = _make_sync_step("tables", tables) if callable(tables) else None
+        self._tables_function = _wrap_parameter_callback("tables", tables) if callable(tables) else None
         self._has_tables = bool(tables)
         self.read_timestamps = read_timestamps
         self.atomic = atomic
@@ -251,7 +251,7 @@ class Scenario:
             raise UsageError(f"{name} is already a property or another argument; choose another name")
         if not callable(function) or inspect.iscoroutinefunction(function):
             raise UsageError(f"{name}: derive needs a plain function or a class, not {function!r:.40}")
-        step = _make_sync_step(name, function)
+        step = _wrap_parameter_callback(name, function)
         if name in self._argument_names([step]):
             raise UsageError(f"{name} cannot be derived from itself")
         self._derived[name] = step
@@ -325,14 +325,14 @@ class Scenario:
     def _with_weight(self, step: Step, weight: Weight) -> Step:
         if not callable(weight):
             return replace(step, weight=validate_weight(weight, step.name))
-        function = _make_sync_step(f"the weight of {step.name}", weight)
+        function = _wrap_parameter_callback(f"the weight of {step.name}", weight)
         default_value = validate_weight(self._call_with_defaults(function), step.name)
         return replace(step, weight=default_value, weight_function=function)
 
     def _with_transaction_mode(self, step: Step, transaction: Mode | Callable[..., Mode]) -> Step:
         if not callable(transaction):
             return replace(step, transaction=validate_transaction_mode(transaction, step.name))
-        function = _make_sync_step(f"the transaction of {step.name}", transaction)
+        function = _wrap_parameter_callback(f"the transaction of {step.name}", transaction)
         default_value = validate_transaction_mode(self._call_with_defaults(function), step.name)
         return replace(step, transaction=default_value, _transaction_function=function)
 
@@ -547,10 +547,10 @@ def _parse_record_count(count: Count | None, name: str) -> int | Step | None:
             f"{name}: count must be a whole number, 0 or more, or a plain function such as "
             f"lambda recordcount: recordcount // 10, not {count!r:.40}"
         )
-    return _make_sync_step(f"the count of {name}", count)
+    return _wrap_parameter_callback(f"the count of {name}", count)
 
 
-def _make_sync_step(name: str, function: Callable[..., object]) -> Step:
+def _wrap_parameter_callback(name: str, function: Callable[..., object]) -> Step:
     """Wrap a synchronous function that takes only scenario parameters, and no ``db``, as a ``Step``."""
     arguments = inspect.signature(function).parameters.values()
     named = (one for one in arguments if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
@@ -560,7 +560,7 @@ def _make_sync_step(name: str, function: Callable[..., object]) -> Step:
 def _wrap_optional_function(name: str, function: Callable[..., object] | None) -> Step | None:
     if function is not None and (not callable(function) or inspect.iscoroutinefunction(function)):
         raise UsageError(f"{name} must be a plain function that takes parameters by name, not {function!r:.40}")
-    return None if function is None else _make_sync_step(name, function)
+    return None if function is None else _wrap_parameter_callback(name, function)
 
 
 def validate_table_names(tables: object) -> tuple[str, ...]:

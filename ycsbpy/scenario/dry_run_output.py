@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 __all__ = ["dry_run_lines"]
 
 _MAX_LOADED_RECORDS = 10_000
-_MAX_SEARCHED_OPERATIONS = 100_000
+_MAX_OPS_SEARCHED_FOR_EXAMPLES = 100_000
 _MAX_SHOWN_OPERATIONS = 3
 _MAX_SHOWN_CALLS = 20
 _MAX_LINES_PER_CALL = 5
@@ -63,7 +63,7 @@ def dry_run_lines(
         shown += [(one, part) for index, one in enumerate(operations) if index < wanted or one.result.outcome]
     in_memory = [one for _, operations in loaded for one in operations if one.operation_number is not None]
     if "run" in commands and any(one.written_pairs for one in in_memory):
-        planned = len(records) - int(config.has_after_load)
+        planned = len(records) - int(config.has_after_load_hooks)
         yield f"data     in memory, with {len(in_memory):,} of {format_count(planned, 'record')}"
     if "run" in commands:
         shown += [
@@ -148,7 +148,7 @@ def _example_operations(workload: Workload) -> Iterator[tuple[int, str]]:
     """Yield ``(number, name)`` for the operations to show: the first few of the run, then one example of each remaining
     kind."""
     missing = set(workload.operation_names(Phase.RUN))
-    for number in range(_MAX_SEARCHED_OPERATIONS if missing else 0):
+    for number in range(_MAX_OPS_SEARCHED_FOR_EXAMPLES if missing else 0):
         name = workload.kind_names[workload.draw(Phase.RUN, number).kind]
         if number < _MAX_SHOWN_OPERATIONS or name in missing:
             missing.discard(name)

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import Session
     from ycsbpy.scenario.definition import Function, Scenario, Step
 
-__all__ = ["call_and_raise_unhandled", "call_hook", "call_hook_with_db", "connect_clients", "unmeasured_db"]
+__all__ = ["call_and_check_db_errors", "call_hook", "call_hook_with_db", "connect_clients", "unmeasured_db"]
 
 
 @contextmanager
@@ -35,7 +35,7 @@ def unmeasured_db(
     """Provide a ``db`` for a hook or check, whose calls are not measured."""
     table = replace(make_table_handle(scenario, config, driver), pessimistic=False)
     if not table.has_sessions:
-        access = _ReadOnlyAccess(table.access) if only_reads else table.access
+        access = _ReadOnlyKeyValueProxy(table.access) if only_reads else table.access
         yield db_type(replace(table, access=access), access)
         return
     sessions = table.access.copy_for_hooks(only_reads=only_reads)
@@ -46,7 +46,7 @@ def unmeasured_db(
         session.release()
 
 
-async def call_and_raise_unhandled(db: Db, function: Function, *arguments: object) -> Any:
+async def call_and_check_db_errors(db: Db, function: Function, *arguments: object) -> Any:
     """Call ``function(db, *arguments)`` and return its result. Raises an error if the function swallowed a failed
     database call or did not await a call."""
     with detect_missing_awaits() as client:
@@ -77,7 +77,7 @@ async def call_hook_with_db(db: Db, step: Step, scenario: Scenario, config: Conf
     Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
     """
     try:
-        return await call_and_raise_unhandled(db, bind_parameters(step, scenario, config), *arguments)
+        return await call_and_check_db_errors(db, bind_parameters(step, scenario, config), *arguments)
     except ClusterError as error:  # a query of the guard has failed
         raise ClusterError(f"{step.name} has failed: {error}") from error
     except (Exception, SystemExit) as error:
@@ -123,13 +123,13 @@ class _OnConnectHookRunner:
 
 
 @dataclass
-class _ReadOnlyAccess:
+class _ReadOnlyKeyValueProxy:
     """A table access wrapper that rejects writes and forwards all other calls."""
 
     wrapped_access: Any
 
-    def begin(self, *, pessimistic: bool) -> _ReadOnlyAccess:
-        return _ReadOnlyAccess(self.wrapped_access.begin())
+    def begin(self, *, pessimistic: bool) -> _ReadOnlyKeyValueProxy:
+        return _ReadOnlyKeyValueProxy(self.wrapped_access.begin())
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith(("put", "delete", "compare")):

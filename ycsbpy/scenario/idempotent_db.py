@@ -19,18 +19,18 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import Rows
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["IdempotentDb", "IdempotentTable"]
+__all__ = ["IdempotentDb", "RetrySafeTableHandle"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class IdempotentTable(TableHandle):
+class RetrySafeTableHandle(TableHandle):
     """The table handle for a resumed or retried load, which permits only idempotent calls."""
 
     is_idempotent: Callable[[object], bool]
     """A predicate for whether a statement or command is safe to send twice."""
 
     @classmethod
-    def from_table(cls, table: TableHandle, is_idempotent: Callable[[object], bool]) -> IdempotentTable:
+    def from_table(cls, table: TableHandle, is_idempotent: Callable[[object], bool]) -> RetrySafeTableHandle:
         return cls(
             **{each.name: getattr(table, each.name) for each in fields(TableHandle)}, is_idempotent=is_idempotent
         )
@@ -43,7 +43,7 @@ class IdempotentDb(Db):
     same record, as in incrementing a counter.
     """
 
-    _table: IdempotentTable
+    _table: RetrySafeTableHandle
 
     def __init__(self, table: object, calls: object) -> None:
         """Create the cache of values read, which is used to detect read-modify-writes. The arguments are handled by the

@@ -19,7 +19,7 @@ from ycsbpy.measure.load_steps import LoadStepSize, count_records_in_batches
 from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_loader import BatchLoader
 from ycsbpy.scenario.batch_order import StripedBatchOrder
-from ycsbpy.scenario.idempotent_db import IdempotentTable
+from ycsbpy.scenario.idempotent_db import RetrySafeTableHandle
 from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.step_order import LoadStepBarrier
 from ycsbpy.scenario.workload import ScenarioWorkload
@@ -68,7 +68,7 @@ class _RecordLoader(StepExecutor):
     def __init__(self, step: Step, function: Function, table: TableHandle, seed: int) -> None:
         super().__init__(step, function, table, seed, Phase.LOAD)
         self._idempotent = StepExecutor(
-            step, function, IdempotentTable.from_table(table, lambda _: False), seed, Phase.LOAD
+            step, function, RetrySafeTableHandle.from_table(table, lambda _: False), seed, Phase.LOAD
         )
         self.unknown_results: dict[int, Result] = {}
         """The records whose write had an unknown outcome: maps each record number to the first such result."""
@@ -139,7 +139,7 @@ class ScenarioLoad(ScenarioWorkload):
         return list(self._by_kind)
 
     @property
-    def has_written_all(self) -> bool:
+    def has_loaded_all_records(self) -> bool:
         """Whether all operations of this shard have succeeded."""
         return self._count_leading_successful_operations() == self._shard.operations_in_shard(
             sum(len(task.operation_numbers) for task in self._tasks)
@@ -217,18 +217,18 @@ class ScenarioLoad(ScenarioWorkload):
         """Return the record number from which this process's load could be resumed: it has written all of its records
         below that number. Records are numbered consecutively across all load steps."""
         return self.records.start + count_records_in_batches(
-            self.sizes, self._checkpointable_operations(self._first_unfinished_operation() - self._shard.index)
+            self.sizes, self._operation_count_to_checkpoint(self._first_unfinished_operation() - self._shard.index)
         )
 
     def _count_leading_successful_operations(self) -> int:
         """Count the load operations that this process has completed without a gap, from the lowest key up to the first
         failed or unfinished operation."""
-        return self._shard.operations_in_shard(self._checkpointable_operations(self._first_unfinished_operation()))
+        return self._shard.operations_in_shard(self._operation_count_to_checkpoint(self._first_unfinished_operation()))
 
     def _first_unfinished_operation(self) -> int:
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
-    def _checkpointable_operations(self, operations: int) -> int:
+    def _operation_count_to_checkpoint(self, operations: int) -> int:
         """Return how many operations ``--resume`` may safely skip, given that the first ``operations`` have succeeded.
 
         Normally that is all of them. But a checkpoint promises that all earlier records exist, which is false midway
@@ -276,7 +276,7 @@ class ScenarioLoad(ScenarioWorkload):
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         table = make_table_handle(self.scenario, self.config, driver)
         if self._is_idempotent is not None:
-            table = IdempotentTable.from_table(table, self._is_idempotent)
+            table = RetrySafeTableHandle.from_table(table, self._is_idempotent)
         calls: dict[int, Callable[[Operation], Awaitable[Result]]] = {}
         for task in self._tasks:
             counted = replace(table, access=table.access.for_operation_kind(task.operation_kind))

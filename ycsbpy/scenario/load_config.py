@@ -55,17 +55,17 @@ class LoadConfig(ConfigWithWorkload):
         return load_step_ranges(self.scenario, self)
 
     @property
-    def has_after_load(self) -> bool:
+    def has_after_load_hooks(self) -> bool:
         return bool(self.scenario._after_load_steps)  # noqa: SLF001  ours
 
     @property
-    def after_load_names(self) -> list[str]:
+    def after_load_hook_names(self) -> list[str]:
         return list(self.scenario._after_load_steps)  # noqa: SLF001  ours
 
     @property
     def has_sequential_steps(self) -> bool:
         """Whether the load has stages that must run in sequence: several steps, or an ``after_load`` hook."""
-        return len(self.scenario.load_steps) > 1 or self.has_after_load
+        return len(self.scenario.load_steps) > 1 or self.has_after_load_hooks
 
     def has_explicit_batch_size(self) -> bool:
         """Whether the user or the scenario's properties have set ``batch.size``."""
@@ -75,7 +75,7 @@ class LoadConfig(ConfigWithWorkload):
 
     def default_batch_size(self) -> int:
         """Return the default ``batch.size``, which is the largest batch size among the load steps."""
-        largest = max(map(self._unscaled_batch_size, self.load_step_ranges()))
+        largest = max(map(self._base_batch_size_of_step, self.load_step_ranges()))
         if not self._declared_batch_sizes():
             return largest
         clients = min(
@@ -93,10 +93,10 @@ class LoadConfig(ConfigWithWorkload):
         size = self.integer("batch.size")
         if self.has_explicit_batch_size():
             return size
-        largest = max(map(self._unscaled_batch_size, self.load_step_ranges()))
-        return max(1, self._unscaled_batch_size(numbered) * size // largest)
+        largest = max(map(self._base_batch_size_of_step, self.load_step_ranges()))
+        return max(1, self._base_batch_size_of_step(numbered) * size // largest)
 
-    def _unscaled_batch_size(self, numbered: LoadStepRange) -> int:
+    def _base_batch_size_of_step(self, numbered: LoadStepRange) -> int:
         from ycsbpy.scenario.batch_loader import batch_size_for
 
         return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.record_numbers))
@@ -107,7 +107,7 @@ class LoadConfig(ConfigWithWorkload):
         The result is empty if the command loads only some records, as with ``--shard``. Such loads use the default
         sizes, so that they divide the records in the same way as earlier ycsbpy releases.
         """
-        return {} if self.partial_load_property() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
+        return {} if self.setting_that_limits_load_range() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 
     @property
     def can_detect_table_size(self) -> bool:
@@ -133,7 +133,7 @@ class LoadConfig(ConfigWithWorkload):
     def _total_load_count(self) -> int:
         if not (steps := self.load_step_ranges()):
             return super()._total_load_count()
-        return steps[-1].record_numbers.stop + int(self.has_after_load)
+        return steps[-1].record_numbers.stop + int(self.has_after_load_hooks)
 
     def validate_load_settings(self) -> None:
         """Raise ``UsageError`` if the load cannot run with these settings:
@@ -144,12 +144,12 @@ class LoadConfig(ConfigWithWorkload):
         """
         if self.integer("recordcount") and not self._total_load_count():
             raise UsageError("each load step has the count 0, so there is nothing to load")
-        if self.has_sequential_steps and (name := self.partial_load_property()):
+        if self.has_sequential_steps and (name := self.setting_that_limits_load_range()):
             reason = "the parts of this load would not wait for each other, which its steps and after_load need"
             advice = "use --workers" if name == "shard" else "load all of it, or use --resume"
             raise self.error(name, f"{reason}; {advice}")
 
-    def partial_load_property(self) -> str:
+    def setting_that_limits_load_range(self) -> str:
         """Return the name of the setting that restricts this load to a subset of the records: ``shard``,
         ``insertstart`` or ``insertcount``. Return an empty string if the user set none of them."""
         if self.value("shard") not in (None, "0/1") and self.origin("shard") is not Origin.WORKERS_FLAG:

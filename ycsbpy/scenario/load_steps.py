@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.errors import UsageError
 from ycsbpy.scenario.definition import MAX_RECORDS_PER_LOAD_STEP
 from ycsbpy.scenario.script import source_location_of
-from ycsbpy.scenario.step_executor import call_sync_step
+from ycsbpy.scenario.step_executor import call_with_scenario_parameters
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -50,7 +50,7 @@ def _count_records(step: Step, scenario: Scenario, config: Config) -> int:
         return config.integer("recordcount")
     if isinstance(step.count, int):
         return step.count
-    count = call_sync_step(step.count, scenario, config)
+    count = call_with_scenario_parameters(step.count, scenario, config)
     if not isinstance(count, Integral) or not 0 <= int(count) <= MAX_RECORDS_PER_LOAD_STEP:
         location = source_location_of(step.count.function)
         raise UsageError(f"{location}: {step.name}: count must be a whole number, 0 or more, not {count!r:.40}")

@@ -47,7 +47,7 @@ class ScenarioModules:
         """
         self._make_current()
         path, keeps_bytecode = list(sys.path), sys.dont_write_bytecode
-        late = [entry for entry in path if _is_program_path(entry)]
+        late = [entry for entry in path if _is_cwd_or_main_script_dir(entry)]
         importlib.invalidate_caches()
         program_modules = _modules_imported_from(
             [entry for entry in late if Path(entry).resolve() != Path(self._folder).resolve()]
@@ -132,7 +132,7 @@ def _is_stdlib_or_site_packages(entry: str) -> bool:
     return any(Path(entry).resolve().is_relative_to(Path(one).resolve()) for one in installed)
 
 
-def _is_program_path(entry: str) -> bool:
+def _is_cwd_or_main_script_dir(entry: str) -> bool:
     """Whether this entry of ``sys.path`` is the current folder or that of the program."""
     return (entry in ("", sys.path[0]) or Path(entry).resolve() == Path.cwd()) and not _is_stdlib_or_site_packages(
         entry

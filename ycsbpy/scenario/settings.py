@@ -16,14 +16,14 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities
     from ycsbpy.scenario.definition import Scenario
 
-__all__ = ["CallSettings", "scenario_warnings", "unused_tikv_defaults"]
+__all__ = ["DatabaseCallSettings", "scenario_warnings", "unused_tikv_defaults"]
 
-_PROPERTIES_WARNED_ELSEWHERE = ("tikv.pd",)
+_PROPERTIES_EXEMPT_FROM_WARNING = ("tikv.pd",)
 _KEY_VALUE_PROPERTIES = ("tikv.pessimistic",)
 """The TiKV properties that the key-value API honours on every database."""
 
 
-class CallSettings(NamedTuple):
+class DatabaseCallSettings(NamedTuple):
     """The transaction, retry and timeout settings for a scenario's calls on one database."""
 
     is_raw_kv_mode: bool
@@ -36,7 +36,7 @@ class CallSettings(NamedTuple):
     fetches_read_timestamps: bool
 
     @classmethod
-    def from_config(cls, config: Config, capabilities: Capabilities) -> CallSettings:
+    def from_config(cls, config: Config, capabilities: Capabilities) -> DatabaseCallSettings:
         has_only_keys = capabilities.scenario_apis == {"keys"}
         return cls(
             is_raw_kv_mode=has_only_keys and config.text("tikv.type") == "raw",
@@ -50,7 +50,7 @@ class CallSettings(NamedTuple):
 
 
 def scenario_warnings(scenario: Scenario, config: Config, database: str, capabilities: Capabilities) -> Iterator[str]:
-    settings = CallSettings.from_config(config, capabilities)
+    settings = DatabaseCallSettings.from_config(config, capabilities)
     if settings.is_raw_kv_mode and scenario.has_transactions:
         yield "tikv.type=raw: the scenario's transactions run as single calls, neither atomic nor isolated"
     if capabilities.needs_tikv or not capabilities.has_server:
@@ -77,7 +77,7 @@ def unused_tikv_defaults(scenario: Scenario, config: Config, capabilities: Capab
 
 def _ignored_tikv_properties(scenario: Scenario, config: Config, capabilities: Capabilities) -> Iterator[str]:
     """Yield the TiKV properties that are set but that this database ignores."""
-    honoured = {*_PROPERTIES_WARNED_ELSEWHERE}
+    honoured = {*_PROPERTIES_EXEMPT_FROM_WARNING}
     if "keys" in capabilities.scenario_apis and not scenario._has_tables:  # noqa: SLF001  ours
         honoured.update(_KEY_VALUE_PROPERTIES)
     if capabilities.scenario_apis == {"keys"}:

@@ -21,7 +21,7 @@ from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, Outcome, Phase, Result, raised_error_name
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
 from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle
-from ycsbpy.scenario.traits import for_each_arguments
+from ycsbpy.scenario.traits import arguments_per_hook_call
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
@@ -35,8 +35,8 @@ __all__ = ["ALL_DATABASE_APIS", "DryRun", "RecordedCall", "SimulatedOperation", 
 
 _MAX_SIMULATION_S = 2.0
 _MAX_WRITTEN_BYTES = 1 << 26
-_SERVER_ONLY_APIS = ("sql", "command")
-ALL_DATABASE_APIS = frozenset({"keys", *_SERVER_ONLY_APIS})
+_APIS_NEEDING_REAL_SERVER = ("sql", "command")
+ALL_DATABASE_APIS = frozenset({"keys", *_APIS_NEEDING_REAL_SERVER})
 _DEFINITE_SCRIPT_ERRORS = (
     raised_error_name("NameError"),
     raised_error_name("MissingAwaitError"),
@@ -102,8 +102,8 @@ class DryRun:
         self._scenario, self._config, self._seed = scenario, config, seed
         self._calls: list[RecordedCall] = []
         table = make_table_handle(scenario, config, MemoryDriver())
-        recording = _RecordingAccess(table.access, self._calls, table.is_raw_kv_mode, calls, check_command)
-        has_server_apis = any(call in calls for call in _SERVER_ONLY_APIS)
+        recording = _CallRecordingProxy(table.access, self._calls, table.is_raw_kv_mode, calls, check_command)
+        has_server_apis = any(call in calls for call in _APIS_NEEDING_REAL_SERVER)
         # Only pure key-value databases have raw data. For an unknown database, assume what the scenario can run on.
         may_be_raw = scenario.has_transactions if calls == ALL_DATABASE_APIS else not has_server_apis
         is_raw = table.is_raw_kv_mode and may_be_raw
@@ -123,7 +123,7 @@ class DryRun:
 
         @wraps(step.function)
         async def function(db: object, _draw: object, **parameters: object) -> None:
-            for item in for_each_arguments(step, self._scenario, self._config):
+            for item in arguments_per_hook_call(step, self._scenario, self._config):
                 await step.function(db, *item, **parameters)
 
         (done,) = self.simulate(replace(step, function=function), Phase.LOAD, [0])
@@ -153,7 +153,7 @@ class DryRun:
                         result = await executor.execute(Operation(number, 0, b""))
             except TimeoutError:
                 result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
-            lacks_responses = has_lookups or any(call.name in _SERVER_ONLY_APIS for call in self._calls)
+            lacks_responses = has_lookups or any(call.name in _APIS_NEEDING_REAL_SERVER for call in self._calls)
             has_ended_early = bool(result.outcome) or any(call.name == "rollback" for call in self._calls)
             needs_server = lacks_responses and has_ended_early and result.error not in _DEFINITE_SCRIPT_ERRORS
             if needs_server:
@@ -166,7 +166,7 @@ class DryRun:
 
 
 @dataclass
-class _RecordingAccess:
+class _CallRecordingProxy:
     """Forwards database calls to the in-memory table and records them. Rejects calls that the real database would not
     support."""
 
@@ -181,7 +181,7 @@ class _RecordingAccess:
     ``Db.transaction`` must not begin another; it detects a batch by the ``end_record`` attribute, which this flag
     exposes."""
 
-    def begin(self, *, pessimistic: bool) -> _RecordingAccess:
+    def begin(self, *, pessimistic: bool) -> _CallRecordingProxy:
         self.calls.append(RecordedCall("begin", (), {"pessimistic": pessimistic}))
         return replace(
             self, wrapped_access=self.wrapped_access.begin(pessimistic=pessimistic), is_pessimistic=pessimistic
@@ -190,7 +190,7 @@ class _RecordingAccess:
     def __getattr__(self, name: str) -> Any:
         if name == "end_record" and not self.is_in_load_batch:
             raise AttributeError(name)
-        if name not in _SERVER_ONLY_APIS:
+        if name not in _APIS_NEEDING_REAL_SERVER:
             if "keys" not in self.supported_apis and name.startswith(("get", "put", "delete", "scan", "compare")):
                 if "sql" in self.supported_apis:
                     raise NotSupportedError(NO_KEY_VALUE_API_MESSAGE)

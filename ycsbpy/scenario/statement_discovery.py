@@ -23,9 +23,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.scenario.definition import Function
 
-__all__ = ["ROW_COUNT_ONLY_SCENARIOS", "find_statements"]
+__all__ = ["SCENARIOS_IGNORING_ROW_VALUES", "find_statements"]
 
-ROW_COUNT_ONLY_SCENARIOS = (BUILTIN_IDENTITIES["oltp"], BUILTIN_IDENTITIES["tpcb"])
+SCENARIOS_IGNORING_ROW_VALUES = (BUILTIN_IDENTITIES["oltp"], BUILTIN_IDENTITIES["tpcb"])
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
 _MAX_REPEAT_CALLS_PER_STATEMENT = 40
@@ -78,7 +78,7 @@ class _RecordingDb:
         self.calls_since_new_statement += 1
         if self.calls_since_new_statement > _MAX_CALLS or len(self.examples) == _MAX_STATEMENTS:
             raise OverflowError("the search for statements has ended")
-        if (key := (text, *map(_bind_value_class, values))) not in self.examples:
+        if (key := (text, *map(_bind_value_signature, values))) not in self.examples:
             self.examples[key], self.calls_since_new_statement = (text, values), 0
         rows = Rows()
         if text.startswith("SELECT"):
@@ -98,7 +98,7 @@ class _RecordingDb:
         return [start + row[len(start) :] for start in starts]
 
 
-def _bind_value_class(value: object) -> object:
+def _bind_value_signature(value: object) -> object:
     """Return a bind value's type, or its length if it is a list. Calls that differ in this respect may need separate
     prepared statements or type lookups."""
     if isinstance(value, list):

@@ -27,10 +27,10 @@ from ycsbpy.scenario.db import (
 )
 from ycsbpy.scenario.definition import validate_table_names
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK_MESSAGE, ROLLBACK_COUNTER_NAME, Rollback
-from ycsbpy.scenario.idempotent_db import IdempotentDb, IdempotentTable
+from ycsbpy.scenario.idempotent_db import IdempotentDb, RetrySafeTableHandle
 from ycsbpy.scenario.missing_awaits import CURRENT_CLIENT
 from ycsbpy.scenario.script import format_error_with_location, source_file_of, source_location_of
-from ycsbpy.scenario.settings import CallSettings
+from ycsbpy.scenario.settings import DatabaseCallSettings
 from ycsbpy.scenario.unawaited import find_missing_await_location
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 __all__ = [
     "StepExecutor",
     "bind_parameters",
-    "call_sync_step",
+    "call_with_scenario_parameters",
     "exception_text",
     "make_table_handle",
     "result_of_exception",
@@ -58,7 +58,7 @@ def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) ->
     API."""
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no key-value API, which a scenario needs")
-    settings = CallSettings.from_config(config, capabilities_of(driver))
+    settings = DatabaseCallSettings.from_config(config, capabilities_of(driver))
     access = driver.access(
         config.text("table"), atomic=scenario.atomic, read_timestamps=settings.fetches_read_timestamps
     )
@@ -96,7 +96,7 @@ def bind_parameters(
             values[name] = (before_run_results or {}).get(name)
             continue
         if derived := scenario._derived.get(name):  # noqa: SLF001  ours
-            values[name] = call_sync_step(derived, scenario, config)
+            values[name] = call_with_scenario_parameters(derived, scenario, config)
             continue
         if name not in scenario.parameters and argument.default is not argument.empty:
             continue
@@ -111,7 +111,7 @@ def bind_parameters(
     return partial(step.function, **values) if values else step.function
 
 
-def call_sync_step(step: Step, scenario: Scenario, config: Config) -> object:
+def call_with_scenario_parameters(step: Step, scenario: Scenario, config: Config) -> object:
     """Call a scenario's synchronous callback with the configured parameter values, and return its result. An example is
     ``count=lambda warehouses: 10 * warehouses``. Raises ``UsageError`` if the callback fails."""
     function = bind_parameters(step, scenario, config)
@@ -130,7 +130,7 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
     function = scenario._tables_function  # noqa: SLF001  ours
     if function is None:
         return scenario.tables
-    if not (names := validate_table_names(call_sync_step(function, scenario, config))):
+    if not (names := validate_table_names(call_with_scenario_parameters(function, scenario, config))):
         raise UsageError(f"{source_location_of(function.function)}: the function of tables= returns no name")
     return names
 
@@ -145,7 +145,7 @@ class StepExecutor(ScenarioFunctionCaller):
             table = replace(table, expected_errors=step.expected | {ROLLBACK_COUNTER_NAME})
         self._is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
         mode = table.transaction_options(step.transaction) if self._is_transaction else None
-        db_type = IdempotentDb if isinstance(table, IdempotentTable) else Db
+        db_type = IdempotentDb if isinstance(table, RetrySafeTableHandle) else Db
         function = fail_on_inner_cancellation(function)
         super().__init__(
             function, table, DrawSource(seed, phase), mode, db_type=db_type, client=CURRENT_CLIENT, done=_OK_RESULT

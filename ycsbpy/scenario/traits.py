@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, cast
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import format_value, printable
 from ycsbpy.errors import UsageError
-from ycsbpy.scenario.step_executor import call_sync_step, table_names
+from ycsbpy.scenario.step_executor import call_with_scenario_parameters, table_names
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
 __all__ = [
     "adjust_for_partial_load",
+    "arguments_per_hook_call",
     "external_tables_parameter",
-    "for_each_arguments",
     "key_ranges",
     "partial_load_parameters",
     "table_selection_advice",
@@ -47,7 +47,7 @@ def table_selection_advice(scenario: Scenario) -> str:
     return f"for another tool's tables, write {flags}" if flags else "the scenario's statements name its tables"
 
 
-def for_each_arguments(step: Step, scenario: Scenario, config: Config) -> Sequence[tuple[object, ...]]:
+def arguments_per_hook_call(step: Step, scenario: Scenario, config: Config) -> Sequence[tuple[object, ...]]:
     """Return the extra arguments for each call of an ``after_load`` hook.
 
     If the hook's ``for_each`` callback lists ``a`` and ``b``, the result is ``[(a,), (b,)]``. A hook without
@@ -55,7 +55,9 @@ def for_each_arguments(step: Step, scenario: Scenario, config: Config) -> Sequen
     """
     if step._for_each is None:
         return [()]
-    return [(item,) for item in cast("Iterable[object]", call_sync_step(step._for_each, scenario, config))]
+    return [
+        (item,) for item in cast("Iterable[object]", call_with_scenario_parameters(step._for_each, scenario, config))
+    ]
 
 
 def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
@@ -64,7 +66,7 @@ def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
     scenario = config.scenario
     if (step := scenario._traits.key_ranges_function) is None:
         return {}
-    ranges = cast("Mapping[str, Sequence[int]]", call_sync_step(step, scenario, config))
+    ranges = cast("Mapping[str, Sequence[int]]", call_with_scenario_parameters(step, scenario, config))
     if unknown := sorted(ranges.keys() - table_names(scenario, config)):
         raise UsageError(f"key_ranges: {printable(unknown[0])} is not in tables=")
     return ranges
@@ -80,7 +82,9 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
         scenario = copy(scenario)
         scenario.schema_steps, scenario._load_steps, scenario._after_load_steps = {}, {}, {}
     needed = {
-        name: step for name, step in scenario._after_load_steps.items() if for_each_arguments(step, scenario, config)
+        name: step
+        for name, step in scenario._after_load_steps.items()
+        if arguments_per_hook_call(step, scenario, config)
     }
     if len(needed) < len(scenario._after_load_steps):
         scenario = copy(scenario)
@@ -95,7 +99,7 @@ def adjust_for_partial_load(config: LoadConfig) -> Config:
     such as building indexes. The scenario's ``partial_load`` trait supplies parameter values that avoid this work, for
     example by creating the indexes first.
     """
-    if not config.partial_load_property() or not config.has_sequential_steps or config.is_resumed_load():
+    if not config.setting_that_limits_load_range() or not config.has_sequential_steps or config.is_resumed_load():
         return config
     declared = config.scenario._traits.partial_load_overrides
     values = {name: format_value(value) for name, value in declared.items() if not config.was_set(name)}
@@ -121,4 +125,7 @@ def validation_warnings(config: LoadConfig, command: Command) -> list[str]:
     if (step := scenario._traits.parameter_validator) is None:
         return []
     step = replace(step, function=partial(step.function, command), arguments=step.arguments[1:])
-    return [printable(text, 400) for text in cast("Sequence[str] | None", call_sync_step(step, scenario, config)) or ()]
+    return [
+        printable(text, 400)
+        for text in cast("Sequence[str] | None", call_with_scenario_parameters(step, scenario, config)) or ()
+    ]

@@ -21,7 +21,7 @@ from ycsbpy.scenario.hooks import call_hook, connect_clients
 from ycsbpy.scenario.script import Script
 from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRun
 from ycsbpy.scenario.single_statements import make_single_statement_operation
-from ycsbpy.scenario.statement_discovery import ROW_COUNT_ONLY_SCENARIOS, find_statements
+from ycsbpy.scenario.statement_discovery import SCENARIOS_IGNORING_ROW_VALUES, find_statements
 from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle, table_names
 from ycsbpy.workload.base import Workload
 
@@ -88,7 +88,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_CUSTOM_OPERATION_KIND):
             counted = replace(table, access=table.access.for_operation_kind(kind))
             if table.has_sessions:
-                counted.access.only_counts_rows = self._identity in ROW_COUNT_ONLY_SCENARIOS
+                counted.access.only_counts_rows = self._identity in SCENARIOS_IGNORING_ROW_VALUES
             function = bind_parameters(step, self.scenario, self.config, self._before_run_results)
             calls[kind] = StepExecutor(step, function, counted, self.seed, phase).execute
         return calls

@@ -75,7 +75,7 @@ class ScenarioLifecycle(DataLifecycle):
         assert isinstance(workload.config, ScenarioConfig)
         self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
         self.declared_tables = workload.tables
-        self.runs_custom_ddl = bool(self._scenario.schema_steps) or self._config.has_after_load
+        self.runs_custom_ddl = bool(self._scenario.schema_steps) or self._config.has_after_load_hooks
         if isinstance(workload, ScenarioLoad) and workload.config.has_sequential_steps:
             self.multi_step_load = workload
 
@@ -219,7 +219,7 @@ class ScenarioLifecycle(DataLifecycle):
         return super().make_checkpointer(job, table)
 
     async def finish_load(self, driver: DriverBase, table: Table | None, notify: Callable[[str], None]) -> None:
-        if not self._config.has_after_load:
+        if not self._config.has_after_load_hooks:
             return
         if (catalog := _scenario_catalog(table)) is None:
             await call_after_load(self._config, driver, notify)

@@ -78,7 +78,7 @@ def _parse_checkpoint(
             if (
                 stored.get("after")
                 and isinstance(config, LoadConfig)
-                and {*config.after_load_names} - {*stored["after"]}
+                and {*config.after_load_hook_names} - {*stored["after"]}
             ):
                 possible = [part._replace(next=min(part.next, part.end - 1)) for part in possible]  # rerun after_load
     except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):

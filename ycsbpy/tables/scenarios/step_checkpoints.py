@@ -78,7 +78,10 @@ class MultiStepLoadCheckpointer(Checkpointer):
         return 0
 
     def _extra_checkpoint_fields(self) -> dict[str, Any]:
-        return {"steps": _record_counts_by_load_step(self._load.config), "after": self._load.config.after_load_names}
+        return {
+            "steps": _record_counts_by_load_step(self._load.config),
+            "after": self._load.config.after_load_hook_names,
+        }
 
 
 def _record_counts_by_load_step(config: LoadConfig) -> list[list[str | int]]:
@@ -133,7 +136,7 @@ def describe_added_load_steps(table: Table, config: LoadConfig, parts: list[Shar
             advice = reload_advice(table) if loaded else advice
             written = f"{loaded:,} of the {count:,} records of the step {name}"
             return f"the load is unfinished: it has written {written}; {advice}"
-    if config.has_after_load and end == sum(then.values()):
+    if config.has_after_load_hooks and end == sum(then.values()):
         return f"the load is unfinished: it was made without after_load; {advice}"
     return ""
 
