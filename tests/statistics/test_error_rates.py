@@ -11,7 +11,7 @@ import pytest
 
 from ycsbpy.report.sweep.server_comparison import compare_servers
 from ycsbpy.report.sweep.variants import Point, Variant
-from ycsbpy.statistics.comparison import RATE, SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
+from ycsbpy.statistics.comparison import RATE, TIME_SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
 
 
 class Noise(NamedTuple):
@@ -37,7 +37,7 @@ NOISES = {
 
 def run(rng, spread, level=0.0):
     """The blocks of a run differ by 3 %."""
-    estimate = estimate_mean([rng.gauss(1, 0.03) for _ in range(SEGMENTS_PER_RUN)])
+    estimate = estimate_mean([rng.gauss(1, 0.03) for _ in range(TIME_SEGMENTS_PER_RUN)])
     return estimate._replace(value=estimate.value + rng.gauss(level, spread))
 
 

@@ -465,7 +465,7 @@ class RateSearch:
         if limit is not Limit.CLUSTER:
             search.restart_current_step()  # discard the last step's counts, which did not measure the cluster
         if limit is Limit.CLIENT:  # also discard earlier steps that were too fast for the client
-            search.forget_misses_above(client_rate)
+            search.discard_failed_steps_above(client_rate)
             self._completed_steps = [
                 done for done in self._completed_steps if done[0].rate <= client_rate or self._meets_slos(done[0])
             ]

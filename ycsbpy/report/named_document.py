@@ -19,9 +19,9 @@ from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
 from ycsbpy.scenario.config import upgrade_legacy_settings
 from ycsbpy.statistics.comparison import (
-    MAX_RUN_STDDEV,
+    MAX_RUN_TO_RUN_STDDEV,
     RATE,
-    SEGMENTS_PER_RUN,
+    TIME_SEGMENTS_PER_RUN,
     Estimate,
     RunTimeSeries,
     estimate_mean,
@@ -87,7 +87,7 @@ class NamedDocument:
     def has_window_histograms(self) -> bool:
         """Whether the report has histograms for each second. Reports of schema 1 do not."""
         return bool(self.measured_phase.windows) and all(
-            window.has_histograms for window in self.measured_phase.windows[:SEGMENTS_PER_RUN]
+            window.has_histograms for window in self.measured_phase.windows[:TIME_SEGMENTS_PER_RUN]
         )
 
     @property
@@ -148,7 +148,7 @@ class NamedDocument:
         windows, segments = self.measured_phase.windows, []
         if not self.has_window_histograms:
             return ()
-        for _, group in groupby(range(len(windows)), lambda index: index * SEGMENTS_PER_RUN // len(windows)):
+        for _, group in groupby(range(len(windows)), lambda index: index * TIME_SEGMENTS_PER_RUN // len(windows)):
             segment = None
             for index in group:
                 window = windows[index]
@@ -166,7 +166,7 @@ class NamedDocument:
         if (capacity := self.document.capacity) is not None:
             error = math.log(capacity.high / capacity.low) / 4 if capacity.high and capacity.low else 0.0
             found = Estimate(math.log(capacity.rate), error, at_least=capacity.high is None)
-            return found._replace(spread=MAX_RUN_STDDEV / 2) if capacity.stalls else found
+            return found._replace(spread=MAX_RUN_TO_RUN_STDDEV / 2) if capacity.stalls else found
         run = self.measured_phase
         responses = run.accounting.ok + run.accounting.not_found
         value = math.log(run.throughput * responses / run.accounting.ok)

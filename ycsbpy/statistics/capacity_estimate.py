@@ -19,9 +19,9 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["CapacityEstimator", "CapacityQuantiles", "CountsAtRate"]
+__all__ = ["CapacityEstimator", "CapacityQuantiles", "SloCountsAtTargetRate"]
 
-_CANDIDATE_MISS_CURVE_SLOPES = [0.3 * 500 ** (position / 17) for position in range(18)]
+_CANDIDATE_SLO_MISS_SLOPES = [0.3 * 500 ** (position / 17) for position in range(18)]
 _FINE_GRID_STEP, _COARSE_GRID_STEP = 0.003, 0.015
 """The spacing of the candidate capacities that the estimator tries, on a natural log scale (0.003 is 0.3 %).
 
@@ -38,7 +38,7 @@ _DEFAULT_SLO_MISS_BURST_SIZE = 20.0
 
 
 @dataclass(slots=True)
-class CountsAtRate:
+class SloCountsAtTargetRate:
     """The per-second counts measured at one target rate: all operations, and those that missed the SLO."""
 
     rate: float
@@ -79,7 +79,7 @@ class CapacityEstimator:
 
     def __init__(self, allowed_fraction: float) -> None:
         self.allowed_fraction = allowed_fraction
-        self.steps: list[CountsAtRate] = []
+        self.steps: list[SloCountsAtTargetRate] = []
         self._miss_burst_size = _DEFAULT_SLO_MISS_BURST_SIZE
 
     @property
@@ -88,11 +88,11 @@ class CapacityEstimator:
         met = {step.rate for step in self.steps if self.slo_miss_ratio(step) <= 1}
         return min((step.rate for step in self.steps if step.rate not in met), default=math.inf)
 
-    def slo_miss_ratio(self, step: CountsAtRate) -> float:
+    def slo_miss_ratio(self, step: SloCountsAtTargetRate) -> float:
         """Return how many operations missed the SLO at a tested rate, divided by the number that the SLO allows."""
         return sum(step.slo_misses) / max(self.allowed_fraction * sum(step.operations), 1e-9)
 
-    def is_conclusive(self, step: CountsAtRate) -> bool:
+    def is_conclusive(self, step: SloCountsAtTargetRate) -> bool:
         """Whether the counts so far show that the tested rate is far above or below the capacity, so measuring can
         stop."""
         late, allowed = sum(step.slo_misses), self.allowed_fraction * sum(step.operations)
@@ -121,13 +121,13 @@ class CapacityEstimator:
         points = (_interpolate(part * sum(weights), below, grid) for part in (0.025, 0.35, 0.5, 0.975))
         return CapacityQuantiles(*map(math.exp, points))
 
-    def _to_observation(self, step: CountsAtRate) -> _RateObservation:
+    def _to_observation(self, step: SloCountsAtTargetRate) -> _RateObservation:
         allowed = max(self.allowed_fraction * sum(step.operations), 1e-9)
         late = min(sum(step.slo_misses), allowed * math.exp(_MAX_LOG_SLO_MISS_RATIO))
         return _RateObservation(math.log(step.rate), allowed, late, math.log(max(late, 1e-9) / allowed))
 
     def _log_likelihoods(self, steps: Sequence[_RateObservation], log_capacity: float) -> list[float]:
-        return [self._log_likelihood(steps, log_capacity, slope) for slope in _CANDIDATE_MISS_CURVE_SLOPES]
+        return [self._log_likelihood(steps, log_capacity, slope) for slope in _CANDIDATE_SLO_MISS_SLOPES]
 
     def _log_likelihood(self, steps: Sequence[_RateObservation], log_capacity: float, slope: float) -> float:
         """Return how well a candidate capacity explains the measured SLO misses, as a log-likelihood.
@@ -162,7 +162,7 @@ class CapacityEstimator:
         return min(max(sizes), max(longest, _DEFAULT_SLO_MISS_BURST_SIZE)) or _DEFAULT_SLO_MISS_BURST_SIZE
 
 
-def _miss_variance_to_mean_ratio(steps: Sequence[CountsAtRate], seconds: int) -> float:
+def _miss_variance_to_mean_ratio(steps: Sequence[SloCountsAtTargetRate], seconds: int) -> float:
     """Measure how bursty SLO misses are, as the variance-to-mean ratio of their counts per period of ``seconds``.
 
     Independent misses give 1. Return 0 if there are too few periods, or no misses.

@@ -27,7 +27,7 @@ from enum import Enum
 from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.statistics.capacity_estimate import CapacityEstimator, CountsAtRate
+from ycsbpy.statistics.capacity_estimate import CapacityEstimator, SloCountsAtTargetRate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -38,14 +38,14 @@ __all__ = ["CapacitySearch", "SearchEndReason", "SearchResult", "SearchStep"]
 
 _DEFAULT_TIME_BUDGET_S = 180
 """The default time budget of a capacity search, in seconds. Nearly all searches end within it."""
-_REFINE_STEP_S, _CONFIRM_STEP_S, _REFINE_BUDGET_S = 10, 30, 115
+_REFINEMENT_STEP_DURATION_S, _CONFIRMATION_STEP_DURATION_S, _REFINE_BUDGET_S = 10, 30, 115
 _RATE_DOUBLING_TIMEOUT_S = 2 * _DEFAULT_TIME_BUDGET_S
 """The time limit for the first stage of a capacity search, which doubles the rate until an SLO is missed.
 
 The limit is generous, because a slow cluster needs long to complete enough operations at each rate.
 """
-_MIN_MEASURED_S = 3
-_NEAR_RATE_TOLERANCE, _MIN_SECONDS_NEAR_RESULT = 0.03, 15
+_MIN_STEP_DURATION_S = 3
+_SIMILAR_RATE_TOLERANCE, _MIN_SECONDS_TESTED_NEAR_CAPACITY = 0.03, 15
 """A capacity estimate counts as precise only after 15 seconds were measured at rates within 3 % of it."""
 _CONCLUSIVE_SLO_MISS_RATIO = 10
 """A rate that had this many times the allowed number of SLO misses is rejected without a second test."""
@@ -63,7 +63,7 @@ class SearchStep(NamedTuple):
     rate: float
     warmup_seconds: int
     seconds: int
-    min_seconds: int = _MIN_MEASURED_S
+    min_seconds: int = _MIN_STEP_DURATION_S
 
 
 class SearchEndReason(Enum):
@@ -128,11 +128,11 @@ class CapacitySearch:
         self._result: SearchResult | None = None
         self._steps = self._generate_steps(min(first_rate, max_rate))
         self._step: SearchStep | None = None
-        self._counts: list[CountsAtRate] = []
+        self._counts: list[SloCountsAtTargetRate] = []
 
     def next_step(self) -> SearchStep | None:
         """Return the next step, or ``None`` if the search has ended."""
-        self._commit_step_counts()
+        self._pass_counts_to_estimators()
         self._step = next(self._steps, None)
         self.restart_current_step()
         return self._step
@@ -140,9 +140,9 @@ class CapacitySearch:
     def restart_current_step(self) -> None:
         """Discard the current step's counts, so that the step can run again."""
         rate = self._step.rate if self._step else 0.0
-        self._counts = [CountsAtRate(rate) for _ in self._estimators]
+        self._counts = [SloCountsAtTargetRate(rate) for _ in self._estimators]
 
-    def forget_misses_above(self, rate: float) -> None:
+    def discard_failed_steps_above(self, rate: float) -> None:
         """Discard the steps above ``rate`` that missed an SLO."""
         estimators = self._estimators
         for number in reversed(range(len(estimators[0].steps))):
@@ -161,16 +161,16 @@ class CapacitySearch:
             step.operations.append(operations)
             step.slo_misses.append(late)
         seconds = len(self._counts[0].slo_misses)
-        is_missed, is_met = self._is_clearly_missed_or_met()
+        is_missed, is_met = self._slo_missed_and_met_flags()
         return (
             seconds >= self._step.seconds
-            or (is_missed and seconds >= _MIN_MEASURED_S)
+            or (is_missed and seconds >= _MIN_STEP_DURATION_S)
             or (is_met and seconds >= self._step.min_seconds)
         )
 
     def result(self) -> SearchResult:
         """Return the result. If the search has not ended, this ends it with the best result so far."""
-        self._commit_step_counts()
+        self._pass_counts_to_estimators()
         self._steps = iter(())
         if self._result is None:
             self._result = self._result_so_far()
@@ -180,19 +180,26 @@ class CapacitySearch:
 
     def _generate_steps(self, rate: float) -> Iterator[SearchStep]:
         yield from self._probe_rate(rate)
-        if self._lowest_missed_rate() <= rate:
+        if self._lowest_rate_violating_any_slo() <= rate:
             rate /= 10
             yield from self._probe_rate(rate)
-            if self._lowest_missed_rate() <= rate:
-                self._result = SearchResult(0, 0, 0, SearchEndReason.MISSED_AT_LOWEST_RATE, self._worst_slo_index())
+            if self._lowest_rate_violating_any_slo() <= rate:
+                self._result = SearchResult(
+                    0, 0, 0, SearchEndReason.MISSED_AT_LOWEST_RATE, self._most_violated_slo_index()
+                )
                 return
-        while min(rate * 2, self._max_rate) < self._lowest_missed_rate():
+        while min(rate * 2, self._max_rate) < self._lowest_rate_violating_any_slo():
             if rate >= self._max_rate:
-                yield SearchStep(rate, 1, self._scale_duration(_CONFIRM_STEP_S), self._scale_duration(_CONFIRM_STEP_S))
+                yield SearchStep(
+                    rate,
+                    1,
+                    self._scale_to_time_budget(_CONFIRMATION_STEP_DURATION_S),
+                    self._scale_to_time_budget(_CONFIRMATION_STEP_DURATION_S),
+                )
                 if self._worst_slo_miss_ratio() <= 1:
                     self._result = SearchResult(rate, rate, math.inf, SearchEndReason.MAX_RATE_REACHED)
                     return
-            if self._elapsed_s > self._scale_duration(_RATE_DOUBLING_TIMEOUT_S):
+            if self._elapsed_s > self._scale_to_time_budget(_RATE_DOUBLING_TIMEOUT_S):
                 return
             if rate < self._max_rate:
                 rate = min(rate * 2, self._max_rate)
@@ -202,17 +209,22 @@ class CapacitySearch:
     def _refine_estimate(self, rate: float) -> Iterator[SearchStep]:
         while True:
             slo_index, at = self._estimate_capacity()
-            is_narrow = at.high / at.low < 1 + 2 * self._tolerance and self._seconds_near_rate(
+            is_narrow = at.high / at.low < 1 + 2 * self._tolerance and self._seconds_measured_near_rate(
                 at.median
-            ) >= self._scale_duration(_MIN_SECONDS_NEAR_RESULT)
-            in_time = self._elapsed_s <= self._scale_duration(_REFINE_BUDGET_S)
+            ) >= self._scale_to_time_budget(_MIN_SECONDS_TESTED_NEAR_CAPACITY)
+            in_time = self._elapsed_s <= self._scale_to_time_budget(_REFINE_BUDGET_S)
             if in_time and not is_narrow:
                 is_far = abs(math.log(at.median / rate)) > 0.05 or self._worst_slo_miss_ratio() > 3
                 rate = min(at.median, self._max_rate)
-                yield SearchStep(rate, 2 if is_far else 1, self._scale_duration(_REFINE_STEP_S))
+                yield SearchStep(rate, 2 if is_far else 1, self._scale_to_time_budget(_REFINEMENT_STEP_DURATION_S))
                 continue
             rate = min(at.conservative_rate, self._max_rate)
-            yield SearchStep(rate, 2, self._scale_duration(_CONFIRM_STEP_S), self._scale_duration(_CONFIRM_STEP_S))
+            yield SearchStep(
+                rate,
+                2,
+                self._scale_to_time_budget(_CONFIRMATION_STEP_DURATION_S),
+                self._scale_to_time_budget(_CONFIRMATION_STEP_DURATION_S),
+            )
             held = self._worst_slo_miss_ratio() <= 1
             if held or not in_time:
                 break
@@ -229,13 +241,13 @@ class CapacitySearch:
             yield SearchStep(
                 rate * _STALL_CHECK_RATE_FACTOR,
                 1,
-                self._scale_duration(_STALL_CHECK_STEP_S),
-                self._scale_duration(_STALL_CHECK_STEP_S),
+                self._scale_to_time_budget(_STALL_CHECK_STEP_S),
+                self._scale_to_time_budget(_STALL_CHECK_STEP_S),
             )
             if self._estimators[slo_index].slo_miss_ratio(self._estimators[slo_index].steps[-1]) > 1 / 4:
                 self._result = replace(self._result, stalled_seconds=seconds)
 
-    def _scale_duration(self, seconds: int) -> int:
+    def _scale_to_time_budget(self, seconds: int) -> int:
         return max(1, round(seconds * self._duration_scale))
 
     def _probe_rate(self, rate: float) -> Iterator[SearchStep]:
@@ -245,7 +257,7 @@ class CapacitySearch:
         A narrow failure is tested again, so that a single stall does not stop the search from trying higher rates.
         """
         needed = 10 / min(estimator.allowed_fraction for estimator in self._estimators) / rate
-        step = SearchStep(rate, 2, min(self._scale_duration(30), max(5, round(needed))))
+        step = SearchStep(rate, 2, min(self._scale_to_time_budget(30), max(5, round(needed))))
         yield step
         if 1 < self._worst_slo_miss_ratio() < _CONCLUSIVE_SLO_MISS_RATIO:
             yield step
@@ -260,10 +272,10 @@ class CapacitySearch:
         return min(estimates, key=lambda estimate: estimate[1].median)
 
     def _result_so_far(self) -> SearchResult:
-        missed = self._lowest_missed_rate()
+        missed = self._lowest_rate_violating_any_slo()
         met = max((step.rate for step in self._estimators[0].steps if step.rate < missed), default=0.0)
         if met * 2 < missed < math.inf:  # too far apart to estimate what is between them
-            return SearchResult(met, met, missed, SearchEndReason.STOPPED, self._worst_slo_index())
+            return SearchResult(met, met, missed, SearchEndReason.STOPPED, self._most_violated_slo_index())
         if missed < math.inf:
             slo_index, at = self._estimate_capacity()
             return SearchResult(
@@ -273,7 +285,7 @@ class CapacitySearch:
 
     # ---- the current step
 
-    def _commit_step_counts(self) -> None:
+    def _pass_counts_to_estimators(self) -> None:
         """Pass the counts measured at the current rate to the capacity estimators. Do nothing if there are none."""
         if self._step is not None and self._counts[0].slo_misses:
             for estimator, counts in zip(self._estimators, self._counts, strict=True):
@@ -281,7 +293,7 @@ class CapacitySearch:
             self._elapsed_s += self._step.warmup_seconds + len(self._counts[0].slo_misses)
             self.restart_current_step()
 
-    def _is_clearly_missed_or_met(self) -> tuple[bool, bool]:
+    def _slo_missed_and_met_flags(self) -> tuple[bool, bool]:
         """Return two flags for the rate being measured: (an SLO is clearly missed, all SLOs are clearly met)."""
         pairs = list(zip(self._estimators, self._counts, strict=True))
         clear = [estimator.is_conclusive(counts) for estimator, counts in pairs]
@@ -295,14 +307,14 @@ class CapacitySearch:
         """
         return max(estimator.slo_miss_ratio(estimator.steps[-1]) for estimator in self._estimators)
 
-    def _worst_slo_index(self) -> int:
+    def _most_violated_slo_index(self) -> int:
         excesses = [estimator.slo_miss_ratio(estimator.steps[-1]) for estimator in self._estimators]
         return excesses.index(max(excesses))
 
-    def _lowest_missed_rate(self) -> float:
+    def _lowest_rate_violating_any_slo(self) -> float:
         return min(estimator.lowest_missed_rate for estimator in self._estimators)
 
-    def _seconds_near_rate(self, rate: float) -> int:
+    def _seconds_measured_near_rate(self, rate: float) -> int:
         """Return the number of seconds that were measured at about this rate."""
         return len(self._slo_misses_near_rate(0, rate))
 
@@ -318,5 +330,8 @@ class CapacitySearch:
     def _slo_misses_near_rate(self, slo_index: int, rate: float) -> list[int]:
         steps = self._estimators[slo_index].steps
         return [
-            late for step in steps if abs(math.log(step.rate / rate)) < _NEAR_RATE_TOLERANCE for late in step.slo_misses
+            late
+            for step in steps
+            if abs(math.log(step.rate / rate)) < _SIMILAR_RATE_TOLERANCE
+            for late in step.slo_misses
         ]

@@ -20,7 +20,7 @@ from itertools import pairwise
 from statistics import NormalDist, fmean, stdev
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from ycsbpy.statistics.spread_prior import STDDEV_MULTIPLIERS, SpreadPrior, normalize_log_weights
+from ycsbpy.statistics.spread_prior import STDDEV_MULTIPLIERS, RunToRunStddevPrior, normalize_log_weights
 from ycsbpy.statistics.student_t import critical_value
 
 if TYPE_CHECKING:
@@ -28,11 +28,11 @@ if TYPE_CHECKING:
 
 __all__ = [
     "EQUIVALENCE_MARGIN",
-    "MAX_RUN_STDDEV",
-    "MIN_SEGMENTS",
+    "MAX_RUN_TO_RUN_STDDEV",
+    "MIN_TIME_SEGMENTS",
     "RATE",
-    "SEGMENTS_PER_RUN",
     "THROUGHPUT_SIGNIFICANCE",
+    "TIME_SEGMENTS_PER_RUN",
     "Change",
     "Estimate",
     "IntervalEstimate",
@@ -60,7 +60,7 @@ THROUGHPUT_SIGNIFICANCE = 0.02
 A report may have a false positive with 5 % probability in total. The other 3 % are reserved for latencies and for noise
 that the model does not cover.
 """
-SEGMENTS_PER_RUN, MIN_SEGMENTS = 20, 5
+TIME_SEGMENTS_PER_RUN, MIN_TIME_SEGMENTS = 20, 5
 _MIN_OPERATIONS_TO_ESTIMATE = 20
 _ASSUMED_SLOW_OPERATIONS_PER_BURST = 10
 """How many slow operations are assumed to occur together, if a run is too short to measure this.
@@ -70,12 +70,12 @@ Bursts increase the standard error of a percentile.
 _MIN_STANDARD_ERROR = 0.003
 """The lower limit for a metric's relative standard error."""
 
-_STEADY_RUN_STDDEV, _STEADY_TAIL_STDDEV, MAX_RUN_STDDEV = 0.02, 0.1, 0.3
+_BASE_RUN_TO_RUN_STDDEV, _BASE_TAIL_LATENCY_STDDEV, MAX_RUN_TO_RUN_STDDEV = 0.02, 0.1, 0.3
 """The assumed relative standard deviations between repeated runs (0.02 is 2 %).
 
-- ``_STEADY_RUN_STDDEV``: for throughput and median latency, if they are stable within a run.
-- ``_STEADY_TAIL_STDDEV``: the same for higher percentiles, such as p99.
-- ``MAX_RUN_STDDEV``: the upper limit for any metric.
+- ``_BASE_RUN_TO_RUN_STDDEV``: for throughput and median latency, if they are stable within a run.
+- ``_BASE_TAIL_LATENCY_STDDEV``: the same for higher percentiles, such as p99.
+- ``MAX_RUN_TO_RUN_STDDEV``: the upper limit for any metric.
 """
 _POWER_Z_SCORE = NormalDist().inv_cdf(0.8)
 """The z-score for a statistical power of 80 %."""
@@ -115,7 +115,7 @@ class Estimate(NamedTuple):
 
     value: float
     error: float
-    spread: float = _STEADY_RUN_STDDEV
+    spread: float = _BASE_RUN_TO_RUN_STDDEV
     at_least: bool = False
 
 
@@ -196,7 +196,7 @@ def estimate_run_metrics(run: RunTimeSeries, percentiles: Sequence[float], level
 
     A percentile's standard error is derived from its confidence interval at the significance ``level``.
     """
-    count = min(SEGMENTS_PER_RUN, len(run.windows))
+    count = min(TIME_SEGMENTS_PER_RUN, len(run.windows))
     parts = [slice(*ends) for ends in pairwise(len(run.windows) * segment // count for segment in range(count + 1))]
     segments = _RunSegments([run.windows[part] for part in parts], run.percentile_ns)
     metrics: dict[MetricKey, Estimate] = {RATE: estimate_mean([fmean(run.rates[part]) for part in parts])}
@@ -211,11 +211,11 @@ def estimate_mean(values: Sequence[float]) -> Estimate:
     mean = fmean(values)
     if not mean:
         return Estimate(0.0, math.inf)
-    if len(values) < MIN_SEGMENTS:
-        return Estimate(math.log(mean), _STEADY_RUN_STDDEV, MAX_RUN_STDDEV / 2)
+    if len(values) < MIN_TIME_SEGMENTS:
+        return Estimate(math.log(mean), _BASE_RUN_TO_RUN_STDDEV, MAX_RUN_TO_RUN_STDDEV / 2)
     relative_stddev = stdev(values) / mean
     return Estimate(
-        math.log(mean), relative_stddev / math.sqrt(len(values)), math.hypot(_STEADY_RUN_STDDEV, relative_stddev)
+        math.log(mean), relative_stddev / math.sqrt(len(values)), math.hypot(_BASE_RUN_TO_RUN_STDDEV, relative_stddev)
     )
 
 
@@ -226,7 +226,7 @@ class _RunSegments:
         self._segments = [segment for segment in segments if any(window.total for window in segment)]
         self._totals = [sum(window.total for window in segment) for segment in self._segments]
         self._percentile_ns = percentile_ns
-        self._has_enough_segments = len(self._segments) >= MIN_SEGMENTS
+        self._has_enough_segments = len(self._segments) >= MIN_TIME_SEGMENTS
         self.total = sum(self._totals)
 
     def estimate_percentile(self, percentile: float, level: float) -> Estimate:
@@ -240,15 +240,17 @@ class _RunSegments:
         t = critical_value(level, len(self._segments) - 1) if self._has_enough_segments else z
         lowest = percentile
         for _ in range(2):  # the fraction above the lower rank varies more, especially with a single stall
-            lowest = max(0.0, min(lowest, percentile - 100 * t * self._tail_fraction_error(lowest)))
+            lowest = max(0.0, min(lowest, percentile - 100 * t * self._tail_fraction_standard_error(lowest)))
         value = self._log_latency_at_percentile(percentile)
         error = (value - self._log_latency_at_percentile(lowest)) / z
         if percentile <= 50:
-            return Estimate(value, error, math.hypot(_STEADY_RUN_STDDEV, self._stddev_of_log_medians()))
+            return Estimate(value, error, math.hypot(_BASE_RUN_TO_RUN_STDDEV, self._stddev_of_log_medians()))
         # An uncertain tail comes from disturbances, which differ from run to run.
-        return Estimate(value, error, math.hypot(_STEADY_TAIL_STDDEV, 1.5 * self._stddev_of_log_medians(), 3 * error))
+        return Estimate(
+            value, error, math.hypot(_BASE_TAIL_LATENCY_STDDEV, 1.5 * self._stddev_of_log_medians(), 3 * error)
+        )
 
-    def _tail_fraction_error(self, percentile: float) -> float:
+    def _tail_fraction_standard_error(self, percentile: float) -> float:
         """Return the standard error of the fraction of operations above a percentile."""
         share = 1 - percentile / 100
         by_chance = math.sqrt(self.total * share * (1 - share) + 1) / max(self.total, 1)
@@ -265,7 +267,7 @@ class _RunSegments:
         It serves as an estimate of how much the median varies between runs.
         """
         if not self._has_enough_segments:
-            return MAX_RUN_STDDEV / 2
+            return MAX_RUN_TO_RUN_STDDEV / 2
         shares = (part / total for part, total in zip(self._counts_below_percentile(50), self._totals, strict=True))
         return stdev(self._log_latency_at_percentile(100 * min(max(share, 0.1), 0.9)) for share in shares)
 
@@ -291,7 +293,7 @@ class PooledNoise:
         self._row_of: dict[tuple[float, ...], int] = {}
         likelihoods: list[list[float]] = []
         for row in rows:
-            if run_groups := [side for side in map(_with_finite_error, row) if len(side) > 1]:
+            if run_groups := [side for side in map(_runs_with_finite_standard_error, row) if len(side) > 1]:
                 self._row_of |= dict.fromkeys(map(_run_group_key, run_groups), len(likelihoods))
                 likelihoods.append(
                     normalize_log_weights(
@@ -299,7 +301,7 @@ class PooledNoise:
                         for case in _fit_candidate_stddevs(run_groups).values()
                     )
                 )
-        self._prior = SpreadPrior(likelihoods)
+        self._prior = RunToRunStddevPrior(likelihoods)
 
     def noise_prior_for(self, run_groups: Sequence[Sequence[Estimate]]) -> list[float]:
         """Return the prior distribution of the run-to-run standard deviation for the runs being compared.
@@ -322,10 +324,10 @@ def compare(
 ) -> Change:
     """Compare one metric between old and new runs at the significance ``level``. Set ``more_is_faster`` for rates."""
     plain = [fmean(run.value for run in side) for side in (old, new)]
-    old, new = _with_finite_error(old), _with_finite_error(new)
+    old, new = _runs_with_finite_standard_error(old), _runs_with_finite_standard_error(new)
     if not old or not new:
         return Change(math.exp(plain[0]), math.exp(plain[1]), -1.0, math.inf, math.inf, Speed.UNKNOWN)
-    cases, weights = _posterior_fits((old, new), shared)
+    cases, weights = _fit_and_weight_candidate_stddevs((old, new), shared)
     before, after = (fmean([side.mean for side in each], weights) for each in zip(*cases, strict=True))
     below = _interval_half_width(
         [new_fit.standard_error_of_difference(old_fit) for old_fit, new_fit in cases], weights, level
@@ -347,9 +349,9 @@ def compare(
 
 def combine_estimates(runs: Sequence[Estimate], level: float = 0.05) -> IntervalEstimate:
     """Combine the estimates of one or more runs into a single value with an interval."""
-    if not _with_finite_error(runs):
+    if not _runs_with_finite_standard_error(runs):
         return IntervalEstimate(math.exp(fmean(run.value for run in runs)), 0.0, math.inf)
-    cases, weights = _posterior_fits((_with_finite_error(runs),))
+    cases, weights = _fit_and_weight_candidate_stddevs((_runs_with_finite_standard_error(runs),))
     value = math.exp(fmean([side.mean for (side,) in cases], weights))
     factor = math.exp(_interval_half_width([math.sqrt(side.variance) for (side,) in cases], weights, level))
     return IntervalEstimate(value, value / factor, math.inf if any(run.at_least for run in runs) else value * factor)
@@ -382,10 +384,10 @@ class _RunGroupMean(NamedTuple):
         this test depends on how much higher ``other.mean`` could be.
         """
         alike = self.variance * self.run_count / other.run_count
-        return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_STDDEV**2 / other.run_count)))
+        return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_TO_RUN_STDDEV**2 / other.run_count)))
 
 
-def _with_finite_error(runs: Sequence[Estimate]) -> list[Estimate]:
+def _runs_with_finite_standard_error(runs: Sequence[Estimate]) -> list[Estimate]:
     return [run for run in runs if math.isfinite(run.error)]
 
 
@@ -395,24 +397,26 @@ def _run_group_key(runs: Sequence[Estimate]) -> tuple[float, ...]:
 
 def _fit_candidate_stddevs(run_groups: Sequence[Sequence[Estimate]]) -> dict[float, list[_RunGroupMean]]:
     """Fit each group of runs at every candidate standard deviation."""
-    expected = fmean(min(run.spread, MAX_RUN_STDDEV) for side in run_groups for run in side)
+    expected = fmean(min(run.spread, MAX_RUN_TO_RUN_STDDEV) for side in run_groups for run in side)
     return {
         expected * factor: [_RunGroupMean.from_runs(side, expected * factor) for side in run_groups]
         for factor in STDDEV_MULTIPLIERS
     }
 
 
-def _posterior_fits(
+def _fit_and_weight_candidate_stddevs(
     run_groups: Sequence[Sequence[Estimate]], shared: PooledNoise | None = None
 ) -> tuple[list[list[_RunGroupMean]], list[float]]:
     """Estimate each group's mean for every candidate value of the unknown run-to-run standard deviation.
 
-    Return the estimates, and the posterior probability of each candidate. Candidates above ``MAX_RUN_STDDEV`` are
+    Return the estimates, and the posterior probability of each candidate. Candidates above ``MAX_RUN_TO_RUN_STDDEV`` are
     strongly penalised.
     """
     fits, prior = _fit_candidate_stddevs(run_groups), (shared or PooledNoise([run_groups])).noise_prior_for(run_groups)
     weights = normalize_log_weights(
-        math.log(probability) - math.log1p((spread / MAX_RUN_STDDEV) ** 4) + sum(side.log_likelihood for side in case)
+        math.log(probability)
+        - math.log1p((spread / MAX_RUN_TO_RUN_STDDEV) ** 4)
+        + sum(side.log_likelihood for side in case)
         for probability, (spread, case) in zip(prior, fits.items(), strict=True)
     )
     return list(fits.values()), weights

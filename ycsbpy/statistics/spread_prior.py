@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-__all__ = ["STDDEV_MULTIPLIERS", "SpreadPrior", "normalize_log_weights"]
+__all__ = ["STDDEV_MULTIPLIERS", "RunToRunStddevPrior", "normalize_log_weights"]
 
 
 class _NoiseDistributionShape(NamedTuple):
@@ -43,29 +43,29 @@ _DISTRIBUTION_SHAPES = (
     _NoiseDistributionShape(0.2, 0.15, 0.25),
     _NoiseDistributionShape(0.2, 0.5, 0.1),
 )
-_NOISE_HYPOTHESES = tuple(product(_LOG_STDDEV_MULTIPLIERS, _DISTRIBUTION_SHAPES))
-_TYPICAL_LOG_FACTOR_STDDEV = 0.65
+_CANDIDATE_NOISE_MODELS = tuple(product(_LOG_STDDEV_MULTIPLIERS, _DISTRIBUTION_SHAPES))
+_LOG_NOISE_PRIOR_STDDEV = 0.65
 """How far the actual run-to-run noise may be from the expected noise, as the standard deviation of their log ratio.
 
 With this value, the actual noise is between half and twice the expected noise in about two of three cases.
 """
-_OUTLIER_LOG_FACTOR_STDDEV = 1.0
+_OUTLIER_LOG_NOISE_STDDEV = 1.0
 
 
-class SpreadPrior:
+class RunToRunStddevPrior:
     """The prior distribution of a test's run-to-run standard deviation, learned from the other tests in a sweep."""
 
     def __init__(self, rows: Sequence[Sequence[float]]) -> None:
         """Build the prior. ``rows`` has, for each test, the likelihood of its runs at each noise level in
         ``STDDEV_MULTIPLIERS``."""
         self._evidence = [
-            [math.log(_dot_product(row, each)) for each in _factor_distributions_by_hypothesis()] for row in rows
+            [math.log(_dot_product(row, each)) for each in _candidate_noise_distributions()] for row in rows
         ]
         # More noise than expected shifts the prior at once. Less noise does not, because runs may agree by chance.
         centre = max(0.0, median_high([_LOG_STDDEV_MULTIPLIERS[row.index(max(row))] for row in rows] or [0.0]))
         assumed = [
-            math.log(shape.probability) + _normal_log_density(typical, centre, _TYPICAL_LOG_FACTOR_STDDEV)
-            for typical, shape in _NOISE_HYPOTHESES
+            math.log(shape.probability) + _normal_log_density(typical, centre, _LOG_NOISE_PRIOR_STDDEV)
+            for typical, shape in _CANDIDATE_NOISE_MODELS
         ]
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
 
@@ -76,9 +76,7 @@ class SpreadPrior:
         """
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
         weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)
-        return [
-            _dot_product(weights, of_factor) for of_factor in zip(*_factor_distributions_by_hypothesis(), strict=True)
-        ]
+        return [_dot_product(weights, of_factor) for of_factor in zip(*_candidate_noise_distributions(), strict=True)]
 
 
 def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
@@ -91,18 +89,18 @@ def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
 
 
 @cache
-def _factor_distributions_by_hypothesis() -> list[list[float]]:
-    """Return a probability distribution of the run-to-run noise for each model in ``_NOISE_HYPOTHESES``.
+def _candidate_noise_distributions() -> list[list[float]]:
+    """Return a probability distribution of the run-to-run noise for each model in ``_CANDIDATE_NOISE_MODELS``.
 
     Each distribution has a probability for every ratio of actual to expected noise in ``STDDEV_MULTIPLIERS``.
     """
     distributions = []
-    for typical, shape in _NOISE_HYPOTHESES:
+    for typical, shape in _CANDIDATE_NOISE_MODELS:
         ordinary = normalize_log_weights(
             _normal_log_density(at, typical, shape.log_noise_stddev) for at in _LOG_STDDEV_MULTIPLIERS
         )
         outlier = normalize_log_weights(
-            _normal_log_density(at, max(typical, 0), _OUTLIER_LOG_FACTOR_STDDEV) for at in _LOG_STDDEV_MULTIPLIERS
+            _normal_log_density(at, max(typical, 0), _OUTLIER_LOG_NOISE_STDDEV) for at in _LOG_STDDEV_MULTIPLIERS
         )
         shares = (1 - shape.outlier_fraction, shape.outlier_fraction)
         distributions.append([_dot_product(shares, pair) for pair in zip(ordinary, outlier, strict=True)])
