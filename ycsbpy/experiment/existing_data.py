@@ -69,7 +69,7 @@ def check_table_names_unused(case: SweepCase, config: Config) -> None:
     existing = "the tables" if _has_loaded_undeclared_tables(case, config) else ""
     if case.hardcoded_table_names:
         existing = query_table(
-            case.database, config, None, lambda _, table: lifecycle_for(config).loaded_tables_text(table), ""
+            case.database, config, None, lambda _, table: lifecycle_for(config).format_loaded_table_names(table), ""
         )
     if existing:
         raise UsageError(

@@ -21,7 +21,7 @@ from ycsbpy.runner.driver_calls import get_custom_operation_handlers
 from ycsbpy.runner.phases import check_clients_connect
 from ycsbpy.tables.actions.record_range import adapt_to_remaining_records
 from ycsbpy.tables.checks.before_run import check_expected_records_exist, lacks_all_records
-from ycsbpy.tables.heartbeat import TableWriter, check_no_conflicting_writer, check_not_dropped
+from ycsbpy.tables.heartbeat import WriterProcessInfo, check_no_conflicting_writer, check_not_dropped
 from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import Manifest
@@ -148,7 +148,9 @@ async def check_server(
         workload = await _adapt_to_existing_records(running, driver, table)
         workload = await _with_inserts_after_existing(running, driver, workload)
     if table is not None and job.may_write:
-        await check_no_conflicting_writer(table, TableWriter("drop") if job.drops_table else make_heartbeat_info(job))
+        await check_no_conflicting_writer(
+            table, WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job)
+        )
     if table is not None and job.command == "load" and database.capabilities.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)
@@ -229,7 +231,7 @@ async def _with_inserts_after_existing(
     return copy_table_override(workload, workload.with_inserts_from(free))
 
 
-def make_heartbeat_info(job: Job) -> TableWriter:
+def make_heartbeat_info(job: Job) -> WriterProcessInfo:
     """Describe a job's writes: its command, its record format, and whether it inserts or deletes.
 
     The description is stored in the database while the job runs, so that other commands can detect conflicting writes.
@@ -246,4 +248,6 @@ def make_heartbeat_info(job: Job) -> TableWriter:
             records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}
     inserts_or_deletes = job.command == "run" and (bool(job.workload.appends_from) or has_deletes(job.workload))
     shard = job.settings.shard
-    return TableWriter(job.command, records, inserts_or_deletes, shard.index, f"{shard.count} shards, seed {job.seed}")
+    return WriterProcessInfo(
+        job.command, records, inserts_or_deletes, shard.index, f"{shard.count} shards, seed {job.seed}"
+    )

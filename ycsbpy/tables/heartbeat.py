@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Heartbeat",
-    "TableWriter",
+    "WriterProcessInfo",
     "call_every_second",
     "check_no_conflicting_writer",
     "check_not_dropped",
@@ -56,7 +56,7 @@ _WRITES_LOST_MESSAGE = "the database has lost writes that it had acknowledged, a
 
 
 @dataclass(frozen=True, slots=True)
-class TableWriter:
+class WriterProcessInfo:
     """The contents of a heartbeat: a description of a ycsbpy process that writes to a table. The field names are stored
     as JSON keys."""
 
@@ -78,7 +78,7 @@ class TableWriter:
     def __str__(self) -> str:
         return printable(f"ycsbpy {self.command} (process {self.pid} on {self.host})", 200)
 
-    def describe_conflict_with(self, other: TableWriter) -> str:
+    def describe_conflict_with(self, other: WriterProcessInfo) -> str:
         """Describe what ``other`` is doing that conflicts with this command; empty if both can run together."""
         if other.command == "drop":
             return "is dropping it"
@@ -91,32 +91,32 @@ class TableWriter:
                     return printable(f"{activity} with {name}={other.records[name]}", 200)
         return ""
 
-    def shares_record_numbers(self, other: TableWriter) -> bool:
+    def shares_record_numbers(self, other: WriterProcessInfo) -> bool:
         """Return whether both commands would insert or delete the same record numbers."""
         are_shards = self.group == other.group and self.shard != other.shard
         return self.numbers and other.numbers and not are_shards
 
 
-def writers_with_heartbeat(table: Table) -> dict[str, TableWriter]:
+def writers_with_heartbeat(table: Table) -> dict[str, WriterProcessInfo]:
     """Return the processes that have a heartbeat in the table's metadata, by metadata key. Some may have died since."""
-    writers, usual = {}, TableWriter("")
+    writers, usual = {}, WriterProcessInfo("")
     for name in table.metadata:
         stored = table.parse_metadata_entry(name, HEARTBEAT_FORMAT) if name.startswith(_HEARTBEAT_PREFIX) else None
         if stored is not None:
-            values = {each.name: stored.get(each.name) for each in fields(TableWriter)}
+            values = {each.name: stored.get(each.name) for each in fields(WriterProcessInfo)}
             if all(type(value) is type(getattr(usual, member)) for member, value in values.items()):
-                writers[name] = TableWriter(**values)  # type: ignore[arg-type]  # the types were just checked
+                writers[name] = WriterProcessInfo(**values)  # type: ignore[arg-type]  # the types were just checked
     return writers
 
 
-def _dead_writers(table: Table) -> list[str]:
+def _heartbeat_keys_of_dead_writers(table: Table) -> list[str]:
     return [name for name, text in table.stale_heartbeats.items() if table.metadata.get(name) == text]
 
 
-def _writers_to_watch(
-    table: Table, is_relevant: Callable[[TableWriter], bool], own_name: str
-) -> dict[str, TableWriter]:
-    ignored = {own_name, *_dead_writers(table)}
+def _other_possibly_live_writers(
+    table: Table, is_relevant: Callable[[WriterProcessInfo], bool], own_name: str
+) -> dict[str, WriterProcessInfo]:
+    ignored = {own_name, *_heartbeat_keys_of_dead_writers(table)}
     return {
         name: writer
         for name, writer in writers_with_heartbeat(table).items()
@@ -125,16 +125,16 @@ def _writers_to_watch(
 
 
 async def _find_live_writer(
-    table: Table, is_relevant: Callable[[TableWriter], bool], own_name: str = ""
-) -> TableWriter | None:
+    table: Table, is_relevant: Callable[[WriterProcessInfo], bool], own_name: str = ""
+) -> WriterProcessInfo | None:
     """Return a live writer of the table that matches ``is_relevant``, or ``None``.
 
     This polls the heartbeats for a few seconds, and writes nothing. A writer is alive if its heartbeat changes. If two
     commands start together and see each other, the one whose heartbeat name sorts first may proceed.
     """
-    first_seen: dict[str, TableWriter] = {}
+    first_seen: dict[str, WriterProcessInfo] = {}
     deadline = time.monotonic() + HEARTBEAT_TIMEOUT_S
-    while writers := _writers_to_watch(table, is_relevant, own_name):
+    while writers := _other_possibly_live_writers(table, is_relevant, own_name):
         alive = {name: writer for name, writer in writers.items() if first_seen.setdefault(name, writer) != writer}
         for name, writer in alive.items():
             if writer.is_admitted or name < own_name or time.monotonic() > deadline + HEARTBEAT_TIMEOUT_S:
@@ -159,13 +159,13 @@ async def check_not_dropped(table: Table) -> None:
         )
 
 
-async def check_no_conflicting_writer(table: Table, writer: TableWriter) -> None:
+async def check_no_conflicting_writer(table: Table, writer: WriterProcessInfo) -> None:
     """Raise ``UsageError`` if a live command conflicts with this one. Call this before the first heartbeat."""
     if (other := await _find_live_writer(table, lambda other: bool(writer.describe_conflict_with(other)))) is not None:
         raise _table_in_use_error(table, other, writer.describe_conflict_with(other))
 
 
-def _table_in_use_error(table: Table, other: TableWriter, activity: str) -> UsageError:
+def _table_in_use_error(table: Table, other: WriterProcessInfo, activity: str) -> UsageError:
     return UsageError(f"{table} is in use: {other} {activity}; wait for it or stop it, or use another --table")
 
 
@@ -175,10 +175,10 @@ class Heartbeat:
     The entry is also read back. If it has disappeared, the database may have lost records too.
     """
 
-    def __init__(self, table: Table, writer: TableWriter, report: ReportProblem, stop: StopSignal) -> None:
+    def __init__(self, table: Table, writer: WriterProcessInfo, report: ReportProblem, stop: StopSignal) -> None:
         self.name = _HEARTBEAT_PREFIX + secrets.token_hex(8)
         self._table, self._writer, self._report, self._stop = table, writer, report, stop
-        self._seen_writers: dict[str, TableWriter] = {}
+        self._seen_writers: dict[str, WriterProcessInfo] = {}
         self._reported_problem_kinds: set[str] = set()
         self._is_listed = False
         """Whether this heartbeat showed up when the metadata was read back. If not, its absence proves nothing: some
@@ -206,7 +206,7 @@ class Heartbeat:
         other = await _find_live_writer(table, lambda other: bool(writer.describe_conflict_with(other)), self.name)
         if other is not None:
             raise _table_in_use_error(table, other, writer.describe_conflict_with(other))
-        await table.delete_metadata(*_dead_writers(table))
+        await table.delete_metadata(*_heartbeat_keys_of_dead_writers(table))
         self._writer = replace(self._writer, is_admitted=True)
         self._is_listed, self._had_manifest = self.name in table.metadata, self._has_matching_manifest()
         self._seen_writers, self._registered_s = writers_with_heartbeat(table), time.monotonic()
@@ -235,7 +235,7 @@ class Heartbeat:
         if self._table.is_lost:
             raise RunError(f"another command has taken {self._table} while this one was stalled, so this one stops")
 
-    async def poll_between_beats(self) -> None:
+    async def check_table_metadata_now(self) -> None:
         """Check now that the table's metadata is intact. Heartbeat writes are paused during the check."""
         async with self._lock:
             await self.poll_table_metadata(_READ_TIMEOUT_S)
@@ -280,7 +280,7 @@ class Heartbeat:
         ):
             return False
         are_gone = self.name not in table.metadata or table.manifest is None
-        if not (load.explains_missing_metadata() if are_gone else self._is_rolled_back()):
+        if not (load.is_metadata_loss_from_failover() if are_gone else self._is_rolled_back()):
             return False
         load.on_metadata_rollback()
         self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
@@ -331,7 +331,9 @@ class Heartbeat:
     def _has_matching_manifest(self) -> bool:
         """Return whether the table has a manifest that matches this command's record format."""
         stored = self._table.manifest
-        return stored is not None and not self._writer.describe_conflict_with(TableWriter("load", stored.record_format))
+        return stored is not None and not self._writer.describe_conflict_with(
+            WriterProcessInfo("load", stored.record_format)
+        )
 
     def _table_loss_reason(self) -> str:
         table = self._table
@@ -386,7 +388,7 @@ class Heartbeat:
 
 @asynccontextmanager
 async def keep_heartbeat(
-    table: Table, writer: TableWriter, report: ReportProblem = lambda _: None, stop: StopSignal | None = None
+    table: Table, writer: WriterProcessInfo, report: ReportProblem = lambda _: None, stop: StopSignal | None = None
 ) -> AsyncIterator[Heartbeat]:
     """Keep a heartbeat on the table within the context. Raises ``UsageError`` if another command conflicts.
 

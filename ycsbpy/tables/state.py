@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.scenarios.ownership import TableOwnership
     from ycsbpy.tables.table import Table
 
-__all__ = ["LoadStatus", "TableState", "read_table_state"]
+__all__ = ["LoadStatus", "TableLoadState", "read_table_state"]
 
 
 class LoadStatus(Enum):
@@ -39,7 +39,7 @@ class LoadStatus(Enum):
     """The load completed, but the scenario's runs may have deleted all rows, as queue consumers do."""
 
 
-class TableState(NamedTuple):
+class TableLoadState(NamedTuple):
     status: LoadStatus
     reason: str = ""
     """An explanation for the user. Empty if the table is complete or not loaded."""
@@ -53,7 +53,7 @@ class TableState(NamedTuple):
 
 async def read_table_state(
     table: Table, config: Config, records: range | None = None, *, inspect_tables: bool = True
-) -> TableState:
+) -> TableLoadState:
     """Determine whether the table is completely loaded, or at least the given range of ``records``.
 
     The result is based on ``table.metadata``, which the caller must have read. With ``inspect_tables``, a scenario's
@@ -68,13 +68,13 @@ async def read_table_state(
     if ownership.unowned_tables:
         reason = await catalog.inventory.explain_unowned_tables(ownership)
         if state.status is not LoadStatus.INCOMPLETE:  # a copy of incomplete tables is incomplete too
-            state = TableState(LoadStatus.NOT_OWNED, reason)
+            state = TableLoadState(LoadStatus.NOT_OWNED, reason)
     elif ownership.has_metadata and config.scenario.load_step is not None and not table.is_evictable:
         state = await _detect_lost_tables(table, config, ownership, state) or state
     return state._replace(ownership=ownership)
 
 
-def _state_from_checkpoints(table: Table, config: Config, records: range | None) -> TableState:
+def _state_from_checkpoints(table: Table, config: Config, records: range | None) -> TableLoadState:
     stored = table.manifest
     is_of_scenario = stored is not None and stored.is_from_scenario and stored.matches_workload(config)
     loaded_with = (
@@ -90,9 +90,9 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
             return _make_data_lost_state(
                 table, f"a command has lost {table}, or the database has lost its load checkpoint"
             )
-        return TableState(LoadStatus.NOT_LOADED)
+        return TableLoadState(LoadStatus.NOT_LOADED)
     if text := describe_unfinished_load(table, parts):
-        return TableState(LoadStatus.INCOMPLETE, text)
+        return TableLoadState(LoadStatus.INCOMPLETE, text)
     if records is None:
         records = range(min(part.first for part in parts), max(part.end for part in parts))
     elif (
@@ -105,15 +105,15 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
             f"the load is unfinished: the table {printable(table.name)} is complete only up to record {rest.start:,} "
             f"of {rest.stop:,}; load --resume continues it"
         )
-        return TableState(LoadStatus.INCOMPLETE, text, rest)
+        return TableLoadState(LoadStatus.INCOMPLETE, text, rest)
     if is_of_scenario and isinstance(config, LoadConfig) and (text := describe_added_load_steps(table, config, parts)):
-        return TableState(LoadStatus.INCOMPLETE, text)
-    return TableState(LoadStatus.COMPLETE)
+        return TableLoadState(LoadStatus.INCOMPLETE, text)
+    return TableLoadState(LoadStatus.COMPLETE)
 
 
 async def _detect_lost_tables(
-    table: Table, config: LoadConfig, ownership: TableOwnership, state: TableState
-) -> TableState | None:
+    table: Table, config: LoadConfig, ownership: TableOwnership, state: TableLoadState
+) -> TableLoadState | None:
     """Check that the tables and rows of a scenario's load still exist. Return a state that describes what is missing,
     or ``None`` if nothing is."""
     assert isinstance(table.catalog, ScenarioCatalog)
@@ -130,13 +130,13 @@ async def _detect_lost_tables(
             table, f"{detail} {table.catalog.inventory.format_table_names(ownership.missing_tables)}"
         )
     if state.status is LoadStatus.NOT_LOADED and not ownership.has_manifest:
-        return TableState(
+        return TableLoadState(
             LoadStatus.INCOMPLETE, "the load is unfinished: it has stopped after its schema; load it again"
         )
     return await _detect_lost_records(table, config, ownership) if state.status is LoadStatus.COMPLETE else None
 
 
-async def _detect_lost_records(table: Table, config: LoadConfig, ownership: TableOwnership) -> TableState | None:
+async def _detect_lost_records(table: Table, config: LoadConfig, ownership: TableOwnership) -> TableLoadState | None:
     """Check whether rows have disappeared since a scenario's load completed. Return a state that describes the loss, or
     ``None``.
 
@@ -149,17 +149,17 @@ async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Tabl
             EMPTIED_BY_RUN_KEY in table.metadata or ownership.has_legacy_metadata
         ):  # earlier releases wrote no such marker
             reason = f"the tables are empty, probably because of an earlier run; {reload_advice(table)}"
-            return TableState(LoadStatus.EMPTIED_BY_RUNS, reason)
+            return TableLoadState(LoadStatus.EMPTIED_BY_RUNS, reason)
         return _make_data_lost_state(table, "the tables were emptied since their load")
-    written = range(0) if log is None or not log.loaded_ranges else _written_records(table, config)
+    written = range(0) if log is None or not log.loaded_ranges else _loaded_record_range(table, config)
     if log is not None and (gone := sum(map(len, log.unloaded_ranges(written)))):
-        return TableState(
+        return TableLoadState(
             LoadStatus.INCOMPLETE, f"the database has lost {gone:,} records of the load; load --resume writes them"
         )
     return None
 
 
-def _written_records(table: Table, config: LoadConfig) -> range:
+def _loaded_record_range(table: Table, config: LoadConfig) -> range:
     """Return the range of record numbers that a completed load has written.
 
     A checkpoint can end one number higher, to show that the ``after_load`` hook has run. That number is not a record,
@@ -170,5 +170,5 @@ def _written_records(table: Table, config: LoadConfig) -> range:
     return range(first, min(first_unwritten_record(parts, first), config.load_step_ranges()[-1].record_numbers.stop))
 
 
-def _make_data_lost_state(table: Table, detail: str) -> TableState:
-    return TableState(LoadStatus.DATA_LOST, f"{detail}; {reload_advice(table)}")
+def _make_data_lost_state(table: Table, detail: str) -> TableLoadState:
+    return TableLoadState(LoadStatus.DATA_LOST, f"{detail}; {reload_advice(table)}")

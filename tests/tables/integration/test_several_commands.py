@@ -80,7 +80,7 @@ def test_two_runs_that_insert_are_told_of_shards(table):
 def test_a_killed_command_blocks_nothing(table, monkeypatch):
     monkeypatch.setattr(heartbeat, "HEARTBEAT_TIMEOUT_S", 0.3)
     ycsbpy.load(properties=table, recordcount=10)
-    text = json.dumps(asdict(heartbeat.TableWriter("load", is_admitted=True)))
+    text = json.dumps(asdict(heartbeat.WriterProcessInfo("load", is_admitted=True)))
     query_table("tikv", ycsbpy.make_config(table), None, lambda _, opened: opened.write_metadata("user-1", text), None)
     assert ycsbpy.drop(properties=table).deleted == 10
     assert notes(table) == {}

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
-from ycsbpy.tables.heartbeat import Heartbeat, TableWriter, keep_heartbeat
+from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, keep_heartbeat
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, DROP_IN_PROGRESS_KEY, Manifest
@@ -102,7 +102,7 @@ class TableDropper:
             table.uses_metadata, table.metadata, stored = False, {}, None  # the metadata belongs to the table a
         self.all_keys = all_keys
         self.start = _encode_key_text(inner)
-        has_scenario_tables = self._lifecycle.drops_recorded_objects(table)
+        has_scenario_tables = self._lifecycle.drops_scenario_schema_objects(table)
         created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
         if created is not None and (created.tables or created.objects) and not has_scenario_tables:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
@@ -137,10 +137,10 @@ class TableDropper:
         """
         table = self._table
         try:
-            if not table.metadata and await self._skips_drop_marker():
-                await self._delete_without_marker()
+            if not table.metadata and await self._is_empty_or_drops_in_one_step():
+                await self._drop_without_progress_marker()
             else:
-                async with keep_heartbeat(table, TableWriter("drop")) as self._heartbeat:
+                async with keep_heartbeat(table, WriterProcessInfo("drop")) as self._heartbeat:
                     await self._delete_keys()
                     await self._heartbeat.check_table_not_lost()
             self._is_untouched = False
@@ -152,7 +152,7 @@ class TableDropper:
             raise ClusterError(f"{table} is not dropped yet ({error}); repeat the command") from None
         return self.result
 
-    async def _skips_drop_marker(self) -> bool:
+    async def _is_empty_or_drops_in_one_step(self) -> bool:
         """Return whether the table is empty or can be dropped in one step.
 
         Such a drop cannot be left half done, so it needs no "drop in progress" marker in the database. Writing a
@@ -160,7 +160,7 @@ class TableDropper:
         """
         return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
 
-    async def _delete_without_marker(self) -> None:
+    async def _drop_without_progress_marker(self) -> None:
         try:
             self.result.remarks = await self._lifecycle.drop(self._table, self)
         except ClusterError as error:
@@ -257,7 +257,7 @@ class TableDropper:
             self._report_progress(f"deleted {format_count(result.deleted, 'key')} …")
         chosen, others = list(keys), list[bytes]()
         if not self.all_keys and not all(map(self._key_belongs_to_table, keys)):
-            await self._discover_operation_keys()
+            await self._learn_key_patterns_by_dry_run()
             chosen = []
             for key in keys:
                 (chosen if self._key_belongs_to_table(key) else others).append(key)
@@ -275,7 +275,7 @@ class TableDropper:
         self._first_batch = self._first_batch or chosen
         return chosen
 
-    async def _discover_operation_keys(self) -> None:
+    async def _learn_key_patterns_by_dry_run(self) -> None:
         """Dry-run the scenario's operations to learn which keys they write.
 
         Operations may have side effects, so this happens only when an unrecognised key is found.

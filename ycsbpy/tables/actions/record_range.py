@@ -36,11 +36,11 @@ __all__ = [
     "adapt_to_remaining_records",
     "find_end_of_records",
     "find_expected_records",
-    "workload_after_deletes",
+    "workload_without_deleted_records",
 ]
 
 _TABLE_GROWTH_PROBE_COUNT = 8
-_MAX_INSERT_GAP_READS = 20_000
+_MAX_UNACKED_INSERTS_TO_CHECK = 20_000
 """The maximum number of reads for checking whether unacknowledged inserts were applied. A run does not use the records
 that remain unchecked."""
 
@@ -81,7 +81,9 @@ def _format_unacknowledged_inserts(gaps: RecordGaps) -> str:
     return f"{gaps.record_count:,} records are left out: inserts among them were not acknowledged"
 
 
-async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges) -> range:
+async def _record_range_after_deletes(
+    driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges
+) -> range:
     """Return the range of record numbers that a run should use, given that earlier runs have deleted the oldest
     records.
 
@@ -134,8 +136,8 @@ async def adapt_to_remaining_records(
         if has_deletes(workload):
             records, deleted = await _records_to_delete(driver, workload, recorded, job.config), recorded
         elif recorded and not _has_explicit_range(job.config):
-            records, deleted = await _records_after_deletes(driver, workload, recorded), recorded
-    gaps = await resolve_unacknowledged_inserts(driver, workload, records, _MAX_INSERT_GAP_READS)
+            records, deleted = await _record_range_after_deletes(driver, workload, recorded), recorded
+    gaps = await resolve_unacknowledged_inserts(driver, workload, records, _MAX_UNACKED_INSERTS_TO_CHECK)
     if wanted and not gaps.count_records_outside_gaps(records):
         raise _no_records_error(table, deleted, wanted, gaps)
     if doubt := "; ".join(filter(None, (deleted.in_doubt_message(), _format_unacknowledged_inserts(gaps)))):
@@ -197,7 +199,7 @@ async def find_expected_records(
         parts, doubt = deleted.undeleted_subranges(wanted), deleted.in_doubt_message(wanted)
     else:
         parts, doubt = (
-            deleted.undeleted_subranges(await _records_after_deletes(driver, workload, deleted)),
+            deleted.undeleted_subranges(await _record_range_after_deletes(driver, workload, deleted)),
             deleted.in_doubt_message(),
         )
     gaps = RecordGaps()
@@ -225,7 +227,9 @@ def _config_for_records(config: Config, records: range, table: Table) -> Config:
     return config
 
 
-async def workload_after_deletes(driver: Driver | SyncDriver, workload: Workload, previous: Workload) -> Workload:
+async def workload_without_deleted_records(
+    driver: Driver | SyncDriver, workload: Workload, previous: Workload
+) -> Workload:
     """Restrict the workload to the records that the previous phase did not delete. Raises ``RunError`` if none is
     left."""
     if not (isinstance(workload, CoreWorkload) and isinstance(previous, CoreWorkload) and has_deletes(workload)):
@@ -234,7 +238,7 @@ async def workload_after_deletes(driver: Driver | SyncDriver, workload: Workload
     records = range(
         oldest, await first_unused_record(driver, workload, max(oldest, initial_record_range(previous).stop))
     )
-    gaps = await resolve_unacknowledged_inserts(driver, workload, records, _MAX_INSERT_GAP_READS)
+    gaps = await resolve_unacknowledged_inserts(driver, workload, records, _MAX_UNACKED_INSERTS_TO_CHECK)
     if gaps.count_records_outside_gaps(records):
         return with_record_range(workload, records, gaps)
     raise RunError("the deletes have emptied the table; load more records, or insert as many as are deleted")

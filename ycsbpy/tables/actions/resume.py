@@ -24,7 +24,7 @@ from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
     LostRecordSearch,
     has_numbered_records,
-    loss_search_margin,
+    intact_count_to_end_search,
 )
 from ycsbpy.workload.registry import make_workload
 
@@ -65,7 +65,7 @@ async def resume_config(driver: Driver | SyncDriver, table: Table, config: Confi
             raise _resume_error(
                 config, "was loaded with another batch.size, insertcount or shard; use the same values as the load"
             )
-    config = _with_checkpoint_range(config, matching_parts, parts)
+    config = _with_checkpointed_record_range(config, matching_parts, parts)
     this_part = ShardLoadRange.from_config(config)
     start = min(this_part.end, _next_record_to_load(config, this_part, parts))
     if (resume_point := await lifecycle_for(config).safe_resume_point(table, this_part, start)) is not None:
@@ -85,7 +85,7 @@ def _config_from_resume_point(
     first = (
         resume_point.start_record
         if resume_point.start_record == start
-        else _align_to_batch_round(this_part, resume_point.start_record)
+        else _round_down_to_batch_boundary(this_part, resume_point.start_record)
     )
     continued = _with_record_range(config, first, this_part.end)
     if resume_point.may_rewrite_records and not config.boolean("force"):
@@ -114,7 +114,9 @@ def _with_manifest_properties(config: Config, manifest: Manifest) -> Config:
     return manifest.apply_stored_properties(config, values, _OMIT_SETTING_ADVICE)
 
 
-def _with_checkpoint_range(config: Config, matching_parts: list[ShardLoadRange], parts: list[ShardLoadRange]) -> Config:
+def _with_checkpointed_record_range(
+    config: Config, matching_parts: list[ShardLoadRange], parts: list[ShardLoadRange]
+) -> Config:
     """Take the record range and the batch size from the checkpoints, unless the user has set them."""
     if not is_set_by_user(config, "insertstart") and not is_set_by_user(config, "insertcount"):
         firsts = {part.end: part.first for part in sorted(matching_parts, reverse=True)}
@@ -167,13 +169,15 @@ async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, co
     step cannot help if records cannot be looked up, if strict data checking is on, or if nothing is left to load.
     """
     this_part, workload = ShardLoadRange.from_config(config), make_workload(config, 0)
-    margin = loss_search_margin(RunSettings.from_config(config, "load"))
+    margin = intact_count_to_end_search(RunSettings.from_config(config, "load"))
     if not has_numbered_records(workload):  # no lookups, so rewrite the records before a lost connection
         spans = (
-            read_possibly_lost_ranges(table, read_checkpoints(table, config)).before_record(start).during_interruptions
+            read_possibly_lost_ranges(table, read_checkpoints(table, config))
+            .truncate_at_record(start)
+            .during_interruptions
         )
         spans = [span for span in spans if span.stop > this_part.first]
-        return _align_to_batch_round(this_part, spans[0].start - margin) if spans else start
+        return _round_down_to_batch_boundary(this_part, spans[0].start - margin) if spans else start
     if not can_detect_lost_records(config, workload) or (start < this_part.end and workload.strict_data is None):
         return start
     records = AcknowledgedRecords(
@@ -185,14 +189,14 @@ async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, co
     )
     if workload.strict_data is not None:  # the log of a load has one range of records
         holes = await search.find_all(suspects)
-        return _align_to_batch_round(this_part, holes.ranges[0].start) if holes else start
+        return _round_down_to_batch_boundary(this_part, holes.ranges[0].start) if holes else start
     has_holes = await search.is_any_lost(suspects)
     return (
-        _align_to_batch_round(this_part, records.record_at_index(len(records) - 1)) if has_holes else start
+        _round_down_to_batch_boundary(this_part, records.record_at_index(len(records) - 1)) if has_holes else start
     )  # a job needs a record to write
 
 
-def _align_to_batch_round(part: ShardLoadRange, record: int) -> int:
+def _round_down_to_batch_boundary(part: ShardLoadRange, record: int) -> int:
     """Round a record number down to a multiple of ``batch size * process count``, counted from the load's first record.
 
     The loading processes take batches round-robin. A load that resumes at such a number gives each record to the same

@@ -18,7 +18,7 @@ from ycsbpy.tables.metadata.manifest import (
     apply_manifest,
     is_set_by_user,
 )
-from ycsbpy.tables.progress.inserts import end_of_inserts
+from ycsbpy.tables.progress.inserts import find_end_of_inserted_range
 from ycsbpy.tables.records.lookup import records_exist
 from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES, ConfigWithWorkload, make_workload
 
@@ -48,8 +48,12 @@ async def with_table_properties(driver: Driver | SyncDriver, table: Table, confi
         if (manifest := table.manifest) is None or manifest.is_from_scenario or not capabilities_of(driver).has_server:
             raise
         first = range(min(_KEY_SAMPLE_SIZE, manifest.total_records, config.integer("recordcount") or _KEY_SAMPLE_SIZE))
-        wanted = await records_exist(driver, _workload_for_keys(Manifest.from_config(config), table.name), first)
-        if not all(wanted) or all(await records_exist(driver, _workload_for_keys(manifest, table.name), first)):
+        wanted = await records_exist(
+            driver, _make_key_generating_workload(Manifest.from_config(config), table.name), first
+        )
+        if not all(wanted) or all(
+            await records_exist(driver, _make_key_generating_workload(manifest, table.name), first)
+        ):
             raise
     config = config.with_warning(f"another tool has reloaded {table}, so its manifest is not used")
     return config.with_value("ignoremanifest", "true", f"the records of {table}")
@@ -76,8 +80,8 @@ async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, confi
     has_count = is_set_by_user(config, "recordcount")
     if has_count and config.integer("recordcount") <= manifest.total_records:
         return apply_manifest(config, text)
-    keys = _workload_for_keys(manifest, table.name)
-    known = max(manifest.total_records, await end_of_inserts(driver, table, keys, manifest.total_records))
+    keys = _make_key_generating_workload(manifest, table.name)
+    known = max(manifest.total_records, await find_end_of_inserted_range(driver, table, keys, manifest.total_records))
     records = await find_end_of_records(driver, keys, known)
     config = apply_manifest(config, text, records)
     if records > manifest.total_records and not has_count and DELETES_METADATA_KEY not in table.metadata:
@@ -86,7 +90,7 @@ async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, confi
     return config
 
 
-def _workload_for_keys(manifest: Manifest, table: str) -> Workload:
+def _make_key_generating_workload(manifest: Manifest, table: str) -> Workload:
     """Return a workload that generates the keys described by the manifest, regardless of the command's settings."""
     names = (
         "profile",

@@ -23,7 +23,7 @@ from ycsbpy.tables.records.lost_records import (
     LostRecords,
     LostRecordSearch,
     has_numbered_records,
-    loss_search_margin,
+    intact_count_to_end_search,
 )
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ class PostLoadCheck:
     async def run(self, heartbeat: Heartbeat, notify: Callable[[str], None]) -> None:
         job, table = self._job, self._table
         if self._checkpointer.is_unverifiable:
-            await heartbeat.poll_between_beats()
+            await heartbeat.check_table_metadata_now()
             table.failover_watch = None
             if self._checkpointer.may_have_lost_records:
                 await self._checkpointer.rewind_to(self._checkpointer.load_range.first)
@@ -83,7 +83,7 @@ class PostLoadCheck:
                     await self._sample_loaded_records()
         if table.failover_watch is None:
             return
-        await heartbeat.poll_between_beats()
+        await heartbeat.check_table_metadata_now()
         try:
             if not table.is_lost and (
                 self._missing_fraction or self._has_errors or table.failover_watch.possibly_lost_ranges
@@ -114,7 +114,9 @@ class PostLoadCheck:
             return
 
         async def find_holes() -> None:
-            search = LostRecordSearch(self._driver, job.workload, records, loss_search_margin(job.settings), notify)
+            search = LostRecordSearch(
+                self._driver, job.workload, records, intact_count_to_end_search(job.settings), notify
+            )
             self._lost_records = search.lost
             await search.find_all(failover_watch.possibly_lost_ranges)
 

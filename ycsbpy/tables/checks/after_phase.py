@@ -83,7 +83,7 @@ def _count_affected_records(summary: Summary, kind: OpKind) -> int:
     return sum(ended.done for name, ended in summary.by_kind.items() if name in names) * summary.batch
 
 
-def _misses_from_failed_inserts(workload: CoreWorkload) -> int:
+def _count_misses_of_failed_inserts(workload: CoreWorkload) -> int:
     """Count the not-found results that are expected because this run's insert of the record had failed.
 
     Most come from deletes, which visit every record number in order. Other operations avoid such records unless hardly
@@ -104,7 +104,7 @@ async def _unexplained_not_found_problem(
     enough deletes, and a sample of the undeleted records is complete.
     """
     ended = non_insert_counts(summary.by_kind)
-    misses = ended.not_found - _misses_from_failed_inserts(workload)
+    misses = ended.not_found - _count_misses_of_failed_inserts(workload)
     if are_misses_allowed(job, misses, ended.done):
         return None
     overtaken = _count_affected_records(summary, OpKind.DELETE) * (summary.clients - 1)

@@ -25,14 +25,14 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.job_view import JobView, ReportProblem
-    from ycsbpy.tables.state import TableState
+    from ycsbpy.tables.state import TableLoadState
     from ycsbpy.tables.table import Table
 
 __all__ = ["are_misses_allowed", "check_expected_records_exist", "check_load_complete", "lacks_all_records"]
 
 
 _CHECK_TIMEOUT_S = 5.0
-_PROBES_AFTER_CHECKPOINT = 256
+_RECORDS_TO_READ_PAST_CHECKPOINT = 256
 _SMALL_SAMPLE_SIZE = 5
 
 
@@ -115,14 +115,16 @@ async def _check_load_state(
 
 
 async def _check_incomplete_load(
-    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, state: TableState, records: range
+    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, state: TableLoadState, records: range
 ) -> None:
     if not (rest := state.unwritten_records):
         _report_or_raise(job, report, make_problem(ProblemKind.LOAD_UNFINISHED, state.reason), is_fatal=True)
         return
     fraction = await sample_missing_fraction(driver, job.workload, rest)
     if fraction == 0:  # the load may have gone on after a few failed inserts, which are the first of the rest
-        fraction = (await records_exist(driver, job.workload, rest[:_PROBES_AFTER_CHECKPOINT])).count(False) / len(rest)
+        fraction = (await records_exist(driver, job.workload, rest[:_RECORDS_TO_READ_PAST_CHECKPOINT])).count(
+            False
+        ) / len(rest)
     if fraction == 0:  # an earlier load may have written them
         return
     is_checked = job.workload.checks or job.workload.strict_data is not None

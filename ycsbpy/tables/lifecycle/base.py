@@ -78,7 +78,7 @@ class DataLifecycle:
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
         """Return a handle for the table ``name``, by default the configured table. Return ``None`` if the driver cannot
         manage tables."""
-        if (catalog := catalog_of(driver, config, lambda: _predictable_metadata_keys(config))) is None:
+        if (catalog := catalog_of(driver, config, lambda: _well_known_metadata_keys(config))) is None:
             return None
         uses_metadata = not config.boolean("ignoremanifest")
         name = name or config.text("table")
@@ -150,7 +150,7 @@ class DataLifecycle:
         """Return the message for a table that has no recorded load."""
         return f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
 
-    async def loaded_tables_text(self, table: Table) -> str:
+    async def format_loaded_table_names(self, table: Table) -> str:
         """List the tables that the workload's load has created, for a message. Raises ``UsageError`` if a declared
         table exists but was not created by that load."""
         return ""
@@ -170,7 +170,7 @@ class DataLifecycle:
         YCSB workloads, whose keys are recognised by their prefix and number."""
         return None
 
-    def drops_recorded_objects(self, table: Table) -> bool:
+    def drops_scenario_schema_objects(self, table: Table) -> bool:
         """Return whether ``ycsbpy drop`` removes the tables and other schema objects that a scenario created (true), or
         the data of a single benchmark table (false)."""
         return False
@@ -184,7 +184,7 @@ class DataLifecycle:
         return await table.catalog.drop(table.name, selection)
 
 
-def _predictable_metadata_keys(config: Config) -> list[str]:
+def _well_known_metadata_keys(config: Config) -> list[str]:
     """Return the names of the metadata entries to fetch one by one if the driver cannot list a table's entries."""
     names = [DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY]
     if config.integer("recordcount"):

@@ -35,8 +35,8 @@ from ycsbpy.tables.scenarios.key_patterns import make_scenario_key_matcher
 from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory
 from ycsbpy.tables.scenarios.resume_point import ResumePoint, check_tables_not_emptied, scenario_resume_point
 from ycsbpy.tables.scenarios.schema import (
-    check_create_tables,
     check_no_user_rows_deleted,
+    check_recreate_deletes_no_rows,
     create_tables,
     guard_schema_changes,
     hooks_changed_since_load,
@@ -57,7 +57,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.job_view import Broadcast, JobView
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.progress.checkpoints import Checkpointer
-    from ycsbpy.tables.state import TableState
+    from ycsbpy.tables.state import TableLoadState
     from ycsbpy.tables.table import Table
 
 __all__ = ["ScenarioLifecycle"]
@@ -154,7 +154,7 @@ class ScenarioLifecycle(DataLifecycle):
         adds_records = job.config.was_set("insertstart")
         is_first = _is_first_loader(job) or (self._config.is_resumed_load() and job.config.integer("insertstart") > 0)
         if is_first:  # the other parts may see its schema half done
-            found = (await self._read_owned_table_state(table, self._config)).ownership
+            found = (await self._read_state_and_check_owner(table, self._config)).ownership
             is_new_load = not (job.drops_table or adds_records)
             if (
                 is_new_load
@@ -169,7 +169,7 @@ class ScenarioLifecycle(DataLifecycle):
                     "over, and --resume continues that load"
                 )
             if _is_first_loader(job) and not job.drops_table and found:
-                await check_create_tables(catalog, found, is_only_loader=_is_only_loader(job))
+                await check_recreate_deletes_no_rows(catalog, found, is_only_loader=_is_only_loader(job))
         if _is_first_loader(job) and not (
             job.drops_table or _is_only_loader(job)
         ):  # then the tables and their log stay
@@ -181,7 +181,7 @@ class ScenarioLifecycle(DataLifecycle):
             implied = partial_load_parameters(job.config) if earlier.status is LoadStatus.COMPLETE else ()
             table.manifest.check_same_schema(job.config, except_for=implied)
 
-    async def _read_owned_table_state(self, table: Table, config: Config) -> TableState:
+    async def _read_state_and_check_owner(self, table: Table, config: Config) -> TableLoadState:
         """Return whether and how far the scenario's tables are loaded. Raises ``UsageError`` if one of them exists but
         was not created by this scenario."""
         catalog, state = _scenario_catalog(table), await read_table_state(table, config)
@@ -241,7 +241,7 @@ class ScenarioLifecycle(DataLifecycle):
 
     async def check_load_can_resume(self, table: Table, config: Config) -> None:
         check_load_steps_unchanged(table, self._config)
-        state = await self._read_owned_table_state(table, config)
+        state = await self._read_state_and_check_owner(table, config)
         if (
             state.status is LoadStatus.DATA_LOST
             and state.ownership
@@ -340,7 +340,7 @@ class ScenarioLifecycle(DataLifecycle):
                     await record_emptiness_after_load(table, catalog.inventory)
                 await update_emptied_marker(table)
                 if table.is_lost and MANIFEST_METADATA_KEY in table.last_known_metadata:
-                    await _record_table_loss(table)
+                    await _mark_table_as_damaged(table)
                 if isinstance(self._workload, ScenarioLoad):
                     await self._workload.compact_batch_log()
 
@@ -351,8 +351,11 @@ class ScenarioLifecycle(DataLifecycle):
             return "this scenario's tables are empty or missing"
         return super().not_loaded_text(table, is_empty=is_empty)
 
-    async def loaded_tables_text(self, table: Table) -> str:
-        catalog, found = _scenario_catalog(table), (await self._read_owned_table_state(table, self._config)).ownership
+    async def format_loaded_table_names(self, table: Table) -> str:
+        catalog, found = (
+            _scenario_catalog(table),
+            (await self._read_state_and_check_owner(table, self._config)).ownership,
+        )
         return (
             catalog.inventory.format_table_names(found.owned_tables)
             if catalog is not None and found is not None and found.owned_tables
@@ -389,7 +392,7 @@ class ScenarioLifecycle(DataLifecycle):
     def make_key_matcher(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
         return make_scenario_key_matcher(self._config, load_only=load_only)
 
-    def drops_recorded_objects(self, table: Table) -> bool:
+    def drops_scenario_schema_objects(self, table: Table) -> bool:
         return _scenario_catalog(table) is not None
 
     async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
@@ -403,7 +406,7 @@ class ScenarioLifecycle(DataLifecycle):
         async def delete_data() -> None:
             lines.extend(await table.catalog.drop(table.name, selection))
 
-        if _scenario_catalog(table) is None and await self._has_written_table(table):
+        if _scenario_catalog(table) is None and await self._is_data_from_this_scenario(table):
             await drop_with_hooks(self._scenario, self._config, table.driver, delete_data, selection.say)
         else:
             await delete_data()
@@ -411,7 +414,7 @@ class ScenarioLifecycle(DataLifecycle):
             await table.catalog.forget(table.name)
         return lines
 
-    async def _has_written_table(self, table: Table) -> bool:
+    async def _is_data_from_this_scenario(self, table: Table) -> bool:
         """Return whether this scenario wrote the table's data. Its ``before_drop`` cleanup hooks run only in that case.
 
         The manifest names the workload that loaded the table. A scenario without a load phase has no manifest, so if it
@@ -422,7 +425,7 @@ class ScenarioLifecycle(DataLifecycle):
         return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
 
 
-async def _record_table_loss(table: Table) -> None:
+async def _mark_table_as_damaged(table: Table) -> None:
     """Mark a table as damaged if the database has lost its metadata but still has some of its records.
 
     The manifest is written again, but the load checkpoint is not. Later commands report that combination as data loss.

@@ -8,7 +8,7 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.settings import RunSettings
-from ycsbpy.tables.metadata.manifest import Manifest, with_legacy_masking
+from ycsbpy.tables.metadata.manifest import Manifest, with_legacy_secret_masking
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -71,7 +71,7 @@ class ShardLoadRange(NamedTuple):
 
         The record format comes from the properties in ``loaded_with``, or else from ``config``.
         """
-        records = with_legacy_masking(loaded_with or Manifest.from_config(config).record_properties)
+        records = with_legacy_secret_masking(loaded_with or Manifest.from_config(config).record_properties)
         manifest = {**records, "recordcount": str(self.recordcount)}
         text = json.dumps([[self.end, self.shard, self.shards, self.batch], manifest])
         return CHECKPOINT_PREFIX + blake2b(text.encode(), digest_size=8).hexdigest()

@@ -37,7 +37,7 @@ __all__ = [
     "is_set_by_user",
     "manifest_may_fix_error",
     "manifest_properties",
-    "with_legacy_masking",
+    "with_legacy_secret_masking",
 ]
 
 MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY = "", "drop", "deletes"
@@ -95,7 +95,7 @@ def _defaults_for_omitted_properties(config: Config) -> dict[str, str]:
     }
 
 
-def with_legacy_masking(manifest: Mapping[str, str]) -> dict[str, str]:
+def with_legacy_secret_masking(manifest: Mapping[str, str]) -> dict[str, str]:
     """Return manifest properties as earlier releases stored them, so that their metadata can still be matched.
 
     Those releases mistook more values for secrets, such as ``tokens=500``, and masked or omitted them.
@@ -267,7 +267,7 @@ class Manifest:
             set(_load_parameter_names(config)),
         )
         implied = {*self.unrecorded_schema_parameters(config), *_defaults_for_omitted_properties(config)}
-        gained = (now - then - implied) & with_legacy_masking(manifest_properties(config)).keys()
+        gained = (now - then - implied) & with_legacy_secret_masking(manifest_properties(config)).keys()
         changes = [f"without the parameter {name}" for name in sorted(gained)]
         changes += [
             f"with {name}={self.properties[name]}, which the load step no longer has" for name in sorted(then - now)
@@ -392,7 +392,7 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
     if is_set_by_user(config, "recordcount"):
         wanted, stored = config.integer("recordcount"), int(values.pop("recordcount"))
         if wanted > (records := max(records, manifest.total_records)):
-            config = _with_absent_record_reads(config, records, advice)
+            config = _handle_excess_recordcount(config, records, advice)
         if wanted < stored and config.rank("recordcount") < Rank.OPTION:
             part = f"only the first {wanted:,} of {stored:,} records of the table {table} are used"
             config = config.with_warning(f"{part} ({config.origin('recordcount')}: recordcount)")
@@ -434,7 +434,7 @@ def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) 
         yield f"{used}, because the table {table} was loaded with it"
 
 
-def _with_absent_record_reads(config: Config, records: int, advice: str) -> Config:
+def _handle_excess_recordcount(config: Config, records: int, advice: str) -> Config:
     """Handle a ``recordcount`` that exceeds the table's number of ``records``.
 
     go-ycsb scripts do this on purpose, to read keys that do not exist. So for a plain read-only run in go-ycsb mode,

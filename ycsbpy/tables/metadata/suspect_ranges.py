@@ -54,7 +54,7 @@ class PossiblyLostRanges:
         """Return ranges that mark each of the given record numbers as possibly lost."""
         return cls([range(record, record + 1) for record in records])
 
-    def before_record(self, record: int) -> PossiblyLostRanges:
+    def truncate_at_record(self, record: int) -> PossiblyLostRanges:
         """Return a copy that covers only the record numbers below ``record``."""
 
         def cut(ranges: Sequence[range]) -> list[range]:
@@ -73,7 +73,7 @@ class PossiblyLostRanges:
     def to_checkpoint(self) -> dict[str, list[list[int]]]:
         members = {"suspect": self.during_interruptions, "stalls": self.during_stalls}
         return {
-            name: [[one.start, one.stop] for one in _merge_to_limit(ranges)]
+            name: [[one.start, one.stop] for one in _merge_ranges_to_max_count(ranges)]
             for name, ranges in members.items()
             if ranges
         }
@@ -83,7 +83,7 @@ def _parse_ranges(pairs: Iterable[Sequence[int]]) -> list[range]:
     return [range(start, stop) for start, stop in pairs if 0 <= start <= stop <= MAX_COUNT + 1]
 
 
-def _merge_to_limit(ranges: Sequence[range]) -> Sequence[range]:
+def _merge_ranges_to_max_count(ranges: Sequence[range]) -> Sequence[range]:
     if len(ranges) <= _MAX_STORED_RANGES:
         return ranges
     gaps = sorted(later.start - earlier.stop for earlier, later in pairwise(ranges))

@@ -25,7 +25,7 @@ from ycsbpy.tables.metadata.manifest import (
     DROP_IN_PROGRESS_KEY,
     MANIFEST_METADATA_KEY,
     Manifest,
-    with_legacy_masking,
+    with_legacy_secret_masking,
 )
 from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRanges
 from ycsbpy.tables.progress.outage import retry_after_outage
@@ -107,7 +107,7 @@ def ranges_to_check_on_resume(table: Table, config: Config, start: int) -> Possi
     ends = PossiblyLostRanges.from_record_numbers(
         start - 1, *(part.next - 1 for part in parts.values() if part.next > part.first)
     )
-    return (read_possibly_lost_ranges(table, parts) + ends).before_record(start)
+    return (read_possibly_lost_ranges(table, parts) + ends).truncate_at_record(start)
 
 
 class Checkpointer(NullObserver):
@@ -169,7 +169,7 @@ class Checkpointer(NullObserver):
         ]
         if DROP_IN_PROGRESS_KEY in outdated:
             warn(f"the drop of {table} was interrupted; records that this load does not replace may remain")
-        shapes = (new.record_format, with_legacy_masking(new.record_format))
+        shapes = (new.record_format, with_legacy_secret_masking(new.record_format))
         if old is not None and old.record_format in shapes and not outdated:  # the later records are still there
             new = replace(new, total_records=max(new.total_records, old.total_records))
         else:
@@ -189,11 +189,11 @@ class Checkpointer(NullObserver):
         await table.delete_metadata(*outdated)
         if reason := await self._write_with_retries(MANIFEST_METADATA_KEY, new.serialize(), notify):
             warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
-        self._first = self._first_covered_record(parts)
+        self._first = self._start_of_loaded_range(parts)
         if not self.previously_loaded:
             self.failover_watch.possibly_lost_ranges += read_possibly_lost_ranges(
                 table, parts.keys() & {self._name}
-            ).before_record(part.first)
+            ).truncate_at_record(part.first)
         elif (
             table.failover_watch is not None and not new.is_from_scenario
         ):  # which means that the holes will be searched
@@ -205,7 +205,7 @@ class Checkpointer(NullObserver):
                 f"{loaded:,}, and all with -p recordcount={new.total_records}"
             )
 
-    def _first_covered_record(self, parts: dict[str, ShardLoadRange | None]) -> int:
+    def _start_of_loaded_range(self, parts: dict[str, ShardLoadRange | None]) -> int:
         """Return the record number at which the checkpoint's range of loaded records begins. If this load continues an
         earlier one, that is where the earlier load began."""
         part = self.load_range
@@ -274,7 +274,7 @@ class Checkpointer(NullObserver):
     async def store_confirmed_losses(self, lost_ranges: list[range]) -> None:
         """Update the checkpoint after a search for lost records: replace the ranges of possible losses with the ranges
         of actual losses."""
-        self.failover_watch.possibly_lost_ranges = self.failover_watch.possibly_lost_ranges.before_record(
+        self.failover_watch.possibly_lost_ranges = self.failover_watch.possibly_lost_ranges.truncate_at_record(
             self.previously_loaded.start
         ) + PossiblyLostRanges(lost_ranges)
         await self._write_with_timeout()
@@ -300,7 +300,7 @@ class Checkpointer(NullObserver):
         if (end := self._first if self.may_have_lost_records else self._rewound_to_record) is not None:
             part = part._replace(next=min(part.next, end))
             await self._delete_checkpoints_beyond(end)
-        suspects = self.failover_watch.possibly_lost_ranges.before_record(
+        suspects = self.failover_watch.possibly_lost_ranges.truncate_at_record(
             part.next
         )  # --resume writes the later records anyway
         checkpoint = {

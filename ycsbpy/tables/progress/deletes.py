@@ -88,7 +88,7 @@ class DeletedRanges:
         return f"a run that was killed, or still runs, may have deleted {format_count(count, 'record')}, now in doubt"
 
 
-class _UnfinishedDeletes(NamedTuple):
+class _UnfinishedDeleteProgress(NamedTuple):
     """The last saved progress of a run that deletes records in order, and that was killed or is still running.
 
     - ``next_record_to_delete``: all records below this number are deleted.
@@ -134,7 +134,7 @@ async def read_deleted_ranges(
     )
     is_suspect = recorded.suggests_data_loss and bool(doubtful)
     if unfinished is not None:
-        more = range(unfinished.next_record_to_delete, await _find_end_of_deletes(driver, workload, unfinished))
+        more = range(unfinished.next_record_to_delete, await _find_end_of_deleted_range(driver, workload, unfinished))
         is_unlikely = (
             possibly_missing_records(workload).fully_unacknowledged().count_records_outside_gaps(more)
             > unfinished.max_likely_deletes
@@ -143,14 +143,16 @@ async def read_deleted_ranges(
     return DeletedRanges(done, doubtful, is_suspect)
 
 
-def _parse_deleted_ranges(stored: dict[str, Any], table: Table) -> tuple[DeletedRanges, _UnfinishedDeletes | None]:
+def _parse_deleted_ranges(
+    stored: dict[str, Any], table: Table
+) -> tuple[DeletedRanges, _UnfinishedDeleteProgress | None]:
     if "done" not in stored:  # the legacy format; a killed run has left its heartbeat behind
         oldest = _parse_record_number(stored["oldest"])
         was_killed = any(
             user.numbers for name, user in writers_with_heartbeat(table).items() if name not in table.written_metadata
         )
         killed_run = (
-            _UnfinishedDeletes(
+            _UnfinishedDeleteProgress(
                 next_record_to_delete=oldest, max_in_flight=END_OF_TABLE_GAP_RECORDS, max_likely_deletes=0
             )
             if was_killed
@@ -161,7 +163,9 @@ def _parse_deleted_ranges(stored: dict[str, Any], table: Table) -> tuple[Deleted
         _join_ranges(range(_parse_record_number(a), _parse_record_number(b)) for a, b in stored[name])
         for name in ("done", "doubtful")
     )
-    unfinished = _UnfinishedDeletes(*map(_parse_record_number, stored["unfinished"])) if stored["unfinished"] else None
+    unfinished = (
+        _UnfinishedDeleteProgress(*map(_parse_record_number, stored["unfinished"])) if stored["unfinished"] else None
+    )
     return DeletedRanges(done, doubtful, bool(stored["suspect"])), unfinished
 
 
@@ -171,7 +175,9 @@ def _parse_record_number(value: object) -> int:
     return value
 
 
-async def _find_end_of_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedDeletes) -> int:
+async def _find_end_of_deleted_range(
+    driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedDeleteProgress
+) -> int:
     """Find out how far a killed or still running run got with its deletes, by reading records. Return the last deleted
     record number plus one."""
     records = initial_record_range(workload)
@@ -213,7 +219,7 @@ class _DeleteTracker:
         self._update_next_to_delete()
         done = max(initial_record_range(self._workload).start, self._next_to_delete - self._in_flight)
         likely = min(MAX_COUNT, 2 * self._in_flight + _MAX_UNRECORDED_DELETE_SECONDS * self._max_deletes_per_interval)
-        await self._write_deleted_ranges(done, _UnfinishedDeletes(done, self._in_flight, likely))
+        await self._write_deleted_ranges(done, _UnfinishedDeleteProgress(done, self._in_flight, likely))
 
     async def save_final_ranges(self, driver: Driver | SyncDriver) -> None:
         """Store the range of deleted records when the run ends. The run's last deletes may have failed or never been
@@ -230,7 +236,7 @@ class _DeleteTracker:
                     done -= len(last)
         await self._write_deleted_ranges(done, None)
 
-    async def _write_deleted_ranges(self, end: int, unfinished: _UnfinishedDeletes | None) -> None:
+    async def _write_deleted_ranges(self, end: int, unfinished: _UnfinishedDeleteProgress | None) -> None:
         records = initial_record_range(self._workload)
         loaded, inserted = range(records.start, min(end, records.stop)), range(self._workload.settings.recordcount, end)
         now = replace(

@@ -35,7 +35,12 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["end_of_inserts", "read_unacknowledged_inserts", "resolve_unacknowledged_inserts", "track_inserts"]
+__all__ = [
+    "find_end_of_inserted_range",
+    "read_unacknowledged_inserts",
+    "resolve_unacknowledged_inserts",
+    "track_inserts",
+]
 
 INSERT_STATE_FORMAT = Format("note of inserts", version_key="format")
 
@@ -44,7 +49,7 @@ _READ_BATCH_SIZE = 256
 _PROGRESS_INTERVAL_S = 5.0
 
 
-class _PendingInserts(NamedTuple):
+class _FirstPendingInsert(NamedTuple):
     """The first unfinished insert of one benchmark process. Its records from here on may or may not exist. The field
     names are stored as JSON keys.
 
@@ -71,7 +76,7 @@ class _ShardInsertState(NamedTuple):
     shard: int
     unacknowledged_ranges: RecordGaps
     end_of_acknowledged_records: int
-    pending: _PendingInserts | None
+    pending: _FirstPendingInsert | None
 
 
 def _metadata_key(shard: int) -> str:
@@ -112,7 +117,7 @@ def _parse_shard_state(shard: int, stored: dict[str, Any]) -> _ShardInsertState:
     pending = None
     if (members := stored["rest"]) is not None:
         numbering = InsertNumbering(*(members["numbering"][name] for name in InsertNumbering._fields))
-        pending = _PendingInserts(
+        pending = _FirstPendingInsert(
             _parse_record_number(members["insert"]),
             _parse_record_number(members["record"]),
             bool(members["may_be_sent"]),
@@ -155,7 +160,7 @@ def _collect_unacknowledged_ranges(
     return RecordGaps.coalesce(gaps).clip_to_range(range(end))
 
 
-def _pending_insert_ranges(pending: _PendingInserts, workload: CoreWorkload, end: int) -> list[range]:
+def _pending_insert_ranges(pending: _FirstPendingInsert, workload: CoreWorkload, end: int) -> list[range]:
     """Return the ranges of record numbers that one process's unfinished inserts would have written. With several
     processes, the ranges are recomputed from the run's random seed."""
     if pending.numbering.shards == 1:
@@ -168,7 +173,7 @@ def _pending_insert_ranges(pending: _PendingInserts, workload: CoreWorkload, end
     return source.records_of_inserts(min(pending.insert, end), min(pending.insert, end) + end - pending.record)
 
 
-async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:
+async def find_end_of_inserted_range(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:
     """Return the end (exclusive) of the record numbers that runs have inserted after the ``loaded`` initial records,
     according to the metadata.
 
@@ -187,7 +192,9 @@ async def read_unacknowledged_inserts(driver: Driver | SyncDriver, table: Table 
     if table is None or not (entries := _read_shard_states(table)):
         return
     loaded = 0 if table.manifest is None else table.manifest.total_records  # a load has filled the gaps below
-    acknowledged_end = await end_of_inserts(driver, table, workload, loaded or initial_record_range(workload).stop)
+    acknowledged_end = await find_end_of_inserted_range(
+        driver, table, workload, loaded or initial_record_range(workload).stop
+    )
     end = MAX_COUNT
     if rests := [
         entry.pending.record for entry in entries if entry.pending is not None and entry.pending.numbering.shards > 1
@@ -257,7 +264,7 @@ class _InsertTracker:
         may_be_sent = not has_ended or results.finished_inserts < results.source.issued_insert_count
         pending = None
         if may_be_sent or results.numbering.shards > 1:
-            pending = _PendingInserts(
+            pending = _FirstPendingInsert(
                 results.finished_inserts,
                 results.record_number_of_insert(results.finished_inserts),
                 may_be_sent,

@@ -13,7 +13,7 @@ from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
     LostRecordSearch,
     has_numbered_records,
-    loss_search_margin,
+    intact_count_to_end_search,
 )
 from ycsbpy.workload.core import CoreWorkload
 
@@ -72,7 +72,7 @@ async def plan_repair(
         driver,
         job.workload,
         AcknowledgedRecords(checkpointer.load_range, kept),
-        loss_search_margin(job.settings),
+        intact_count_to_end_search(job.settings),
         notify,
     )
     holes = await search.find_all(checkpointer.failover_watch.possibly_lost_ranges)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["FailoverWatch"]
 
 _STALL_THRESHOLD_NS = 500_000_000
-_ROLLBACK_DETECTION_WINDOWS = 4
+_MAX_INTERVALS_TO_DETECT_ROLLBACK = 4
 """The maximum number of reporting intervals between a failover and its detection through rolled-back metadata. On
 detection, the records written during this many past intervals count as possibly lost."""
 
@@ -36,7 +36,7 @@ class FailoverWatch:
         self.possibly_lost_ranges = PossiblyLostRanges()
         self.server_loss_count = 0
         self.has_lost_metadata = False
-        self._positions = deque([part.first], maxlen=_ROLLBACK_DETECTION_WINDOWS)
+        self._positions = deque([part.first], maxlen=_MAX_INTERVALS_TO_DETECT_ROLLBACK)
         """The record number that the load had reached at the end of each recent time window."""
         self._last_window_s = math.inf
         self._stalled_earlier = False
@@ -69,7 +69,7 @@ class FailoverWatch:
             else PossiblyLostRanges(during_interruptions=lately)
         )
 
-    def explains_missing_metadata(self) -> bool:
+    def is_metadata_loss_from_failover(self) -> bool:
         """Return whether missing table metadata can be blamed on a failover, rather than on another command dropping
         the table.
 

@@ -44,8 +44,8 @@ END_OF_TABLE_GAP_RECORDS = 64
 """The number of consecutive unused record numbers that marks the end of a table."""
 
 RECORD_SAMPLE_SIZE = 32
-_PROBES_PER_ROUND = 64
-_MAX_EXTRA_PROBE_ROUNDS = 4
+_READS_PER_SEARCH_ROUND = 64
+_MAX_EXTRA_SEARCH_ROUNDS = 4
 _DISTANT_PROBE_OFFSETS = [
     round((END_OF_TABLE_GAP_RECORDS << step) * (1 + place * 0.618034 % 1)) for step in range(20) for place in range(8)
 ]
@@ -107,11 +107,16 @@ async def first_existing_record(
 
     if await _record_exists(driver, workload, first := gaps.advance_skipping_gaps(start, 0)):
         return first
-    rounds = _MAX_EXTRA_PROBE_ROUNDS if search_beyond else 0
-    near = sorted({(size - 1) * step // _PROBES_PER_ROUND for step in range(_PROBES_PER_ROUND + 1)} | {size})
-    far = range(size, min(MAX_COUNT - start, size * (1 + rounds * _PROBES_PER_ROUND // 2)), max(1, size // 2))
+    rounds = _MAX_EXTRA_SEARCH_ROUNDS if search_beyond else 0
+    near = sorted(
+        {(size - 1) * step // _READS_PER_SEARCH_ROUND for step in range(_READS_PER_SEARCH_ROUND + 1)} | {size}
+    )
+    far = range(size, min(MAX_COUNT - start, size * (1 + rounds * _READS_PER_SEARCH_ROUND // 2)), max(1, size // 2))
     low = 0
-    for offsets in (near, *(far[at : at + _PROBES_PER_ROUND] for at in range(0, len(far), _PROBES_PER_ROUND))):
+    for offsets in (
+        near,
+        *(far[at : at + _READS_PER_SEARCH_ROUND] for at in range(0, len(far), _READS_PER_SEARCH_ROUND)),
+    ):
         for offset, is_there in zip(offsets, await exist_at(offsets), strict=True):
             if is_there:
                 return gaps.advance_skipping_gaps(start, await _bisect_first_existing(exist_at, low, offset))

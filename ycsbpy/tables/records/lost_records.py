@@ -29,14 +29,20 @@ if TYPE_CHECKING:
     from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRanges
     from ycsbpy.workload.base import Workload
 
-__all__ = ["AcknowledgedRecords", "LostRecordSearch", "LostRecords", "has_numbered_records", "loss_search_margin"]
+__all__ = [
+    "AcknowledgedRecords",
+    "LostRecordSearch",
+    "LostRecords",
+    "has_numbered_records",
+    "intact_count_to_end_search",
+]
 
 _MIN_SEARCH_MARGIN = 4096
 _READ_BATCH_SIZE = 256
 _MAX_EXHAUSTIVE_READS = 1_000_000
 """The maximum number of records to read one by one in a lost range. In a longer range, the search skips ahead to find
 where the loss ends."""
-_PROBES_BEFORE_FAILURE, _PROBES_PER_STALL, _MAX_PROBED_GAPS = 64, 192, 64
+_RECORDS_CHECKED_BEFORE_FAILURE, _RECORDS_CHECKED_PER_STALL, _MAX_FAILED_RANGES_CHECKED = 64, 192, 64
 """Limits for the spot checks that look for lost records, in order:
 
 - the number of records to read just before a stall or a failed insert;
@@ -45,12 +51,12 @@ _PROBES_BEFORE_FAILURE, _PROBES_PER_STALL, _MAX_PROBED_GAPS = 64, 192, 64
 """
 _SPOT_CHECK_LOOKBACK_FACTORS = [round(2 ** (step / 4)) for step in range(4, 64)]
 """The exponentially growing distances at which records written before a suspected failover are sampled for data loss.
-The unit is ``loss_search_margin``, which is at least 4,096 records."""
+The unit is ``intact_count_to_end_search``, which is at least 4,096 records."""
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
 
-def loss_search_margin(settings: RunSettings) -> int:
+def intact_count_to_end_search(settings: RunSettings) -> int:
     """Return how many consecutive records must exist before the search for lost records stops.
 
     The number grows with the concurrency, because records in flight are written in any order.
@@ -149,7 +155,7 @@ class LostRecordSearch:
         spans = [self._records.indexes_of_records(span) for span in suspects.during_interruptions]
         spans += [
             range(record_index, record_index + 1)
-            for record_index in await self._find_missing_indexes(self._choose_spot_checks(suspects))
+            for record_index in await self._find_indexes_of_missing_records(self._choose_spot_checks(suspects))
         ]
         read_until = 0
         for span in merge_ranges(spans):
@@ -163,12 +169,14 @@ class LostRecordSearch:
 
     async def is_any_lost(self, suspects: PossiblyLostRanges) -> bool:
         """Return whether any record is found missing. Unlike ``find_all``, stop at the first one."""
-        if await self._find_missing_indexes(self._choose_spot_checks(suspects)):
+        if await self._find_indexes_of_missing_records(self._choose_spot_checks(suspects)):
             return True
         spans = map(self._records.indexes_of_records, suspects.during_interruptions)
         for around in merge_ranges(range(one.start - self._margin, one.stop + self._margin) for one in spans):
             for start in range(around.start, around.stop, _READ_BATCH_SIZE):
-                if await self._find_missing_indexes(range(start, min(around.stop, start + _READ_BATCH_SIZE))):
+                if await self._find_indexes_of_missing_records(
+                    range(start, min(around.stop, start + _READ_BATCH_SIZE))
+                ):
                     return True
         return False
 
@@ -181,11 +189,11 @@ class LostRecordSearch:
             indexes.update(span.start - distance * self._margin for distance in _SPOT_CHECK_LOOKBACK_FACTORS)
         for stall in map(records.indexes_of_records, suspects.during_stalls):
             indexes.update(
-                range(stall.start - _PROBES_BEFORE_FAILURE, stall.start),
-                _evenly_spaced_sample(stall, _PROBES_PER_STALL),
+                range(stall.start - _RECORDS_CHECKED_BEFORE_FAILURE, stall.start),
+                _evenly_spaced_sample(stall, _RECORDS_CHECKED_PER_STALL),
             )
-        for after_gap in records.range_start_indexes[1:-1][:_MAX_PROBED_GAPS]:
-            indexes.update(range(after_gap - _PROBES_BEFORE_FAILURE, after_gap))
+        for after_gap in records.range_start_indexes[1:-1][:_MAX_FAILED_RANGES_CHECKED]:
+            indexes.update(range(after_gap - _RECORDS_CHECKED_BEFORE_FAILURE, after_gap))
         return sorted(indexes)
 
     async def _scan_for_missing_records(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
@@ -208,7 +216,7 @@ class LostRecordSearch:
         while distance < min(max_distance, wanted):
             indexes = next_indexes(_READ_BATCH_SIZE)
             distance += len(indexes)
-            if missing := await self._find_missing_indexes(indexes):
+            if missing := await self._find_indexes_of_missing_records(indexes):
                 self._add_lost_range(missing[0], missing[-1], len(missing))
                 if distance >= _MAX_EXHAUSTIVE_READS and (skipped := next_indexes(distance // 8)):
                     self._add_lost_range(skipped[0], skipped[-1], 0)
@@ -222,13 +230,13 @@ class LostRecordSearch:
         self.lost.ranges = merge_ranges([*self.lost.ranges, hole], gap=self._margin)
         self.lost.missing_count += missing
 
-    async def _find_missing_indexes(self, indexes: Sequence[int]) -> list[int]:
+    async def _find_indexes_of_missing_records(self, indexes: Sequence[int]) -> list[int]:
         """Read the acknowledged records at the given indexes, and return the indexes of those that are missing. Indexes
         out of range are ignored."""
         indexes, missing = [record_index for record_index in indexes if 0 <= record_index < len(self._records)], []
         for at in range(0, len(indexes), _READ_BATCH_SIZE):
             some = indexes[at : at + _READ_BATCH_SIZE]
-            existing = await self._exist_with_retries(
+            existing = await self._records_exist_with_retries(
                 [self._records.record_at_index(record_index) for record_index in some]
             )
             missing += [record_index for record_index, is_there in zip(some, existing, strict=True) if not is_there]
@@ -240,7 +248,7 @@ class LostRecordSearch:
                 )
         return missing
 
-    async def _exist_with_retries(self, numbers: list[int]) -> list[bool]:
+    async def _records_exist_with_retries(self, numbers: list[int]) -> list[bool]:
         """Return whether each record exists. Retry, as reads after a restart may hit a dead connection or old
         leader."""
         for pause_s in _RETRY_PAUSES_S:

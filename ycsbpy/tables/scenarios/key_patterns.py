@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 __all__ = ["make_scenario_key_matcher"]
 
 _DRY_RUN_CALLS_PER_FUNCTION = 100
-_MAX_KEY_GROUPS = 32
+_MAX_DISTINCT_KEY_PREFIXES = 32
 _MAX_DISTINCT_TAG_BYTES = 4
 _WORD_PATTERN = re.compile(rb"[A-Za-z_.-]*")
 _WORD_AND_SEPARATOR_PATTERN = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
-_TAG_BYTES_PATTERN = re.compile(rb"[ -/:-~]+")  # printable, but no digits
+_PRINTABLE_NON_DIGITS_PATTERN = re.compile(rb"[ -/:-~]+")  # printable, but no digits
 
 
 def make_scenario_key_matcher(config: ScenarioConfig, *, load_only: bool = False) -> Callable[[bytes], bool] | None:
@@ -37,7 +37,7 @@ def make_scenario_key_matcher(config: ScenarioConfig, *, load_only: bool = False
     kinds = defaultdict(list)
     for key in _sample_keys(config, load_only=load_only):
         kinds[_key_grouping_prefix(key)].append(key)
-    if not kinds or len(kinds) > _MAX_KEY_GROUPS:
+    if not kinds or len(kinds) > _MAX_DISTINCT_KEY_PREFIXES:
         return None
     patterns = [_common_prefix_regex(keys) for keys in kinds.values()]
     if None in patterns:
@@ -83,11 +83,11 @@ def _common_prefix_regex(keys: Collection[bytes]) -> bytes | None:
         return re.escape(start) + b"[0-9]"
     if not any(key.isascii() and key.decode().isprintable() for key in keys):
         # A binary number can consist of printable bytes. Its layout then distinguishes the key from text.
-        return re.escape(start) + rb"(?:.*[^ -~]|%s)" % _binary_layout_pattern([key[len(start) :] for key in keys])
+        return re.escape(start) + rb"(?:.*[^ -~]|%s)" % _regex_for_binary_keys([key[len(start) :] for key in keys])
     return re.escape(start)
 
 
-def _binary_layout_pattern(keys: Collection[bytes]) -> bytes:
+def _regex_for_binary_keys(keys: Collection[bytes]) -> bytes:
     """Return a regular expression that matches binary keys shaped like the sample ``keys``.
 
     A key must have the samples' length. Where all samples have one of a few letters or symbols at some offset, such as
@@ -96,7 +96,7 @@ def _binary_layout_pattern(keys: Collection[bytes]) -> bytes:
     expression = b""
     for column in zip(*keys, strict=False):  # as far as the shortest key goes
         values = bytes(sorted(set(column)))
-        is_tag = len(values) <= _MAX_DISTINCT_TAG_BYTES and _TAG_BYTES_PATTERN.fullmatch(values)
+        is_tag = len(values) <= _MAX_DISTINCT_TAG_BYTES and _PRINTABLE_NON_DIGITS_PATTERN.fullmatch(values)
         expression += b"[%s]" % re.escape(values) if is_tag else b"."
     have_one_length = len(set(map(len, keys))) == 1
     return expression + rb"\Z" if have_one_length else expression

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
 
-__all__ = ["find_unrecorded_objects", "infer_created_objects", "split_legacy_objects"]
+__all__ = ["correct_legacy_object_list", "find_unrecorded_objects", "infer_created_objects"]
 
 _VERSIONS_WITHOUT_OBJECT_LIST = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
@@ -41,7 +41,7 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
     return CreatedObjects(schema_state=SchemaCreationState.READY)
 
 
-async def split_legacy_objects(
+async def correct_legacy_object_list(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
 ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
     """Split the objects that a release before 0.7.0 recorded as created by a load into those that are safe to drop and
@@ -55,13 +55,16 @@ async def split_legacy_objects(
     created_objects = replace(created_objects, hook_checksums={})
     if not (created_objects.objects or scenario._before_run_hooks_that_write):
         return created_objects, {}
-    load_texts, run_texts = _load_hook_literals(scenario), collect_literals(scenario._before_run_hooks_that_write)
-    created_by_load = _object_references((await manager.find_defined_objects(load_texts)).created)
-    created_by_run = _object_references((await manager.find_defined_objects(run_texts)).created)
+    load_texts, run_texts = (
+        _string_literals_in_load_hooks(scenario),
+        collect_literals(scenario._before_run_hooks_that_write),
+    )
+    created_by_load = _qualified_object_names((await manager.find_defined_objects(load_texts)).created)
+    created_by_run = _qualified_object_names((await manager.find_defined_objects(run_texts)).created)
     renamed = (await manager.find_defined_objects([*load_texts, *run_texts])).renamed if run_texts else ()
     kept: ObjectsKeptOnDrop = {}
     for each in created_objects.objects:
-        if each.reference in _object_references(renamed):
+        if each.reference in _qualified_object_names(renamed):
             kept[each] = KeepOnDropReason.DOUBTFUL
         elif each.reference in created_by_run:
             kept[each] = KeepOnDropReason.BEFORE_RUN
@@ -81,14 +84,14 @@ async def split_legacy_objects(
 async def find_unrecorded_objects(manager: ScenarioTableManager, scenario: Scenario) -> ObjectsKeptOnDrop:
     """Return the existing objects that a load before version 0.6.0 probably created without recording them."""
     created, renamed = await manager.find_defined_objects(
-        [*_load_hook_literals(scenario), *collect_literals(scenario._before_run_hooks_that_write)]
+        [*_string_literals_in_load_hooks(scenario), *collect_literals(scenario._before_run_hooks_that_write)]
     )
     return {each: KeepOnDropReason.UNLISTED for each in created if each not in renamed}
 
 
-def _load_hook_literals(scenario: Scenario) -> list[str]:
+def _string_literals_in_load_hooks(scenario: Scenario) -> list[str]:
     return collect_literals([*scenario.schema_steps.values(), *scenario._after_load_steps.values()])
 
 
-def _object_references(objects: Iterable[DatabaseObject]) -> set[str]:
+def _qualified_object_names(objects: Iterable[DatabaseObject]) -> set[str]:
     return {each.reference for each in objects}

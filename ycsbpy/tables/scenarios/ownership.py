@@ -19,7 +19,7 @@ from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
 from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason, KeptOnDropRegistry
 from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, MANIFEST_METADATA_KEY, Manifest
-from ycsbpy.tables.scenarios.legacy import infer_created_objects, split_legacy_objects
+from ycsbpy.tables.scenarios.legacy import correct_legacy_object_list, infer_created_objects
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -144,7 +144,7 @@ class ScenarioObjectInventory:
         if stored is None and manifest:
             created = infer_created_objects(manifest, self.scenario)
         elif created.hook_checksums is None:
-            created, disowned = await split_legacy_objects(created, self.table_manager, self.scenario)
+            created, disowned = await correct_legacy_object_list(created, self.table_manager, self.scenario)
         present = await self.table_manager.fetch_table_identities(
             list(dict.fromkeys([*self.table_names, *created.tables_to_create]))
         )

@@ -123,7 +123,7 @@ async def _resume_from_batch_log(
     reason = ""
     if log.has_partial_batch:
         reason = "a statement of the load has committed a part of a batch"
-    elif _has_skipped_records(log, steps):
+    elif _has_incomplete_earlier_load_step(log, steps):
         reason = "the database has lost records of a step, and a later step has run without them"
     elif start < this_part.end and not await table.is_empty():
         reason = await why_batch_log_is_unreliable(table)
@@ -132,7 +132,7 @@ async def _resume_from_batch_log(
     return start
 
 
-def _has_skipped_records(log: CommittedBatchLog, steps: Sequence[LoadStepRange]) -> bool:
+def _has_incomplete_earlier_load_step(log: CommittedBatchLog, steps: Sequence[LoadStepRange]) -> bool:
     """Return whether the log of committed batches shows that a load step has started although an earlier step is
     incomplete."""
     begun = [
@@ -167,12 +167,12 @@ class IdempotencyGuard(NullObserver):
         self._table, self._stop = table, stop
 
     def progress(self, progress: Progress) -> None:
-        if _find_rejected_call(progress.error_counts) is not None and not self._stop.reason:
+        if _find_not_idempotent_error(progress.error_counts) is not None and not self._stop.reason:
             self._stop.request(REFUSED_CALL)
 
     def raise_if_violated(self, summary: Summary) -> None:
         """Raise ``UsageError`` if the resumed load attempted a call that is not idempotent."""
-        if (rejection := _find_rejected_call(summary.errors)) is not None:
+        if (rejection := _find_not_idempotent_error(summary.errors)) is not None:
             advice = reload_advice(self._table, has_only_keys=rejection.error == READ_MODIFY_WRITE_ERROR)
             raise UsageError(
                 "--resume would repeat records that may be there: "
@@ -181,5 +181,5 @@ class IdempotencyGuard(NullObserver):
             )
 
 
-def _find_rejected_call(errors: Iterable[ErrorCount]) -> ErrorCount | None:
+def _find_not_idempotent_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
     return next((one for one in errors if one.error in (NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR)), None)

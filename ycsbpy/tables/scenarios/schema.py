@@ -31,8 +31,8 @@ if TYPE_CHECKING:
     Notify = Callable[[str], None]
 
 __all__ = [
-    "check_create_tables",
     "check_no_user_rows_deleted",
+    "check_recreate_deletes_no_rows",
     "create_tables",
     "guard_schema_changes",
     "hooks_changed_since_load",
@@ -66,7 +66,9 @@ def _must_drop_old_objects(inventory: ScenarioObjectInventory, state: TableOwner
     return bool(inventory.table_names) or (state.has_metadata and not state.created_objects.is_schema_ready)
 
 
-async def check_create_tables(tables: ScenarioCatalog, state: TableOwnership, *, is_only_loader: bool) -> None:
+async def check_recreate_deletes_no_rows(
+    tables: ScenarioCatalog, state: TableOwnership, *, is_only_loader: bool
+) -> None:
     """Raise ``UsageError`` if ``create_tables`` would have to delete rows."""
     may_clear = state.has_metadata and _must_drop_old_objects(tables.inventory, state)
     if may_clear and not await _can_reuse_existing_tables(tables, state, is_only_loader=is_only_loader):
@@ -133,7 +135,7 @@ async def guard_schema_changes(
         created_objects = replace(
             created_objects,
             colliding_user_tables=created_objects.colliding_user_tables
-            | await _colliding_tables_in_source(inventory, state, created_objects, kept),
+            | await _user_tables_named_in_schema_ddl(inventory, state, created_objects, kept),
         )
     async with _SchemaHookCall(
         inventory, hook, replace(state, created_objects=created_objects), kept, notify, is_retry=is_retry
@@ -141,7 +143,7 @@ async def guard_schema_changes(
         yield guard
 
 
-async def _colliding_tables_in_source(
+async def _user_tables_named_in_schema_ddl(
     inventory: ScenarioObjectInventory, state: TableOwnership, created_objects: CreatedObjects, kept: ObjectsKeptOnDrop
 ) -> set[str]:
     """Return the user's existing tables that the scenario's ``schema`` hook would try to create.
@@ -222,7 +224,7 @@ class _SchemaHookCall:
             rights.rejection_hint = _DROPDATA_ADVICE if created_objects.lacks_object_list else ""
         if hook is SchemaHook.AFTER_LOAD:
             rights.save_ddl_checksums = lambda: inventory.write_created_objects(
-                self._with_sent_ddl(self._created_objects)
+                self._with_sent_ddl_checksums(self._created_objects)
             )
             if is_retry or inventory.workload.config.is_resumed_load():
                 rights.earlier_ddl_checksums = created_objects.sent_ddl_checksums
@@ -233,7 +235,7 @@ class _SchemaHookCall:
         """Within the context, reject statements that would harm the user's objects. On exit, record the created
         objects, even after a failure."""
         self._permissions.unowned_table_ids = await self._inventory.unowned_table_ids(self._ownership_before)
-        await self._store_stable_identities()
+        await self._store_ids_that_survive_rebuild()
         try:
             with use_schema_guard(self._guard):
                 yield self._guard
@@ -258,7 +260,7 @@ class _SchemaHookCall:
             if reason := await self._guard.find_colliding_write(texts):
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
-    async def _store_stable_identities(self) -> None:
+    async def _store_ids_that_survive_rebuild(self) -> None:
         """Before a hook runs, store identifiers for the scenario's tables that ``ALTER`` and ``TRUNCATE`` do not
         change.
 
@@ -309,7 +311,9 @@ class _SchemaHookCall:
         claimable = await inventory.without_renamed_user_tables(
             owned_objects.tables, self._permissions.unowned_table_ids
         )
-        created_objects = self._with_sent_ddl(replace(self._created_objects, objects=tuple(owned_objects.objects)))
+        created_objects = self._with_sent_ddl_checksums(
+            replace(self._created_objects, objects=tuple(owned_objects.objects))
+        )
         if hook is SchemaHook.SCHEMA:
             created_objects = await self._with_created_tables(created_objects, claimable, has_failed=has_failed)
         else:
@@ -321,7 +325,7 @@ class _SchemaHookCall:
             created_objects = replace(created_objects, hook_checksums={**(created_objects.hook_checksums or {}), **ran})
         if hook.runs_during_load or created_objects != self._created_objects:
             await inventory.write_created_objects(created_objects)
-        await inventory.kept_object_store.write(self._updated_kept_objects(owned_objects))
+        await inventory.kept_object_store.write(self._objects_to_keep_on_drop(owned_objects))
 
     async def _with_created_tables(
         self, created_objects: CreatedObjects, names: Sequence[str], *, has_failed: bool
@@ -358,7 +362,7 @@ class _SchemaHookCall:
             },
         )
 
-    def _updated_kept_objects(self, owned_objects: ScenarioOwnedObjects) -> ObjectsKeptOnDrop:
+    def _objects_to_keep_on_drop(self, owned_objects: ScenarioOwnedObjects) -> ObjectsKeptOnDrop:
         reasons = {each.reference: reason for each, reason in self._kept_objects.items()}
         kept = {
             each: reason
@@ -373,7 +377,7 @@ class _SchemaHookCall:
             kept |= self._planned_objects
         return kept
 
-    def _with_sent_ddl(self, created_objects: CreatedObjects) -> CreatedObjects:
+    def _with_sent_ddl_checksums(self, created_objects: CreatedObjects) -> CreatedObjects:
         return (
             created_objects
             if created_objects.sent_ddl_checksums is None

@@ -74,7 +74,7 @@ class MultiStepLoadCheckpointer(Checkpointer):
     def _update_next_record(self) -> None:
         self._next = self._load.first_unloaded_record()
 
-    def _first_covered_record(self, parts: dict[str, ShardLoadRange | None]) -> int:
+    def _start_of_loaded_range(self, parts: dict[str, ShardLoadRange | None]) -> int:
         return 0
 
     def _extra_checkpoint_fields(self) -> dict[str, Any]:

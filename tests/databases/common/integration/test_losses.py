@@ -95,7 +95,7 @@ def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_kill
     async def write(_, opened):
         await opened.write_metadata("deletes", '{"format": 1, "oldest": 5}')
         if was_killed:
-            await opened.write_metadata("user-1", json.dumps(asdict(heartbeat.TableWriter("run", numbers=True))))
+            await opened.write_metadata("user-1", json.dumps(asdict(heartbeat.WriterProcessInfo("run", numbers=True))))
 
     ask(server, loaded, write)
     lose(server, loaded, range(20))

@@ -169,7 +169,7 @@ def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
 @pytest.mark.in_ci_with(server=[Etcd])
 def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loaded, monkeypatch):
     killed = json.dumps(
-        {**heartbeat.HEARTBEAT_FORMAT.version_field, **asdict(heartbeat.TableWriter("drop", is_admitted=True))}
+        {**heartbeat.HEARTBEAT_FORMAT.version_field, **asdict(heartbeat.WriterProcessInfo("drop", is_admitted=True))}
     )
     config = make_config(loaded.properties, extra=driver_properties(loaded.database))
     query_table(loaded.database, config, None, lambda _, table: table.write_metadata("user-killed", killed), None)
