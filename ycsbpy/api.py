@@ -275,7 +275,7 @@ def verify_data(
     """
     call = _ApiCall(files, database, {**(properties or {}), **more}, driver, None, workers, save)
     if driver is not None and not driver.needs_tikv:
-        _check_driver_loop(driver, "name the database instead")
+        _reject_loop_bound_driver(driver, "name the database instead")
     names = [str(log) for log in ((logs,) if isinstance(logs, str | Path) else logs)]
     result = verified(
         call.database_name,
@@ -308,7 +308,7 @@ def drop(
 
     call = _ApiCall(files, database, {**(properties or {}), **more}, driver)
     if driver is not None and not driver.needs_tikv:
-        _check_driver_loop(driver, "name the database instead")
+        _reject_loop_bound_driver(driver, "name the database instead")
     return dropping.drop(call.database_name, call.build_config(), all_keys=all_keys, driver=driver)
 
 
@@ -412,19 +412,19 @@ def _run_and_wait(job: Job, executor: JobExecutor) -> Document:
 
     If an event loop is already running, as in a notebook, the job runs on another thread.
     """
-    if not _has_event_loop():
+    if not _is_event_loop_running():
         return run_job(job, executor=executor)
-    _check_driver_loop(job.driver, f"write await ycsbpy.{job.command}_async(...)")
+    _reject_loop_bound_driver(job.driver, f"write await ycsbpy.{job.command}_async(...)")
     stop = StopSignal()
     return run_blocking(executor(job, stop=stop), stop.request)
 
 
-def _check_driver_loop(driver: DriverBase | None, advice: str) -> None:
-    if _has_event_loop() and isinstance(driver, Driver) and not capabilities_of(driver).any_loop:
+def _reject_loop_bound_driver(driver: DriverBase | None, advice: str) -> None:
+    if _is_event_loop_running() and isinstance(driver, Driver) and not capabilities_of(driver).any_loop:
         raise UsageError(f"this driver belongs to the running event loop: {advice}")
 
 
-def _has_event_loop() -> bool:
+def _is_event_loop_running() -> bool:
     try:
         asyncio.get_running_loop()
     except RuntimeError:

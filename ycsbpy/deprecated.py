@@ -1,7 +1,7 @@
 """Keeps the deprecated names of earlier releases working, with a ``DeprecationWarning``.
 
 The tables below and ``CHANGELOG.md`` list them. A module that has deprecated names ends with
-``keep_old_names(__name__)``. Type checkers do not see these names, so new code does not use them.
+``install_deprecated_aliases(__name__)``. Type checkers do not see these names, so new code does not use them.
 """
 
 from __future__ import annotations
@@ -19,7 +19,13 @@ if TYPE_CHECKING:
 
     import click
 
-__all__ = ["RENAMED_DRIVERS", "MovedModuleFinder", "current_driver_name", "hide_flag_if_deprecated", "keep_old_names"]
+__all__ = [
+    "RENAMED_DRIVERS",
+    "MovedModuleFinder",
+    "current_driver_name",
+    "hide_flag_if_deprecated",
+    "install_deprecated_aliases",
+]
 
 _OLD_TIKV_PACKAGE = "ycsbpy.drivers.tikv"
 _MOVED_TIKV_MODULES = {
@@ -103,10 +109,10 @@ class MovedModuleFinder:
         _warn_deprecated(module.__name__, new.__name__)
         vars(module).update({name: one for name, one in vars(new).items() if name[0] != "_" and name not in old_names})
         vars(module)["__all__"] = new.__all__
-        keep_old_names(module.__name__)
+        install_deprecated_aliases(module.__name__)
 
 
-def keep_old_names(path: str) -> None:
+def install_deprecated_aliases(path: str) -> None:
     """Install the deprecated aliases of a module's names, class members and keyword arguments."""
     module = sys.modules[path]
     for qualified_name, (old, new) in _RENAMED_KEYWORDS.get(path, {}).items():
@@ -157,7 +163,7 @@ def _resolve_member_owner(module: ModuleType, qualified_name: str) -> tuple[Any,
     return getattr(module, owner) if owner else module, name
 
 
-class _StarImportName(str):
+class _DeprecatedExportName(str):
     """Marks a deprecated name in ``__all__``, so that ``import *`` emits no warning.
 
     ``import *`` passes the objects in ``__all__`` to the module's ``__getattr__``, which recognises this type.
@@ -174,14 +180,14 @@ def _add_deprecated_names(module: Any, names: dict[str, str]) -> None:
             if others is None:
                 raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
             return others(name)
-        if not isinstance(name, _StarImportName):
+        if not isinstance(name, _DeprecatedExportName):
             _warn_deprecated(f"{module.__name__}.{name}", names[name])
         home, _, new = names[name].rpartition(".")
         value = getattr(import_module(home), new)
         return _with_old_signature(value, _OLD_SIGNATURES[name]) if name in _OLD_SIGNATURES else value
 
     module.__getattr__ = find
-    module.__all__ = _sort_exports({*map(_StarImportName, names), *module.__all__})
+    module.__all__ = _sort_exports({*map(_DeprecatedExportName, names), *module.__all__})
 
 
 def _sort_exports(names: Iterable[str]) -> list[str]:

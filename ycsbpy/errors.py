@@ -20,7 +20,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.deprecated import keep_old_names
+from ycsbpy.deprecated import install_deprecated_aliases
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -133,4 +133,4 @@ def did_you_mean(word: str, known: Iterable[str]) -> str:
     return f'; did you mean "{near[0]}"?' if near and similar[0] not in similar[1:] else ""
 
 
-keep_old_names(__name__)
+install_deprecated_aliases(__name__)

@@ -11,11 +11,11 @@ from ycsbpy.version import __version__
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["Format"]
+__all__ = ["VersionedFormat"]
 
 
 @dataclass(frozen=True, slots=True)
-class Format:
+class VersionedFormat:
     """A stored JSON format and its newest version. ``version_key`` is the JSON key that holds the version.
 
     Increase the version only if an older reader would misinterpret the data. Readers ignore unknown keys.

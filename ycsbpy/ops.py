@@ -81,12 +81,12 @@ class Result(NamedTuple):
 _EXCEPTION_ERROR_PREFIX = "raised_"
 
 
-def raised_error_name(class_name: str) -> str:
+def error_name_for_exception(class_name: str) -> str:
     """Return the ``Result.error`` for a Python exception of this class, such as ``raised_KeyError``."""
     return _EXCEPTION_ERROR_PREFIX + class_name
 
 
-def is_raised_error(name: str) -> bool:
+def is_exception_error_name(name: str) -> bool:
     """Whether a ``Result.error`` stands for a Python exception."""
     return name.startswith(_EXCEPTION_ERROR_PREFIX)
 

@@ -2,7 +2,14 @@
 
 from __future__ import annotations
 
-__all__ = ["format_clock", "format_count", "format_go_duration", "format_latency", "format_rate", "format_seconds"]
+__all__ = [
+    "format_count",
+    "format_elapsed_hms",
+    "format_go_duration",
+    "format_latency",
+    "format_rate",
+    "format_seconds",
+]
 
 _LATENCY_UNITS = ((1e9, "s"), (1e6, "ms"), (1e3, "µs"))
 
@@ -35,7 +42,7 @@ def format_seconds(seconds: float) -> str:
     return f"{minutes // 60} h {minutes % 60:02} min"
 
 
-def format_clock(seconds: float) -> str:
+def format_elapsed_hms(seconds: float) -> str:
     """Format the time since the start like a clock: ``0:45``, ``2:30``, ``1:05:00``."""
     minutes, rest = divmod(int(seconds), 60)
     return f"{minutes}:{rest:02}" if minutes < 60 else f"{minutes // 60}:{minutes % 60:02}:{rest:02}"

@@ -12,7 +12,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.marker_file import read_data_dir_topology
 from ycsbpy.errors import NotSupportedError, UsageError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.jobs.strict_checks import workload_from_write_logs
 
 FIRST, SECOND = (RELEASED / release / "report.json" for release in RELEASES[:2])
@@ -126,10 +126,10 @@ def test_a_sweep_of_the_last_version_is_continued_and_names_the_versions(tmp_pat
 
 
 def test_versions():
-    assert [Format("trace", 2).check_version(data, "t") for data in ({}, {"version": 2})] == [1, 2]
+    assert [VersionedFormat("trace", 2).check_version(data, "t") for data in ({}, {"version": 2})] == [1, 2]
     for wrong in (0, "1", True, None):
         with pytest.raises(UsageError, match="not a number from 1"):
-            Format("trace").check_version({"version": wrong}, "t")
+            VersionedFormat("trace").check_version({"version": wrong}, "t")
 
 
 def test_a_newer_report(tmp_path):

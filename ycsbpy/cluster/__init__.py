@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.deprecated import keep_old_names
+from ycsbpy.deprecated import install_deprecated_aliases
 
 if TYPE_CHECKING:
     from ycsbpy.cluster.playground import Playground
@@ -58,4 +58,4 @@ def __getattr__(name: str) -> Any:
     return getattr(import_module(LAZY_EXPORTS[name]), name)
 
 
-keep_old_names(__name__)
+install_deprecated_aliases(__name__)

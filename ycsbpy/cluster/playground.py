@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from ycsbpy.cluster import control, statedir
 from ycsbpy.cluster.topology import Display, Instance, Spec, Topology
-from ycsbpy.deprecated import keep_old_names
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.child import OWNER_FD_PLACEHOLDER, READY_FD_PLACEHOLDER, Child, python_environment
 
@@ -179,4 +179,4 @@ class Playground:
             home.remove_if_dead()
 
 
-keep_old_names(__name__)
+install_deprecated_aliases(__name__)

@@ -31,7 +31,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.cluster.topology import Phase, Spec, Topology
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.processes import reaper
 from ycsbpy.processes.folders import ensure_writable_folder
 
@@ -54,7 +54,7 @@ __all__ = [
     "write_file_atomically",
 ]
 
-STATE_FILE_FORMAT = Format("playground folder")
+STATE_FILE_FORMAT = VersionedFormat("playground folder")
 TAG_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 LOCK_TRIES, LOCK_PAUSE_S = 40, 0.05
 """The number of attempts to lock a playground's folder, and the pause between them.

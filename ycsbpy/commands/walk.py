@@ -31,9 +31,9 @@ from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.verify_data import READ_ALL_PROPERTIES, check_all_records_read
 from ycsbpy.config import load_config
 from ycsbpy.config.user_folders import state_folder
-from ycsbpy.deprecated import keep_old_names
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError, Interrupted, YcsbpyError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.jobs.execute import error_for_exit_code, run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.summary import TOTAL, LatencyStats
@@ -136,7 +136,7 @@ class Proof:
     def to_json(self) -> dict[str, Any]:
         """Return the results as a JSON-compatible dict, as written by ``--json``."""
         return {
-            **Format("walk document").version_field,
+            **VersionedFormat("walk document").version_field,
             "good": self.good,
             "error": str(self.error) if self.error else None,
             "plan": {**asdict(self.plan), "spec": self.plan.spec.to_json()},
@@ -448,4 +448,4 @@ def scale_out_metrics(phase: Summary, timeline_began_at: float, joined_s: float)
     }  # fmt: skip
 
 
-keep_old_names(__name__)
+install_deprecated_aliases(__name__)

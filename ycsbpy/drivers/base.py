@@ -37,7 +37,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, ClassVar
 
-from ycsbpy.deprecated import keep_old_names
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
@@ -289,4 +289,4 @@ def modified(reads: Sequence[Result], written: Sequence[Result]) -> list[Result]
 
 for _name in ("modifies_in_two_calls", "unwrapped"):
     setattr(DriverBase, _name, OverridableProperty(getattr(DriverBase, _name)))
-keep_old_names(__name__)
+install_deprecated_aliases(__name__)

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
 from ycsbpy.config.json_lines import get_field_from_choices, get_field_of_type, parse_json_object
 from ycsbpy.errors import UsageError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import Outcome
 from ycsbpy.processes.memory_limit import memory_limit
 
@@ -30,7 +30,7 @@ __all__ = ["HistoryCall", "hash_row", "read_history", "write_call", "write_end_m
 
 
 _END_MARKER_LINE = '{"kind": "end"}\n'
-_HISTORY_FILE_FORMAT = Format("history")
+_HISTORY_FILE_FORMAT = VersionedFormat("history")
 _IS_WRITE_BY_KIND = {"read": False, "write": True}
 _OUTCOME_BY_NAME = {outcome.name.lower(): outcome for outcome in Outcome}
 _MEMORY_BYTES_PER_HISTORY_CALL = 1000  # a generous estimate of the memory used during the check

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy._native.workload import IntegrityChecker
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, RunError, UsageError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.report.files import replace_atomically, write_with_fallback
 from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload
@@ -87,7 +87,7 @@ def workload_from_write_logs(
 def _check_write_log_version(log: str) -> None:
     with suppress(OSError), Path(log).open("rb", buffering=0) as file:
         if first_line := re.match(rb"ycsbpy acks (\d+)\n", file.read(16)):
-            Format("log of writes").check_version({"version": int(first_line[1])}, log)
+            VersionedFormat("log of writes").check_version({"version": int(first_line[1])}, log)
 
 
 class RecordMismatch(NamedTuple):

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.ops import TOTAL
-from ycsbpy.wording import format_clock, format_count, format_latency
+from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -84,7 +84,7 @@ class Glance:
 
     def line(self, at_s: float) -> str:
         """Format the metrics as a log line that begins with the elapsed time."""
-        return f"{format_clock(at_s):>7}  {self.text('   ', aligned=True)}"
+        return f"{format_elapsed_hms(at_s):>7}  {self.text('   ', aligned=True)}"
 
 
 class HeadlineMetric(NamedTuple):

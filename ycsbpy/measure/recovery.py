@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.window_index import WindowIndex, index_windows
-from ycsbpy.wording import format_clock, format_count, format_seconds
+from ycsbpy.wording import format_count, format_elapsed_hms, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -73,7 +73,7 @@ class Recovery:
         parts = [f"first error {when}"]
         if self.rate_before:
             worst = f"worst second {self.worst_rate:,.0f} ops/s instead of {self.rate_before:,.0f}"
-            worst += "" if self.worst_ns is None else f", at {format_clock(self.worst_ns / NS_PER_SECOND)}"
+            worst += "" if self.worst_ns is None else f", at {format_elapsed_hms(self.worst_ns / NS_PER_SECOND)}"
             parts += [f"the throughput {back}", worst]
         if self.failed or self.unknown:
             parts.append(f"{format_count(self.failed, 'operation')} failed, {self.unknown:,} with an unknown outcome")

@@ -17,7 +17,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.problems import Problem, ProblemCause, ProblemKind, make_problem
-from ycsbpy.ops import Result, is_raised_error
+from ycsbpy.ops import Result, is_exception_error_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -160,7 +160,7 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
     Statements sent from the source line in the error's message are preferred. For a Python exception, the list is
     empty.
     """
-    if error.kind not in calls or is_raised_error(error.error):
+    if error.kind not in calls or is_exception_error_name(error.error):
         return []
     statements, location = calls[error.kind].statements, _source_location(error.example)
     failed = {text: counts for text, counts in statements.items() if counts.failed and text != OTHER_STATEMENTS}

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.deprecated import keep_old_names
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are read by their annotations
@@ -509,4 +509,4 @@ def _metric_columns(
     return {"count": series.count, "rate": rate, **{f"{name}_ms": ns / 1e6 for name, ns in latencies.items()}}
 
 
-keep_old_names(__name__)
+install_deprecated_aliases(__name__)

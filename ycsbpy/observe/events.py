@@ -21,7 +21,7 @@ from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_COMPLETE_TEXT, measure_recovery
 from ycsbpy.measure.script_errors import filter_script_errors
-from ycsbpy.ops import Outcome, is_raised_error
+from ycsbpy.ops import Outcome, is_exception_error_name
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -52,7 +52,7 @@ def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Sum
         count.count
         for count in summary.errors
         if count.outcome == Outcome.FAILED.name
-        and (count.error in CONFLICT_ERRORS or (count.kind in summary.calls and is_raised_error(count.error)))
+        and (count.error in CONFLICT_ERRORS or (count.kind in summary.calls and is_exception_error_name(count.error)))
     )
     bad = summary.accounting.failed + summary.accounting.unknown - harmless
     if not bad and not any(event.kind == "lost" for event in events):

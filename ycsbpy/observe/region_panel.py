@@ -10,7 +10,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.chart import ChartLine, EventMarker, Panel, render_chart
-from ycsbpy.wording import format_clock
+from ycsbpy.wording import format_elapsed_hms
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -158,6 +158,6 @@ def render_events(timeline: Timeline) -> str:
     """Render the timeline's events as an HTML list."""
     if not timeline.events:
         return '<h3>Events</h3>\n<p class="soft">No split, no new store and no moved Region yet.</p>'
-    entries = ((format_clock(event.at_s), escape(event.text)) for event in timeline.events)
+    entries = ((format_elapsed_hms(event.at_s), escape(event.text)) for event in timeline.events)
     rows = "\n".join(f"<li><time>{at}</time> {text}</li>" for at, text in entries)
     return f'<h3>Events</h3>\n<ul class="events">\n{rows}\n</ul>'

@@ -11,7 +11,7 @@ from array import array
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.deprecated import keep_old_names
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
@@ -167,4 +167,4 @@ def _store_region_counts(snapshot: Snapshot) -> list[tuple[int, int]]:
     return [(store.regions, store.leaders) for store in snapshot.tikv_stores]
 
 
-keep_old_names(__name__)
+install_deprecated_aliases(__name__)

@@ -21,7 +21,7 @@ from ycsbpy.config.input_files import MIB, file_name, read_json
 from ycsbpy.config.masking import MASK, mask_command_line, masked, register_secrets, replace_control_chars, safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.capacity import Capacity
 from ycsbpy.measure.dataclass_json import (
     InvalidFieldError,
@@ -50,7 +50,7 @@ __all__ = ["SCHEMA", "Document", "check_writable", "environment", "read_document
 
 SCHEMA = 2
 
-_REPORT_FILE_FORMAT = Format("report", SCHEMA, version_key="schema")
+_REPORT_FILE_FORMAT = VersionedFormat("report", SCHEMA, version_key="schema")
 _MAX_REPORT_BYTES = 2048 * MIB
 _MAX_PHASES = 16
 _ENVIRONMENT_FIELD_TYPES = {

@@ -16,7 +16,7 @@ from ycsbpy.measure.problems import (
     worst_first,
 )
 from ycsbpy.measure.script_errors import filter_script_errors
-from ycsbpy.ops import is_raised_error
+from ycsbpy.ops import is_exception_error_name
 from ycsbpy.wording import format_rate
 
 if TYPE_CHECKING:
@@ -91,7 +91,7 @@ def infer_legacy_script_errors(summary: Summary) -> Summary:
     errors = []
     for error in summary.errors:
         is_quoted = bool(error.example) and any(text.startswith(error.example) for text in quotes)
-        is_exception = error.kind in summary.calls and is_raised_error(error.error)
+        is_exception = error.kind in summary.calls and is_exception_error_name(error.error)
         errors.append(replace(error, is_mistake=is_quoted or is_exception))
     return replace(summary, errors=tuple(errors))
 

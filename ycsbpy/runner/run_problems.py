@@ -34,7 +34,7 @@ from ycsbpy.measure.script_errors import (
 )
 from ycsbpy.measure.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
-from ycsbpy.ops import OpKind, Phase, is_raised_error
+from ycsbpy.ops import OpKind, Phase, is_exception_error_name
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.client_estimate import (
     diagnose_too_few_clients,
@@ -329,7 +329,7 @@ def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
 
 
 def _is_scenario_exception(error: ErrorCount) -> bool:
-    return error.is_mistake and is_raised_error(error.error)
+    return error.is_mistake and is_exception_error_name(error.error)
 
 
 def _restart_and_eviction_problems(summary: Summary) -> list[Problem]:

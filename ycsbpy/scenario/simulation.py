@@ -18,7 +18,7 @@ from ycsbpy.drivers.access import unsupported_call_error
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.sessions import NO_KEY_VALUE_API_MESSAGE
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.ops import Operation, Outcome, Phase, Result, raised_error_name
+from ycsbpy.ops import Operation, Outcome, Phase, Result, error_name_for_exception
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
 from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.traits import arguments_per_hook_call
@@ -38,10 +38,10 @@ _MAX_WRITTEN_BYTES = 1 << 26
 _APIS_NEEDING_REAL_SERVER = ("sql", "command")
 ALL_DATABASE_APIS = frozenset({"keys", *_APIS_NEEDING_REAL_SERVER})
 _DEFINITE_SCRIPT_ERRORS = (
-    raised_error_name("NameError"),
-    raised_error_name("MissingAwaitError"),
-    raised_error_name("NotSupportedError"),
-    raised_error_name("UsageError"),
+    error_name_for_exception("NameError"),
+    error_name_for_exception("MissingAwaitError"),
+    error_name_for_exception("NotSupportedError"),
+    error_name_for_exception("UsageError"),
 )
 """Script errors that would occur regardless of the server's responses."""
 

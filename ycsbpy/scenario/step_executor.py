@@ -14,7 +14,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.sessions import SessionFactory, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.measure.script_errors import ScriptErrorResult
-from ycsbpy.ops import Outcome, Phase, Result, raised_error_name
+from ycsbpy.ops import Outcome, Phase, Result, error_name_for_exception
 from ycsbpy.scenario.cancellation import fail_on_inner_cancellation
 from ycsbpy.scenario.client_count import TOTAL_CLIENT_COUNT
 from ycsbpy.scenario.db import (
@@ -170,7 +170,7 @@ class StepExecutor(ScenarioFunctionCaller):
 def result_of_exception(step: Step, error: BaseException) -> Result:
     """Return a script-error result for an exception raised by the scenario's code."""
     return ScriptErrorResult(
-        Outcome.FAILED, error=raised_error_name(type(error).__name__), detail=exception_text(step, error)
+        Outcome.FAILED, error=error_name_for_exception(type(error).__name__), detail=exception_text(step, error)
     )
 
 

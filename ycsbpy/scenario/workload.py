@@ -12,7 +12,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import NotSupportedError, UsageError
-from ycsbpy.ops import KIND_NAMES, Phase, raised_error_name
+from ycsbpy.ops import KIND_NAMES, Phase, error_name_for_exception
 from ycsbpy.scenario.builtin_identity import find_builtin_identity
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.database_advice import suggest_compatible_databases
@@ -175,7 +175,7 @@ class ScenarioWorkload(OperationChooser, Workload):
             self._scenario_for_simulation, self.config, self.seed, self._supported_apis, self._check_command
         )
         for done in dry_run.simulate_load_sample():
-            if done.result.error == raised_error_name("NotSupportedError"):
+            if done.result.error == error_name_for_exception("NotSupportedError"):
                 raise NotSupportedError(done.result.detail)
 
     async def check_table(self, driver: DriverBase, say: Callable[[str], None]) -> str:

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
 from ycsbpy.runner.stop import TABLE_LOST, StopSignal
@@ -42,7 +42,7 @@ __all__ = [
     "writers_with_heartbeat",
 ]
 
-HEARTBEAT_FORMAT = Format("user of a table", version_key="format")
+HEARTBEAT_FORMAT = VersionedFormat("user of a table", version_key="format")
 
 HEARTBEAT_INTERVAL_S = 1.0
 HEARTBEAT_TIMEOUT_S = 3.5

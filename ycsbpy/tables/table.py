@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.drivers.scenario_tables import CommittedBatchLog
-    from ycsbpy.formats import Format
+    from ycsbpy.formats import VersionedFormat
     from ycsbpy.tables.records.failover_watch import FailoverWatch
 
 __all__ = ["Table"]
@@ -85,7 +85,7 @@ class Table:
         a newer format version."""
         return Manifest.parse(self.metadata.get(MANIFEST_METADATA_KEY, ""), self.name)
 
-    def parse_metadata_entry(self, name: str, kind: Format) -> dict[str, Any] | None:
+    def parse_metadata_entry(self, name: str, kind: VersionedFormat) -> dict[str, Any] | None:
         """Parse a metadata entry as a JSON object. Return ``None`` if the entry is missing or invalid.
 
         Raises ``NotSupportedError`` if it has a newer format version.

@@ -11,7 +11,7 @@ from abc import ABC, abstractmethod
 from inspect import signature
 from typing import TYPE_CHECKING
 
-from ycsbpy.deprecated import keep_old_names
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES
 
@@ -227,4 +227,4 @@ class Workload(ABC):
         """Raise an error if the driver cannot run the workload's custom operations. The driver need not be open."""
 
 
-keep_old_names(__name__)
+install_deprecated_aliases(__name__)

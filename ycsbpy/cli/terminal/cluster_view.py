@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.cli.terminal.columns import format_columns
-from ycsbpy.wording import format_clock, format_count
+from ycsbpy.wording import format_count, format_elapsed_hms
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -76,7 +76,9 @@ def _render_view(timeline: Timeline, footer: str, width: int) -> RenderableType:
         f"{format_count(last.regions, 'Region')}  {format_count(replicas, 'replica')}  "
         f"{format_count(up, 'store')} Up  {format_count(last.operators, 'operator')}  {now}"
     )
-    events = [Text(f"{format_clock(event.at_s):>8}  {event.text}") for event in timeline.events[-MAX_EVENTS_SHOWN:]]
+    events = [
+        Text(f"{format_elapsed_hms(event.at_s):>8}  {event.text}") for event in timeline.events[-MAX_EVENTS_SHOWN:]
+    ]
     return Group(Text(head, style="bold"), table, *events, *([Text(footer, style="dim")] if footer else []))
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.stage_metrics import compute_stage_metrics
 from ycsbpy.report.formatting.text_table import format_text_table
-from ycsbpy.wording import format_clock, format_rate
+from ycsbpy.wording import format_elapsed_hms, format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
@@ -24,7 +24,7 @@ def build_rate_stage_table(summary: Summary, *, service: bool = False) -> list[l
         total = stage.total
         rates = format_rate(stage.target), format_rate(total.rate)
         metrics = total.time(total.p50_ns), total.time(total.p99_ns), f"{total.failed:,}", f"{total.not_found:,}"
-        rows.append([str(stage.number), format_clock(round(stage.end_s)), *rates, *metrics])
+        rows.append([str(stage.number), format_elapsed_hms(round(stage.end_s)), *rates, *metrics])
     if any(stage.total.not_found for stage in stages):
         return rows
     return [row[:-1] for row in rows]  # without the column "not found"

@@ -20,7 +20,7 @@ from ycsbpy.report.formatting.diagnosis import (
 )
 from ycsbpy.report.formatting.plan_cache import describe_plan_cache_misses
 from ycsbpy.report.page.elements import render_table
-from ycsbpy.wording import format_clock, format_count, format_latency, format_rate
+from ycsbpy.wording import format_count, format_elapsed_hms, format_latency, format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
@@ -152,7 +152,7 @@ def key_heat_map_section(summary: Summary) -> str:
         f'<figure class="keymap"><svg height="{height}">{labels}</svg>'
         f'<svg class="cells" height="{height}" viewBox="0 0 {end_s:g} {rows}" preserveAspectRatio="none" role="img" '
         f'aria-label="Requests over key range and time">{cells}</svg>'
-        f"<figcaption><span>{format_clock(0)}</span><span>{format_clock(end_s)}</span></figcaption></figure>"
+        f"<figcaption><span>{format_elapsed_hms(0)}</span><span>{format_elapsed_hms(end_s)}</span></figcaption></figure>"
     )
 
 

@@ -36,7 +36,7 @@ from ycsbpy.report.page.spectrum_chart import percentile_chart
 from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.report.page.time_charts import IMPORTANT_EVENT_KINDS, time_series_chart
 from ycsbpy.report.sweep.run_info import describe_client_environment
-from ycsbpy.wording import format_clock, format_count, format_latency
+from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -281,7 +281,7 @@ def _render_cluster_events(summary: Summary, events: Sequence[ClusterEvent]) -> 
     if not events:
         return ""
     entries = [
-        f"<li><time>{format_clock(max(0, event.wall_ns - summary.started_wall_ns) / NS_PER_SECOND)}</time>"
+        f"<li><time>{format_elapsed_hms(max(0, event.wall_ns - summary.started_wall_ns) / NS_PER_SECOND)}</time>"
         f"<span>{escape(event.text)}</span></li>"
         for event in events
     ]

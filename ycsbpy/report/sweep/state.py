@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.input_files import MIB, read_json
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
 from ycsbpy.measure.problems import Problem  # noqa: TC001  the annotations are read
 from ycsbpy.report.files import write_whole
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 __all__ = ["CSV_FILE", "HTML_REPORT_FILE", "STATE_FILE", "PlannedVariant", "SweepOwnedTable", "SweepState"]
 
 STATE_FILE, CSV_FILE, HTML_REPORT_FILE = "sweep.json", "sweep.csv", "sweep.html"
-_STATE_FILE_FORMAT = Format("sweep")
+_STATE_FILE_FORMAT = VersionedFormat("sweep")
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.load_steps import count_records_in_batches
-from ycsbpy.wording import format_clock, format_count, format_latency
+from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -128,7 +128,7 @@ def format_progress(progress: Progress) -> str:
     ]
     left = _seconds_left(progress)
     if left is not None:
-        parts.append(f"{format_clock(left)} left")
+        parts.append(f"{format_elapsed_hms(left)} left")
     return "   ".join(parts)
 
 

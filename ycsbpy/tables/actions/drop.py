@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, keep_heartbeat
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Dropped", "TableDropper"]
 
-DROP_MARKER_FORMAT = Format("note of a drop", version_key="format")
+DROP_MARKER_FORMAT = VersionedFormat("note of a drop", version_key="format")
 
 _READ_BATCH_SIZE = 256
 _PROGRESS_INTERVAL_S = 2.0

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import DatabaseObject
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 __all__ = ["CreatedObjects", "SchemaCreationState", "parse_database_object"]
 
-CREATED_OBJECTS_FORMAT = Format("note of a scenario's tables", version_key="format")
+CREATED_OBJECTS_FORMAT = VersionedFormat("note of a scenario's tables", version_key="format")
 
 
 class SchemaCreationState(Enum):

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import DatabaseObject, SchemaHook
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.tables.metadata.created_objects import parse_database_object
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = ["KeepOnDropReason", "KeptOnDropRegistry", "ObjectsKeptOnDrop"]
 
-KEPT_OBJECTS_FORMAT = Format("note of kept objects", version_key="format")
+KEPT_OBJECTS_FORMAT = VersionedFormat("note of kept objects", version_key="format")
 _METADATA_KEY = "kept"
 
 

@@ -15,7 +15,7 @@ from ycsbpy.config.masking import MASK, legacy_mask_property_value, secret_finge
 from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import PropertyError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.version import __version__
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_WORKLOAD_NAMES, ConfigWithWorkload
 
@@ -51,7 +51,7 @@ INSERTS_METADATA_KEY = "inserts"
 """The key of the metadata entry that lists unacknowledged inserts. Shard 0 uses it as is, shard 1 uses ``inserts-1``,
 and so on."""
 
-MANIFEST_FORMAT = Format("table description", version_key="format")
+MANIFEST_FORMAT = VersionedFormat("table description", version_key="format")
 
 _RECORD_PROPERTIES = (
     "profile",

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.origins import is_set_by_resumed_load
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.tables.heartbeat import HEARTBEAT_TIMEOUT_S
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Checkpointer", "ranges_to_check_on_resume", "read_checkpoints", "read_possibly_lost_ranges"]
 
-CHECKPOINT_FORMAT = Format("load progress", 2, version_key="format")
+CHECKPOINT_FORMAT = VersionedFormat("load progress", 2, version_key="format")
 """The storage format of a load checkpoint. Version 2 is a JSON object. Version 1 was a list of two record numbers,
 ``[first, next]``."""
 

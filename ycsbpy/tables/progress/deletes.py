@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.errors import ClusterError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import OpKind
 from ycsbpy.tables.heartbeat import call_every_second, writers_with_heartbeat
 from ycsbpy.tables.metadata.manifest import DELETES_METADATA_KEY
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 __all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "track_deletes"]
 
-DELETED_RANGES_FORMAT = Format("note of deletes", version_key="format")
+DELETED_RANGES_FORMAT = VersionedFormat("note of deletes", version_key="format")
 
 _MAX_UNRECORDED_DELETE_SECONDS = 10
 """How many seconds' worth of deletes a killed run may have failed to record. If more records are missing, data loss is

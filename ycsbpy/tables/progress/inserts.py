@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy._native.workload import OperationSource
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.errors import ClusterError
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import OpKind
 from ycsbpy.tables.heartbeat import call_every_second
 from ycsbpy.tables.metadata.manifest import INSERTS_METADATA_KEY
@@ -42,7 +42,7 @@ __all__ = [
     "track_inserts",
 ]
 
-INSERT_STATE_FORMAT = Format("note of inserts", version_key="format")
+INSERT_STATE_FORMAT = VersionedFormat("note of inserts", version_key="format")
 
 _METADATA_KEY_PATTERN = re.compile(rf"{INSERTS_METADATA_KEY}(?:-(?P<shard>[0-9]{{1,4}}))?")
 _READ_BATCH_SIZE = 256

@@ -8,7 +8,7 @@ import json
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.tables.metadata.manifest import EMPTIED_BY_RUN_KEY
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 __all__ = ["mark_tables_may_be_emptied", "record_emptiness_after_load", "update_emptied_marker"]
 
-_EMPTIED_MARKER_JSON = json.dumps(Format("note of emptied tables", version_key="format").version_field)
+_EMPTIED_MARKER_JSON = json.dumps(VersionedFormat("note of emptied tables", version_key="format").version_field)
 _CHECK_TIMEOUT_S = 5.0
 
 

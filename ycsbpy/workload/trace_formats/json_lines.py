@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.json_lines import field_error, get_field_from_choices, get_field_of_type, parse_json_object
 from ycsbpy.config.settings import MAX_ROW_BYTES
-from ycsbpy.formats import Format
+from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import OpKind
 from ycsbpy.workload.trace_formats.request import (
     MAX_LISTED_NAMES,
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 __all__ = ["JsonLinesFormat", "format_trace_line"]
 
-_TRACE_FILE_FORMAT = Format("trace", 2)
+_TRACE_FILE_FORMAT = VersionedFormat("trace", 2)
 _KIND_BY_NAME = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
 _WRITE_KINDS = frozenset(map(int, (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)))
 _OPERATION_JSON_KEYS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
