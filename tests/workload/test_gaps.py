@@ -46,7 +46,7 @@ def test_gaps_are_sets(numbers, others, records, count):
 
 @given(NUMBERS, st.integers(1, 10))
 def test_joined_gaps_excuse_no_more_records(numbers, count):
-    joined = gaps_of(numbers).merge_down_to(count)
+    joined = gaps_of(numbers).merge_to_max_gap_count(count)
     assert len(joined.gaps) <= count
     assert numbers <= numbers_in(joined)
     for gap in joined:

@@ -167,7 +167,7 @@ class Worker:
             local_free = await first_unused_record(request.driver, last, workload.appends_from)
             free = max(filter(None, await self._barrier.all_gather(local_free)))
             if isinstance(last, CoreWorkload):
-                insert_tracker(last).mark_unsent_before(free)
+                insert_tracker(last).mark_unsent_records_missing(free)
         fresh = workload if step.seed is None else copy_table_override(workload, workload.with_seed(step.seed))
         return copy_table_override(workload, fresh.with_inserts_from(free)) if free else fresh
 

@@ -14,7 +14,7 @@ from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.explain import Explanation, explain
 from ycsbpy.workload.gaps import RecordGaps
-from ycsbpy.workload.insert_tracker import InsertNumbering, InsertTracker
+from ycsbpy.workload.insert_tracker import InsertSequenceSettings, InsertTracker
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -74,7 +74,7 @@ class CoreWorkload(Workload):
         self._ycsbpy_value_seed = 0
         self._ycsbpy_skipped_records = RecordGaps()
         """Records within the configured range that a run skips."""
-        self._ycsbpy_numbering = _make_insert_numbering(settings, seed, 0)
+        self._ycsbpy_numbering = _make_insert_sequence_settings(settings, seed, 0)
         self._use(_source or OperationSource(seed=seed, **settings.source_arguments()))
         self._ycsbpy_results = InsertTracker(self._source, self._ycsbpy_numbering)
 
@@ -87,7 +87,7 @@ class CoreWorkload(Workload):
         source = OperationSource(
             seed=seed, firstinsert=first_insert, gaps=[gap.records for gap in skipped], **arguments
         )
-        other.seed, other._ycsbpy_numbering = seed, _make_insert_numbering(self.settings, seed, first_insert)  # noqa: SLF001
+        other.seed, other._ycsbpy_numbering = seed, _make_insert_sequence_settings(self.settings, seed, first_insert)  # noqa: SLF001
         self._ycsbpy_results.switch_operation_source(source, other._ycsbpy_numbering)  # noqa: SLF001
         return other._use(source)  # noqa: SLF001  of this class
 
@@ -235,8 +235,8 @@ def with_record_range(workload: CoreWorkload, records: range, skipped: RecordGap
     return other.with_seed(other.seed)
 
 
-def _make_insert_numbering(settings: WorkloadSettings, seed: int, first_insert: int) -> InsertNumbering:
-    return InsertNumbering(
+def _make_insert_sequence_settings(settings: WorkloadSettings, seed: int, first_insert: int) -> InsertSequenceSettings:
+    return InsertSequenceSettings(
         firstinsert=max(first_insert, settings.recordcount),
         seed=seed,
         shard=settings.shard,

@@ -72,7 +72,7 @@ class RecordGaps:
         """How many record numbers the gaps cover."""
         return sum(len(gap.records) for gap in self)
 
-    def fully_unacknowledged(self) -> RecordGaps:
+    def gaps_with_no_acked_inserts(self) -> RecordGaps:
         return RecordGaps(tuple(gap for gap in self if gap.is_exact))
 
     def clip_to_range(self, records: range) -> RecordGaps:
@@ -103,7 +103,7 @@ class RecordGaps:
             record += max(0, gap.stop - max(gap.start, start))
         return record
 
-    def merge_down_to(self, count: int) -> RecordGaps:
+    def merge_to_max_gap_count(self, count: int) -> RecordGaps:
         """Reduce the set to at most ``count`` gaps by merging the closest ones. The count of possibly missing records
         is preserved."""
         gaps = self.gaps

@@ -11,14 +11,14 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.workload import OperationSource
 
-__all__ = ["MAX_MISSING_RECORD_RANGES", "InsertNumbering", "InsertTracker"]
+__all__ = ["MAX_MISSING_RECORD_RANGES", "InsertSequenceSettings", "InsertTracker"]
 
 MAX_MISSING_RECORD_RANGES = 300
 """The maximum number of ranges of possibly missing records in a table's metadata. Beyond it, the closest ranges are
 merged."""
 
 
-class InsertNumbering(NamedTuple):
+class InsertSequenceSettings(NamedTuple):
     """The settings that determine which record numbers one load generator inserts, and in what order."""
 
     firstinsert: int
@@ -37,7 +37,7 @@ class InsertTracker:
     copy inserts.
     """
 
-    def __init__(self, source: OperationSource, numbering: InsertNumbering) -> None:
+    def __init__(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
         self.earlier_gaps = RecordGaps()
         """The unacknowledged inserts that earlier runs recorded."""
         self.end = 0
@@ -45,7 +45,7 @@ class InsertTracker:
         self._previous_source_gaps = RecordGaps()
         self._track_operation_source(source, numbering)
 
-    def _track_operation_source(self, source: OperationSource, numbering: InsertNumbering) -> None:
+    def _track_operation_source(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
         self.source, self.numbering = source, numbering
         self.finished_inserts = 0
         """The number of inserts from ``source`` that have finished, counted up to the first one still in flight."""
@@ -53,18 +53,18 @@ class InsertTracker:
         """The range of record numbers spanned by the inserts whose results are known."""
         self._failed = RecordGaps()
 
-    def switch_operation_source(self, source: OperationSource, numbering: InsertNumbering) -> None:
+    def switch_operation_source(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
         """Start tracking the inserts of a new operation generator, such as a reseeded copy. The previous generator's
         unacknowledged inserts are remembered."""
         self.fetch_insert_results()
-        self._previous_source_gaps = (self.current_job_gaps() | self._in_flight_gaps()).merge_down_to(
-            MAX_MISSING_RECORD_RANGES
-        )
+        self._previous_source_gaps = (
+            self.unacked_ranges_of_this_job() | self._in_flight_insert_ranges()
+        ).merge_to_max_gap_count(MAX_MISSING_RECORD_RANGES)
         self.earlier_gaps = self.exclude_reinserted(self.earlier_gaps)
         self._track_operation_source(source, numbering)
 
     def reset_for_new_job(
-        self, source: OperationSource, numbering: InsertNumbering, earlier_gaps: RecordGaps, end: int
+        self, source: OperationSource, numbering: InsertSequenceSettings, earlier_gaps: RecordGaps, end: int
     ) -> None:
         """Discard the insert results of any previous job, and start from the state in the table's metadata."""
         self.earlier_gaps, self.end, self._previous_source_gaps = earlier_gaps, end, RecordGaps()
@@ -77,7 +77,7 @@ class InsertTracker:
             return
         failed = source.failed_inserts(self.finished_inserts, settled)
         records = (part for inserts in failed for part in source.records_of_inserts(inserts.start, inserts.stop))
-        self._failed = RecordGaps.coalesce((*self._failed, *map(RecordGap.from_range, records))).merge_down_to(
+        self._failed = RecordGaps.coalesce((*self._failed, *map(RecordGap.from_range, records))).merge_to_max_gap_count(
             MAX_MISSING_RECORD_RANGES
         )
         after_last_success = failed[-1].start if failed and failed[-1].stop == settled else settled
@@ -88,7 +88,7 @@ class InsertTracker:
             range(self.numbering.firstinsert, self.record_number_of_insert(settled - 1) + 1),
         )
 
-    def mark_unsent_before(self, end: int) -> None:
+    def mark_unsent_records_missing(self, end: int) -> None:
         """Record as missing the records below ``end`` that this process was assigned but never tried to insert.
 
         Processes that share a run insert interleaved record numbers, so a slower process leaves holes below the highest
@@ -99,7 +99,7 @@ class InsertTracker:
         unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_number_of_insert(first)))
         self._failed = (
             self._failed | RecordGaps.coalesce(map(RecordGap.from_range, unsent)).clip_to_range(range(end))
-        ).merge_down_to(MAX_MISSING_RECORD_RANGES)
+        ).merge_to_max_gap_count(MAX_MISSING_RECORD_RANGES)
 
     def record_number_of_insert(self, insert: int) -> int:
         """Return the record number of the current source's n-th insert."""
@@ -110,7 +110,7 @@ class InsertTracker:
         insert again. Any new attempt that failed is tracked separately."""
         return gaps.exclude_range(self._finished_records)
 
-    def current_job_gaps(self) -> RecordGaps:
+    def unacked_ranges_of_this_job(self) -> RecordGaps:
         """Return the ranges of records whose inserts failed or had an unknown outcome in this job, as of the last
         ``fetch_insert_results``."""
         return self.exclude_reinserted(self._previous_source_gaps) | self._failed
@@ -118,8 +118,12 @@ class InsertTracker:
     def possibly_missing_records(self) -> RecordGaps:
         """Return all records that may be missing: from earlier runs, failed inserts and inserts in flight."""
         self.fetch_insert_results()
-        return self.exclude_reinserted(self.earlier_gaps) | self.current_job_gaps() | self._in_flight_gaps()
+        return (
+            self.exclude_reinserted(self.earlier_gaps)
+            | self.unacked_ranges_of_this_job()
+            | self._in_flight_insert_ranges()
+        )
 
-    def _in_flight_gaps(self) -> RecordGaps:
+    def _in_flight_insert_ranges(self) -> RecordGaps:
         records = self.source.records_of_inserts(self.finished_inserts, self.source.issued_insert_count)
         return RecordGaps.coalesce(RecordGap.from_range(part, is_exact=False) for part in records)

@@ -30,14 +30,16 @@ if TYPE_CHECKING:
 
 __all__ = ["ReplayWorkload", "TraceWorkload", "generate_trace_lines"]
 
-_MAX_SKIPPED_OPERATIONS = 100_000_000
-_MAX_SKIPPED_BYTES = 10**12
+_MAX_FAST_FORWARD_OPERATIONS = 100_000_000
+_MAX_FAST_FORWARD_BYTES = 10**12
 _MAX_PROGRESS_MESSAGES = 20
 _WRITE_KINDS = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
 _LOAD_PHASE = Phase.LOAD  # enum lookups are slow in Python 3.11
-_RANDOM_POOL_BYTES = 2**22
+_RANDOM_BUFFER_BYTES = 2**22
 _TO_PRINTABLE_TABLE = bytes(0x20 + byte % 64 for byte in range(256))
-_RANDOM_POOL_STRIDE = 2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
+_RANDOM_BUFFER_STRIDE_BYTES = (
+    2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
+)
 
 
 def generate_trace_lines(
@@ -58,7 +60,7 @@ def generate_trace_lines(
     """
     names = workload.operation_names(phase)
     inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)
-    max_skipped = min(_MAX_SKIPPED_OPERATIONS, _MAX_SKIPPED_BYTES // max(1, record_bytes))
+    max_skipped = min(_MAX_FAST_FORWARD_OPERATIONS, _MAX_FAST_FORWARD_BYTES // max(1, record_bytes))
     if inserts and first > max_skipped:
         raise UsageError(f"--from: the limit is {max_skipped}, because the keys depend on all earlier inserts")
     for number in range(0 if inserts else first, first + count):
@@ -99,7 +101,7 @@ class ReplayWorkload(Workload):
         self._fields, self._field_length = field_names(config), config.integer("fieldlength")
         self._with_ttls, self._stream = with_ttls, stream
         self._random_pool = random.Random(0).randbytes(  # noqa: S311
-            _RANDOM_POOL_BYTES + max(store.max_value_bytes, self._field_length)
+            _RANDOM_BUFFER_BYTES + max(store.max_value_bytes, self._field_length)
         )
         if as_text:
             self._random_pool = self._random_pool.translate(_TO_PRINTABLE_TABLE)
@@ -150,7 +152,7 @@ class ReplayWorkload(Workload):
         self.own_calls(driver, Phase.RUN)
 
     def _ycsbpy_seed_values(self, seed: int) -> None:
-        self._ycsbpy_value_seed = seed % _RANDOM_POOL_BYTES
+        self._ycsbpy_value_seed = seed % _RANDOM_BUFFER_BYTES
 
     def _generate_field_values(self, number: int, size: int | None) -> dict[str, bytes]:
         if size is not None:
@@ -159,9 +161,9 @@ class ReplayWorkload(Workload):
         return {name: self._generate_value(index, self._field_length) for index, name in enumerate(self._fields, first)}
 
     def _generate_value(self, number: int, size: int) -> bytes:
-        start = (number + self._ycsbpy_value_seed) * _RANDOM_POOL_STRIDE % _RANDOM_POOL_BYTES
+        start = (number + self._ycsbpy_value_seed) * _RANDOM_BUFFER_STRIDE_BYTES % _RANDOM_BUFFER_BYTES
         while start + size > len(self._random_pool):  # a stream can have larger values than its beginning
-            self._random_pool += self._random_pool[:_RANDOM_POOL_BYTES]
+            self._random_pool += self._random_pool[:_RANDOM_BUFFER_BYTES]
         return self._random_pool[start : start + size]
 
 

@@ -69,7 +69,7 @@ class TraceStore:
 
     def sort_by_timestamp(self) -> None:
         """Sort the operations by time, but keep the file order of operations on the same key."""
-        with self._table_of_operations():
+        with self._temporary_operations_table():
             self._times.clear()
             self._operations.clear()
             self.size = self.misses = 0  # they are counted again
@@ -101,7 +101,7 @@ class TraceStore:
         Returns three values: the ``(key, value size or None)`` pairs in order of first use, their total bytes, and the
         number of unknown sizes. With ``keep_misses``, a key whose first read was a miss is not loaded.
         """
-        with self._table_of_operations(with_details=False):
+        with self._temporary_operations_table(with_details=False):
             self._file.query(
                 "CREATE TABLE needed AS SELECT key, CASE WHEN size > 0 THEN size WHEN largest > 0 THEN largest "
                 "WHEN largest = 0 THEN (SELECT CAST(avg(size) AS INT) FROM trace WHERE size > 0) END AS size "
@@ -121,7 +121,7 @@ class TraceStore:
         self._file.close()
 
     @contextmanager
-    def _table_of_operations(self, *, with_details: bool = True) -> Iterator[None]:
+    def _temporary_operations_table(self, *, with_details: bool = True) -> Iterator[None]:
         """Provide a temporary SQLite table named ``trace``, with one row per operation."""
         self._file.query("CREATE TABLE trace (at REAL, kind, key, size, ttl, details)")
         rows = (

@@ -25,7 +25,7 @@ from ycsbpy.tables.metadata.manifest import INSERTS_METADATA_KEY
 from ycsbpy.tables.records.lookup import first_unused_record, records_exist, sample_missing_fraction
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_tracker, reset_insert_tracking
 from ycsbpy.workload.gaps import RecordGap, RecordGaps
-from ycsbpy.workload.insert_tracker import MAX_MISSING_RECORD_RANGES, InsertNumbering
+from ycsbpy.workload.insert_tracker import MAX_MISSING_RECORD_RANGES, InsertSequenceSettings
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable
@@ -62,7 +62,7 @@ class _FirstPendingInsert(NamedTuple):
     insert: int
     record: int
     may_be_sent: bool
-    numbering: InsertNumbering
+    numbering: InsertSequenceSettings
 
 
 class _ShardInsertState(NamedTuple):
@@ -90,7 +90,7 @@ def _serialize_shard_state(entry: _ShardInsertState) -> str:
     records gets a third element: the maximum number of missing records.
     """
     gaps, previous_stop = [], 0
-    for gap in entry.unacknowledged_ranges.merge_down_to(MAX_MISSING_RECORD_RANGES):
+    for gap in entry.unacknowledged_ranges.merge_to_max_gap_count(MAX_MISSING_RECORD_RANGES):
         numbers = [gap.start - previous_stop, len(gap.records)]
         gaps.append(numbers if gap.is_exact else [*numbers, gap.max_missing])
         previous_stop = gap.stop
@@ -116,7 +116,7 @@ def _parse_shard_state(shard: int, stored: dict[str, Any]) -> _ShardInsertState:
             gaps.append(RecordGap.from_range(range(start, stop)))
     pending = None
     if (members := stored["rest"]) is not None:
-        numbering = InsertNumbering(*(members["numbering"][name] for name in InsertNumbering._fields))
+        numbering = InsertSequenceSettings(*(members["numbering"][name] for name in InsertSequenceSettings._fields))
         pending = _FirstPendingInsert(
             _parse_record_number(members["insert"]),
             _parse_record_number(members["record"]),
@@ -220,7 +220,7 @@ async def resolve_unacknowledged_inserts(
     reported as data loss.
     """
     known = insert_tracker(workload).possibly_missing_records().clip_to_range(records)
-    all_reads = min(max_reads, known.record_count - known.fully_unacknowledged().record_count)
+    all_reads = min(max_reads, known.record_count - known.gaps_with_no_acked_inserts().record_count)
     gaps: list[RecordGap] = []
     reads, last_progress_s = 0, time.monotonic()
     for gap in known:
@@ -272,7 +272,7 @@ class _InsertTracker:
             )
         return _ShardInsertState(
             results.numbering.shard,
-            self._inherited_gaps | results.current_job_gaps(),
+            self._inherited_gaps | results.unacked_ranges_of_this_job(),
             max(self._end, results.end),
             pending,
         )

@@ -100,7 +100,7 @@ async def first_existing_record(
     The search covers ``size`` record numbers. With ``search_beyond``, it continues past them in larger steps, because a
     killed run may have deleted more records than it recorded.
     """
-    gaps = possibly_missing_records(workload).fully_unacknowledged()
+    gaps = possibly_missing_records(workload).gaps_with_no_acked_inserts()
 
     async def exist_at(offsets: Iterable[int]) -> list[bool]:
         return await records_exist(driver, workload, [gaps.advance_skipping_gaps(start, offset) for offset in offsets])

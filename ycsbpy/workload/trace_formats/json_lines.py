@@ -95,9 +95,11 @@ class JsonLinesFormat(LineFormat):
         fields = _parse_fields(members) if "fields" in members else None
         values = _parse_values(members, is_legacy_latin1) if "values" in members else None
         if kind in _WRITE_KINDS and values is None and size is None:
-            raise ValueError(f'{_kind_with_article(kind)} needs "values", {_VALUES_SYNTAX_HINT}, or a "size" in bytes')
+            raise ValueError(
+                f'{_operation_name_with_article(kind)} needs "values", {_VALUES_SYNTAX_HINT}, or a "size" in bytes'
+            )
         if kind not in _WRITE_KINDS and values is not None:
-            raise ValueError(f'{_kind_with_article(kind)} has no "values"; they are only for writes')
+            raise ValueError(f'{_operation_name_with_article(kind)} has no "values"; they are only for writes')
         length = _parse_int(members, "scan_length", MAX_SCAN_LENGTH) if "scan_length" in members else None
         is_plain = fields is None and values is None and length is None
         details = None if is_plain else pack_request_arguments((fields, values, 1 if length is None else length))
@@ -113,7 +115,7 @@ class JsonLinesFormat(LineFormat):
         return [f"unknown members are ignored: {unknown}; known are {', '.join(_OPERATION_JSON_KEYS)}"]
 
 
-def _kind_with_article(kind: int) -> str:
+def _operation_name_with_article(kind: int) -> str:
     return f"{'an' if kind in (OpKind.INSERT, OpKind.UPDATE) else 'a'} {OpKind(kind).name.lower()}"
 
 
