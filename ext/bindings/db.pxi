@@ -141,7 +141,9 @@ cdef class DbCalls:
 
     def put_many(self, pairs, *, ttl=None):
         cdef dict plain = pairs if type(pairs) is dict else dict(pairs)
-        return self.track_key_value_call("db.put_many", self._calls.put_many(plain, ttl=ttl), WRITE, total_key_value_bytes(plain), 1)
+        return self.track_key_value_call(
+            "db.put_many", self._calls.put_many(plain, ttl=ttl), WRITE, total_key_value_bytes(plain), 1
+        )
 
     def delete(self, key):
         return self.track_key_value_call("db.delete", self._calls.delete(key), WRITE, bytes_length(key), 1)

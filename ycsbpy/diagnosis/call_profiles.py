@@ -38,8 +38,8 @@ class CallProfile(NamedTuple):
     - ``statement``: the statement's text. It is empty for workloads other than scenarios, where a whole operation
       counts as one call.
     - ``counts``: the statement's call count and summed latency.
-    - ``time_in_statement_ns``: the total time that operations waited for the statement. This is less than the summed latency
-      if calls ran concurrently.
+    - ``time_in_statement_ns``: the total time that operations waited for the statement. This is less than the summed
+      latency if calls ran concurrently.
     - ``operation_count``, ``total_operation_ns``, ``fastest_operation_ns``: statistics of all operations of this type.
     - ``grouped_statements``: the statements that share this profile because they differ only in a table's number
       (``sbtest1``, ``sbtest2``).

@@ -184,8 +184,8 @@ class Capabilities:
 
     @property
     def database_class_path(self) -> str:
-        """The import path of the ``DatabaseUnderTest`` subclass that finds and monitors a TiKV or TiDB cluster during a job. It
-        is empty for other databases."""
+        """The import path of the ``DatabaseUnderTest`` subclass that finds and monitors a TiKV or TiDB cluster during a
+        job. It is empty for other databases."""
         if self.needs_tikv:
             return _TIKV_DATABASE_IMPORT_PATH
         return _TIDB_DATABASE_IMPORT_PATH if self.may_be_tidb else ""

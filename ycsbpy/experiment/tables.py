@@ -1,4 +1,5 @@
-"""Gives each run of a sweep the table that ``SweepDatasetPlanner`` has chosen, and loads and drops the sweep's own tables."""
+"""Gives each run of a sweep the table that ``SweepDatasetPlanner`` has chosen, and loads and drops the sweep's own
+tables."""
 
 from __future__ import annotations
 

@@ -47,8 +47,17 @@ Notify = Callable[[str], None]
 JobExecutor = Callable[..., Coroutine[Any, Any, "Document"]]
 """A function that runs a job, in this process or on workers. It takes the arguments of ``run_job_async``."""
 
-_get_record_format_settings = attrgetter("table", "insertstart", "insertcount", "fieldnames", "fieldlength", "keyprefix",
-                               "zeropadding", "insertorder", "dataintegrity")  # fmt: skip
+_get_record_format_settings = attrgetter(
+    "table",
+    "insertstart",
+    "insertcount",
+    "fieldnames",
+    "fieldlength",
+    "keyprefix",
+    "zeropadding",
+    "insertorder",
+    "dataintegrity",
+)
 _CONFIG_DERIVED_JOB_FIELDS = ("config", "settings", "seed", "workload", "outputs", "warnings")
 _SEED_BITS = 53
 """The size of a random seed. Tools like jq round larger numbers in JSON."""

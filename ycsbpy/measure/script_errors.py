@@ -100,8 +100,8 @@ def always_failing_operations(
     """Return the names of the operations that keep failing because of a bug in the user's scenario.
 
     An operation qualifies if it never succeeded, and a bug caused over half of its failures. Except in a data load,
-    rare failures are tolerated: the list is empty if these operations make up less than ``SCRIPT_ERROR_ABORT_FRACTION`` of
-    the run.
+    rare failures are tolerated: the list is empty if these operations make up less than ``SCRIPT_ERROR_ABORT_FRACTION``
+    of the run.
     """
     error_counts: Counter[str] = Counter()
     for error in errors:

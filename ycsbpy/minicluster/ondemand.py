@@ -26,7 +26,7 @@ async def serving_on_demand(listener: socket.socket, host: str, module: str, *pa
         loop.remove_reader(listener)
         # Import in a thread, because gRPC must continue.
         server, api = [await asyncio.to_thread(importlib.import_module, name) for name in ("ycsbpy.webserver", module)]
-        async with server.serving(listener, api.handler(*parts), host):
+        async with server.serve_http(listener, api.handler(*parts), host):
             await asyncio.Event().wait()  # until the task is cancelled
 
     loop.add_reader(listener, connected.set)

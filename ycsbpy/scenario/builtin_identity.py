@@ -79,8 +79,8 @@ BUILTIN_IDENTITIES = {
 
 
 def find_builtin_identity(source: Script | Scenario) -> BuiltinScenarioIdentity | None:
-    """Return the ``BuiltinScenarioIdentity`` of a built-in scenario. Return ``None`` for a user's scenario, even if it is a
-    copy of a built-in file."""
+    """Return the ``BuiltinScenarioIdentity`` of a built-in scenario. Return ``None`` for a user's scenario, even if it
+    is a copy of a built-in file."""
     path = Path(getattr(source, "path", ""))
     if path.stem in BUILTIN_IDENTITIES and builtin_scenario_paths().get(path.stem) == path:
         return BUILTIN_IDENTITIES[path.stem]

@@ -78,9 +78,9 @@ class ScenarioConfig(LoadConfig):
         scenario = self.scenario
         hooks = (
             *scenario.schema_steps.values(),
-            *scenario._after_load_steps.values(),
+            *scenario._after_load_steps.values(),  # noqa: SLF001  ours
             *self._after_load_item_providers(),
-        )  # noqa: SLF001  ours
+        )
         names = scenario._argument_names([*scenario.load_steps, *_row_count_and_table_callbacks(scenario), *hooks])  # noqa: SLF001  ours
         return [name for name in names if name in scenario.parameters]
 

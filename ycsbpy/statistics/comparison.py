@@ -409,8 +409,8 @@ def _fit_and_weight_candidate_stddevs(
 ) -> tuple[list[list[_RunGroupMean]], list[float]]:
     """Estimate each group's mean for every candidate value of the unknown run-to-run standard deviation.
 
-    Return the estimates, and the posterior probability of each candidate. Candidates above ``MAX_RUN_TO_RUN_STDDEV`` are
-    strongly penalised.
+    Return the estimates, and the posterior probability of each candidate. Candidates above ``MAX_RUN_TO_RUN_STDDEV``
+    are strongly penalised.
     """
     fits, prior = _fit_candidate_stddevs(run_groups), (shared or PooledNoise([run_groups])).noise_prior_for(run_groups)
     weights = normalize_log_weights(

@@ -25,8 +25,8 @@ On TiDB, S is the statement's ``normalize_statement``, or only its verb, and the
 benchmark's statements. ``plan_misses:S`` counts plan cache misses, including ``uncacheable:S``; a connection may need
 up to ``plans:S`` plans.
 
-A database may add further counters for ``ServerStatsSnapshot.confirm_durability``. It reports server time per activity either
-as counters such as ``running_s``, or through a ``ActivitySampler``.
+A database may add further counters for ``ServerStatsSnapshot.confirm_durability``. It reports server time per activity
+either as counters such as ``running_s``, or through a ``ActivitySampler``.
 """
 
 from __future__ import annotations

@@ -55,7 +55,10 @@ def _connection_warnings(config: Config) -> Iterator[str]:
         if reason := _IGNORED_OPTIONS.get(name) or _IGNORED_OPTIONS.get(option.lower()):
             yield f"mongodb.url: {printable(option)} has no effect: {reason}"
         elif name in _PYMONGO_ONLY_URL_OPTIONS and config.text("engine") != "python":
-            yield f"mongodb.url: {printable(option)} has no effect in the native engine: {_PYMONGO_ONLY_URL_OPTIONS[name]}"
+            yield (
+                f"mongodb.url: {printable(option)} has no effect in the native engine: "
+                f"{_PYMONGO_ONLY_URL_OPTIONS[name]}"
+            )
 
 
 def _login_warnings(config: Config) -> Iterator[str]:

@@ -266,9 +266,9 @@ class RegionClient:
                 return outcome, region
             failures.append(outcome)
             final = outcome.guarantee is ApplyGuarantee.REQUEST_REFUSED or outcome.name in ("timeout", "store_error")
-            wait = (0.5 + random.random() / 2) * max(
+            wait = (0.5 + random.random() / 2) * max(  # noqa: S311
                 pause, _SERVER_BUSY_BACKOFF_S if outcome.name in _BUSY_ERRORS else 0.0
-            )  # noqa: S311
+            )
             if (
                 final
                 or (call.write and outcome.guarantee is ApplyGuarantee.MAYBE_APPLIED)
