@@ -98,7 +98,7 @@ def test_a_missing_library_is_one_line_with_the_command(monkeypatch):
     ],
 )
 def test_the_name_of_the_server(module, version, name):
-    assert module.server_name(version) == name
+    assert module.product_and_version(version) == name
 
 
 @pytest.mark.parametrize(
