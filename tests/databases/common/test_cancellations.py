@@ -79,7 +79,7 @@ def test_mysql_is_asked_again_only_after_an_error_that_may_pass(number, may_pass
     from ycsbpy.databases.mysql.cancel import MysqlAbandonedCall, SessionIdentity
 
     session, connection = SessionIdentity(7, "process", "host"), mock.AsyncMock(abort=mock.Mock())
-    connection.command.side_effect = errors.OperationalError(number, "no")
+    connection.execute_unprepared.side_effect = errors.OperationalError(number, "no")
     leftover = MysqlAbandonedCall("mysql", session, mock.AsyncMock(return_value=(connection, session)))
     with pytest.raises(errors.OperationalError if may_pass else CannotCancelError):
         asyncio.run(leftover.cancel())
