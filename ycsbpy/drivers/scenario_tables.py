@@ -82,11 +82,13 @@ class ScenarioOwnedObjects(NamedTuple):
     objects: Sequence[DatabaseObject]
     """The objects that the scenario owns in addition to ``tables=``."""
     replaceable_objects: Sequence[DatabaseObject]
-    """The objects that the scenario's SQL may drop and recreate, such as a table made by an earlier ``before_run``
-    hook. ``ycsbpy drop`` does not delete them."""
+    """The objects that are protected from ``ycsbpy drop``, but not from the scenario's own SQL.
+
+    An example is a scratch table that a ``before_run`` hook drops and recreates before each run.
+    """
     created_by_before_run: Sequence[DatabaseObject] = ()
-    """The database objects that the ``before_run`` hook has just created. They are listed separately, because ``ycsbpy
-    drop`` does not treat them as loaded data."""
+    """The database objects that the ``before_run`` hook has just created. ``ycsbpy drop`` leaves them in place, because
+    it deletes only what a load has created."""
 
 
 class SchemaHook(StrEnum):
@@ -115,8 +117,11 @@ class HookPermissions:
     """The objects besides its declared tables, such as views and functions, that the scenario is recorded to have
     created."""
     replaceable_objects: Sequence[DatabaseObject]
-    """Further objects that the hook may drop and recreate, such as a table made by an earlier ``before_run`` hook.
-    ``ycsbpy drop`` does not delete them."""
+    """The objects that the hook may drop and recreate, although they are not recorded as created by the scenario's
+    load.
+
+    An example is a scratch table from the previous ``before_run`` call. ``ycsbpy drop`` leaves such objects in place.
+    """
     notify: Callable[[str], None]
     unowned_table_ids: Collection[str] = ()
     """The server's internal ids of all tables that existed before the hook ran and do not belong to the scenario."""
@@ -195,8 +200,10 @@ class CommittedBatchLog:
     """Whether a batch was only partly committed, because one of its statements committed the transaction early."""
     batch_start_sql: Callable[[int], tuple[str, Sequence[object]]]
     batch_end_sql: Callable[[range], tuple[str, Sequence[object]]]
-    """A function that returns the SQL and parameters which record a range of records as loaded. The statement is sent
-    last in the transaction that inserts those records; ``batch_start_sql`` builds the one that is sent first."""
+    """A function that builds the last statement of a batch's transaction, which logs the batch as loaded.
+
+    It takes the batch's range of record numbers, and returns the SQL and its parameters.
+    """
     reload: Callable[[], Awaitable[CommittedBatchLog]]
     compact: Callable[[], Awaitable[None]]
     """Shrinks the stored log by merging adjacent record ranges."""
@@ -258,11 +265,11 @@ class ScenarioTableManager(ABC):
         return ""
 
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
-        """Mark the named tables as created by the scenario, so that ycsbpy may drop them later. Return an identifier
-        for each table, such as its OID.
+        """Mark the named tables as created by the scenario, so that ycsbpy may drop them later.
 
-        On a schemaless database, the tables may not exist yet. This method then creates them, or returns the
-        identifiers that they will get.
+        Return each table's identity, such as its OID, by table name. The result must also cover tables that a
+        schemaless database would create only at the first write. An implementation either creates those tables now, or
+        predicts their identities.
         """
         return await self.fetch_table_identities(names)
 
@@ -309,10 +316,12 @@ class ScenarioTableManager(ABC):
         *,
         all_or_nothing: bool,
     ) -> None:
-        """Drop exactly these tables and objects, reporting progress through the callback.
+        """Drop the tables in ``names`` and the other ``objects``, reporting progress to ``notify``.
 
-        If an object outside the scenario depends on one of them, a drop with ``all_or_nothing`` deletes nothing and
-        raises ``UsageError``. A schema or extension that others use is kept.
+        With ``all_or_nothing``, first check for outside dependents, such as a user's view on one of the tables. If
+        there are any, raise ``UsageError`` and drop nothing.
+
+        A schema or extension that is still in use is always skipped, without an error.
         """
 
     @abstractmethod
@@ -324,8 +333,10 @@ class ScenarioTableManager(ABC):
         """Update the database's statistics after a load, for up to ``clients`` tables at a time."""
 
     async def create_key_table(self, table: str) -> None:  # noqa: B027  optional
-        """Create the table behind a scenario's key-value API, before the first call needs it. Raises ``UsageError`` if
-        a different table has that name."""
+        """Create the table that stores the data of a scenario's ``get`` and ``put`` calls.
+
+        Raises ``UsageError`` if the name is taken by a table that is not a key-value table.
+        """
 
     async def has_key_table(self, table: str) -> bool:
         """Return whether the key-value table exists and has the expected columns."""

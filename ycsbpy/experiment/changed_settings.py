@@ -1,8 +1,8 @@
 """Explains which settings have changed when a sweep cannot be resumed in its output folder.
 
-``sweep.json`` has only a checksum of the old settings, so their values are read from an existing report. Some values in
-a report come from the sweep rather than from the user: the label, the cluster's address, the table name, and properties
-from the table's manifest.
+``sweep.json`` has only a checksum of the old settings, so their values are read from an existing report. Not every
+difference from that report is a change by the user, because the sweep itself sets the label, the cluster's address, the
+table name and the properties from the table's manifest.
 """
 
 from __future__ import annotations
@@ -31,10 +31,10 @@ _MAX_VALUE_CHARS = 40
 
 
 def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan: SweepPlan) -> str:
-    """Describe the settings that changed since a report was written: ``fieldlength was 100 and is 10 now``.
+    """Describe how a variant's settings differ from its earlier report: ``fieldlength was 100 and is 10 now``.
 
-    ``checksum`` is the report's entry in the state file. Returns an empty string if the report is unreadable or shows
-    no difference.
+    ``checksum`` is the checksum of the earlier settings, from ``sweep.json``. Return an empty string if the report is
+    unreadable or shows no difference.
     """
     try:
         document = read_document(str(report))

@@ -92,18 +92,19 @@ class SweepDatasetPlanner:
             self._check_can_load(case, self.inherit_table_properties(case, config_of(case)))
 
     def refresh_existing_data(self, case: SweepCase, config: Config) -> None:
-        """Look up the user's tables before a run, if they are not known yet or ``--before`` may have changed them.
+        """Look for tables that the user has already loaded on a variant's server. Raises ``YcsbpyError`` on failure.
 
-        Raises ``YcsbpyError``.
+        The result is cached, unless the sweep has a ``--before`` command, which could change the tables before each
+        run.
         """
         if self._plan.options.before or self._representative_case[case] not in self._existing[self.dataset_key[case]]:
             self._find_existing_data(case, config)
             self._check_servers_reload_equally(case)
 
     def inherit_table_properties(self, case: SweepCase, config: Config) -> Config:
-        """Return ``config`` with unset properties, such as ``recordcount``, taken from the user's existing tables.
+        """Return ``config`` with unset properties, such as ``recordcount``, taken from tables that the user has loaded.
 
-        If the variant's server has no such tables, those of another compared server are used.
+        If only another server of the sweep has such tables, their size is used, so that all servers get equal data.
         """
         values = self._existing_data(case).dataset_properties
         for name, text in (self._size_properties.get(self.dataset_key[case], {}) if values is None else values).items():
@@ -111,12 +112,17 @@ class SweepDatasetPlanner:
         return config
 
     def uses_existing_tables(self, case: SweepCase) -> bool:
-        """Whether a sweep variant runs on tables that the user loaded earlier, rather than on tables that the sweep
+        """Return whether a sweep variant runs on the user's existing tables, rather than on tables that the sweep
         loads.
 
-        Comparing used tables with fresh ones is unfair, so existing tables are used only if every compared server has
-        them. If a scenario hard-codes its table names, suitable existing tables are always used, because no second copy
-        can be loaded.
+        Normally that requires all of these conditions:
+
+        - every compared server has suitable tables, because comparing used tables with fresh ones is unfair;
+        - the variant does not change the row count;
+        - ``--reload always`` is not set.
+
+        A scenario with hard-coded table names always uses suitable existing tables, because no second copy can be
+        loaded.
         """
         found = self._existing_data(case)
         if case.has_external_tables or (found.has_needed_records and found.has_hardcoded_table_names):
@@ -212,10 +218,10 @@ class SweepDatasetPlanner:
             )
 
     def _check_can_load(self, case: SweepCase, config: Config) -> None:
-        """Raise ``UsageError`` if the sweep cannot load a variant's data.
+        """Raise ``UsageError`` if the sweep cannot provide the data that a variant needs.
 
-        The causes are an unknown record count, table names that are already taken, and a run that deletes rows from
-        tables which the sweep may not reload.
+        - New tables need a known record count, and names that are not taken.
+        - The user's existing tables are never reloaded, so a run must not delete rows that later runs need.
         """
         if self._existing_data(case).has_needed_records or case.has_external_tables:
             if self._existing_data(case).has_hardcoded_table_names:

@@ -53,9 +53,12 @@ async def run_sweep(
 ) -> SweepResult:
     """Run or resume a sweep in the output folder ``path``, then write its HTML report and CSV file.
 
-    Runs that already have a report in the folder are skipped. An interrupted sweep keeps its tables for resuming,
-    unless ``is_temporary`` is set. The sweep ends early if bugs in the scenario leave nothing to measure. Raises
-    ``YcsbpyError`` if the sweep cannot start or cannot save its results.
+    Runs that already have a report in the folder are skipped. The sweep ends early if bugs in the scenario leave
+    nothing to measure.
+
+    ``is_temporary`` means that the sweep will never be resumed, so its tables are dropped even after an interruption.
+
+    Raises ``YcsbpyError`` if the sweep cannot start or cannot save its results.
     """
     with lock_folder(path):
         folder = SweepFolder(path, plan)

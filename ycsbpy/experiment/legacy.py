@@ -39,10 +39,10 @@ def default_output_folder(plan: SweepPlan) -> Path:
 
 
 def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
-    """Return a variant's settings checksum as version 0.6 computed it.
+    """Return a variant's settings checksum as ycsbpy 0.6 computed it, so that its sweeps can be resumed.
 
-    Some built-in scenarios had different statements then. A sweep from 0.6 is still resumed, but its result has a
-    warning.
+    The checksum differs for built-in scenarios whose statements have changed since 0.6. The resumed sweep warns about
+    that change.
     """
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_6:
         return plan.checksum(case)

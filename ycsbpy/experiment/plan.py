@@ -445,10 +445,10 @@ def _build_variant(
     options: SweepOptions,
     driver_property_names: Collection[str],
 ) -> SweepCase:
-    """Build and validate the variant for one combination of varied values.
+    """Build and validate the sweep variant for one combination of varied values.
 
-    ``driver_property_names`` has the driver properties of all databases in the sweep. They cause no "unknown property"
-    warning, because another variant may use them.
+    ``driver_property_names`` are exempt from the "unknown property" warning. For example, in a sweep over MySQL and
+    PostgreSQL, the MySQL variant must not warn about ``pg.*`` properties.
     """
     texts = {name: _format_varied_value(value) for name, value in values.items()}
     flags: dict[str, str] = {

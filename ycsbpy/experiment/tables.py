@@ -124,10 +124,12 @@ class SweepTables:
             self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
 
     async def _resolve_name_collisions(self, case: SweepCase, config: Config) -> None:
-        """Reuse or drop the tables that another sweep variant has loaded under the table names that this variant needs.
+        """Handle tables that another sweep variant has loaded under the names that this variant needs.
 
-        They are reused if both variants need the same records and storage settings. The server is queried even if the
-        variants have different addresses, because a proxy can lead to the same database.
+        Share the tables if both variants need the same records and storage settings, and drop them if not.
+
+        Collisions are found by querying the server. Comparing addresses would not be enough, because a proxy gives one
+        database a second address.
         """
         own = self._state.tables.get(self.table_key[case])
         if own is not None and own.state == "ready":

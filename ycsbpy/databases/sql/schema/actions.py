@@ -200,8 +200,11 @@ class _ActionParser:
                 yield self._parse_target(verb, "table")
 
     def _parse_object_family(self) -> str:
-        """Parse the object type after CREATE, DROP or ALTER, and return its ``object_family``, such as ``table`` for a
-        view. Return an empty string for temporary objects and types that hold no data."""
+        """Parse the object type after CREATE, DROP or ALTER, and return its family.
+
+        A family is a group of types that share a namespace; for example, a view is in the family ``table``. Return an
+        empty string for objects that need no tracking, such as temporary tables and prepared statements.
+        """
         is_temporary = False
         while (word := self._next_word()) in _DDL_MODIFIERS or word in ("=", "@", "(", ")"):
             is_temporary |= word in ("temp", "temporary")

@@ -104,8 +104,11 @@ class BatchLog(NamedTuple):
         return ranges + unfinished
 
     async def _merge_rows(self, entries: Sequence[range], connection: SqlConnection) -> None:
-        """Replace the log rows for the record ranges in ``entries`` by rows for their union. Do nothing if a row has
-        changed meanwhile, through another process's compaction or a failover."""
+        """Merge the log rows of adjacent record ranges; for example, 0-100 and 100-200 become 0-200.
+
+        ``entries`` are the ranges as the caller read them. Nothing is merged if their rows have changed since then,
+        which another process or a failover can cause.
+        """
         names = [str(entry.start) for entry in entries]
         names += names[-1:] * (_LOG_ROWS_PER_QUERY - len(names))  # so that the server prepares each statement only once
         chosen = (

@@ -1,11 +1,12 @@
 """Tracks whether each database object belongs to the user or to the scenario, while a scenario's hook sends DDL.
 
-The first rule that applies decides:
+The first rule that applies gives an object's owner:
 
-1. An object with a known internal id keeps its owner, even after a rename or a rollback. MySQL may expose no id.
-2. An object is the user's if a user's object had the same name before.
-3. The last statement that created an object under this name, or renamed one to it, determines the owner.
-4. An object that is listed in the scenario's metadata is the scenario's.
+1. If its internal id was seen before, the owner is unchanged, even after a rename or a rollback. (MySQL may hide ids.)
+2. If one of the user's objects had the same name before, the user owns it.
+3. If the hook's DDL gave it its name, the last such statement decides: ``CREATE`` makes it the scenario's, and
+   ``RENAME`` keeps the previous owner.
+4. If the scenario's metadata lists it, the scenario owns it.
 """
 
 from __future__ import annotations
@@ -36,8 +37,10 @@ class Owner(IntEnum):
 
     USER = auto()
     USER_REPLACEABLE = auto()
-    """``ycsbpy drop`` leaves the object in place like one of the user's, but the scenario's own SQL may drop or replace
-    it. An example is a table created by a ``before_run`` hook."""
+    """The object is protected from ``ycsbpy drop``, but not from the scenario's own SQL.
+
+    An example is a scratch table that a ``before_run`` hook drops and recreates before each run.
+    """
     CURRENT_HOOK = auto()
     """The running hook has created the object."""
     SCENARIO = auto()
@@ -127,13 +130,13 @@ class OwnershipTracker:
         return bool(owners - {None, Owner.USER})
 
     def update_owners_after_ddl(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
-        """Update who owns each object (the user or the scenario) after a statement has created, renamed or dropped
-        objects.
+        """Update who owns each object (the user or the scenario) after a DDL statement.
 
-        Pass ``is_certain=False`` if it is unknown which of the statement's actions took effect, or in which order.
+        - ``references``: the objects that the statement creates, alters, renames or drops.
+        - ``is_certain``: false if it is unknown which of these changes took effect, or in which order.
 
-        Call ``fetch_referenced_objects`` before the statement runs, so that objects which already existed are known. A
-        ``CREATE`` that certainly succeeded does not need that call.
+        Call ``fetch_referenced_objects`` before sending the statement, or an existing object may be mistaken for a new
+        one. A successful plain ``CREATE`` is exempt, because it proves that its object is new.
         """
         changed = [self._owner_of_name(each) for each in references if each.action.action_kind is ActionKind.ALTERS]
         for position, reference in enumerate(references):
@@ -162,8 +165,11 @@ class OwnershipTracker:
         return Owner.USER in self._known_owners(reference)
 
     def _owner_from_metadata_and_ddl(self, reference: ObjectReference) -> Owner | None:
-        """Return who owns the named object, judging only by the stored list of objects that the scenario created and by
-        the DDL sent so far. Return ``None`` if neither shows an owner."""
+        """Return the owner of the named object, without querying the server.
+
+        The owner is derived from the DDL sent so far, or else from the stored list of the scenario's objects. Return
+        ``None`` if neither shows an owner.
+        """
         at_start = min(self._known_owners(reference) - {Owner.USER}, default=None)
         return self._owner_after_sent_ddl(reference.to_name_only_object(), at_start)
 

@@ -42,8 +42,11 @@ _MAX_TABLES_PER_QUERY = 50
 _INSERT_IF_ABSENT_PATTERN = re.compile(
     r"\s*insert\b.*\bon\s+conflict\s*\([^;]*\)\s*do\s+nothing[\s;]*", re.IGNORECASE | re.DOTALL
 )
-"""Matches ``INSERT … ON CONFLICT (…) DO NOTHING``, which is idempotent because the server requires the named unique
-key. ``INSERT IGNORE`` does not guarantee such a key."""
+"""Matches ``INSERT … ON CONFLICT (…) DO NOTHING``, which a resumed load can safely send twice.
+
+The server accepts this form only if the listed columns have a unique key. ``INSERT IGNORE`` is not matched, because it
+also runs on a table without a unique key, and would insert duplicates there.
+"""
 
 
 class SqlScenarioTableManager(ScenarioTableManager):

@@ -107,8 +107,13 @@ class ScriptAnalyzer:
         return statement
 
     def _executed_code_blocks(self, tokens: Sequence[str], *, is_block: bool) -> Iterator[Sequence[str]]:
-        """Yield the procedural code that a statement runs, as token lists. This is the statement itself if it is a
-        block such as ``DO``, and each called routine whose definition was seen earlier."""
+        """Yield each piece of procedural code that a statement runs, as a list of tokens.
+
+        The pieces are:
+
+        - the statement's own body, if it is a block such as ``DO`` (``is_block``);
+        - each routine that it calls directly or indirectly, if an earlier statement defined that routine.
+        """
         pending, called = [self._expand_quoted_body(tokens) if is_block else tokens], set[str]()
         if is_block:
             yield pending[0]

@@ -278,8 +278,11 @@ class ScriptGuard(SchemaGuard):
         return [ObjectReference(action, statement.search_path) for action in actions if action.name]
 
     async def _find_write_to_user_table(self, writes: Sequence[ObjectReference]) -> str:
-        """Return a rejection reason if a statement would write to a user's table by accident; otherwise an empty
-        string. This happens if the scenario tried to create a table whose name was already taken."""
+        """Return an error message if one of ``writes`` targets a user's table by accident, or else an empty string.
+
+        For example, the scenario sends ``CREATE TABLE IF NOT EXISTS orders``, but the user already has a table
+        ``orders``. The scenario's inserts would then go into the user's table.
+        """
         if self.permissions.may_remove_user_objects:
             return ""
         references = " ".join(self.permissions.colliding_tables).lower()
@@ -306,11 +309,10 @@ class ScriptGuard(SchemaGuard):
             await self.permissions.save_planned_objects(planned)
 
     def _find_access_outside_database(self, statement: AnalyzedStatement, *, is_strict: bool) -> str:
-        """Return an error message if a statement drops the benchmark's database or switches to another one; otherwise
-        an empty string.
+        """Check that a statement stays inside the benchmark's database. Return an error message, or an empty string.
 
-        With ``is_strict``, as for scripts, changing an object in another database is an error too, unless the scenario
-        declares a table there.
+        Dropping the database, or switching to another one, is always an error. With ``is_strict``, the statement may
+        also change objects only in the benchmark's database and in the databases of the scenario's declared tables.
         """
         home = self._fold_case(self._session_state.database)
         for action in statement.actions:
@@ -333,11 +335,13 @@ class ScriptGuard(SchemaGuard):
     async def _find_damage_to_user_data(
         self, statement: AnalyzedStatement, found: Sequence[DatabaseObject], *, is_strict: bool
     ) -> str:
-        """Return an error message if a statement may destroy data that the scenario did not create; otherwise an empty
-        string.
+        """Check whether a statement may destroy data that the scenario did not create. Return an error message, or an
+        empty string.
 
-        ``is_strict`` also rejects ``DELETE … WHERE`` on such data, and ``DROP`` of objects whose creator cannot be
-        determined, such as roles.
+        ``is_strict`` rejects two more kinds of statement:
+
+        - ``DELETE … WHERE`` on a user's table;
+        - ``DROP`` of an object whose creator cannot be determined, such as a role.
         """
         is_trusted = self.permissions.may_remove_user_objects
         if statement.has_destructive_dynamic_sql and not is_trusted:
@@ -471,8 +475,9 @@ class ScriptGuard(SchemaGuard):
     def record_failure(self, statement: AnalyzedStatement, *, is_certain: bool, is_script: bool) -> None:
         """Record that a statement has failed, and which objects it may have created nevertheless.
 
-        ``is_certain`` means that the statement is known to have had no effect. Otherwise, as after a timeout, any new
-        object that the statement names counts as created by the scenario.
+        ``is_certain`` is false if the outcome is unknown, as after a timeout. The statement may then have succeeded, so
+        any new object that it names counts as the scenario's. The same applies to procedural code, which can fail
+        halfway.
         """
         if is_certain and not statement.runs_procedural_code:
             self.permissions.ddl_checksums.discard(_checksum(statement))
@@ -493,8 +498,8 @@ class ScriptGuard(SchemaGuard):
         )
 
     async def was_created_by_earlier_attempt(self, statement: AnalyzedStatement) -> bool:
-        """Return whether an "already exists" error refers to the object that this statement created in an earlier
-        ``after_load`` call."""
+        """Return whether this statement failed with "already exists" only because an interrupted load had run it
+        before. A resumed load can ignore such an error."""
         ownership, creations = self._ownership_tracker, object_references(statement, CREATING_ACTIONS)
         found = await ownership.fetch_referenced_objects(creations)
         if (
@@ -536,9 +541,12 @@ class ScriptGuard(SchemaGuard):
     def _is_scenario_table(self, table: DatabaseObject, *, has_failed: bool) -> bool:
         """Return whether the scenario, rather than the user, created this table.
 
-        If no statement was seen to create the table, a stored procedure that the scenario called may have done so. The
-        table then counts as the scenario's, unless a failed ``CREATE`` or a possible rename suggests that it existed
-        before.
+        Usually the DDL sent so far shows the owner. A table of unknown origin counts as the scenario's, because a
+        stored procedure may have created it. There are three exceptions:
+
+        - a ``CREATE`` of this table failed, so the table may have existed before;
+        - the hook altered a user's table, and may have renamed it to this name;
+        - the hook failed (``has_failed``) before it ran any statement with unknown effects.
         """
         ownership = self._ownership_tracker
         if self._may_be_replaced_by_routine(table):
@@ -552,8 +560,10 @@ class ScriptGuard(SchemaGuard):
         return self._has_run_code or not has_failed
 
     def _may_be_replaced_by_routine(self, found: DatabaseObject) -> bool:
-        """Return whether a stored routine may have replaced the scenario's table with another of the same name. This
-        matters only if the server exposes no internal table ids."""
+        """Return whether a stored routine may have swapped the scenario's table for another table of the same name.
+
+        Always false if the server exposes internal table ids, because the id then shows whose table it is.
+        """
         if not self._has_run_code or found.kind != "table" or self._objects.table_id_of(found.identity):
             return False
         if self._ownership_tracker.owner_of(found) is Owner.CURRENT_HOOK:

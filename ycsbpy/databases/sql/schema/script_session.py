@@ -119,11 +119,11 @@ class ScriptSession(SqlSession):
             raise StatementError(outcome, name, detail, is_script_error=error.is_script_error) from None
 
     def _wrap_for_pooler(self, statements: Sequence[ScriptStatement]) -> Sequence[ScriptStatement]:
-        """Wrap a script that has ``SET`` statements in one transaction, if the connection goes through a pooler such as
-        PgBouncer.
+        """Wrap a script in one transaction if a pooler such as PgBouncer would lose its ``SET`` statements.
 
-        A pooler may give each transaction a different server connection, which would lose the settings. The transaction
-        resets the settings at its end, because other clients reuse the connection.
+        A pooler may switch server connections between transactions, so settings last only within one transaction.
+        ``RESET`` statements are added before the ``COMMIT``, so that the settings do not leak to the pooler's other
+        clients.
         """
         if not self.sessions.dialect.has_pooler or not any(
             _SET_STATEMENT_PATTERN.match(step.text) for step in statements
@@ -172,9 +172,10 @@ async def _validate_and_send_statement(session: SqlSession, text: str, values: S
 
 
 async def _send_after_index_build(send: Callable[[], Awaitable[Rows]], timeout_s: float) -> Rows:
-    """Send a statement, retrying while an earlier TiDB job is still building the same index.
+    """Send a statement, retrying while TiDB is still building the same index for an interrupted load.
 
-    TiDB resumes an index build after a restart, and reports a duplicate even though the build may still fail.
+    TiDB continues an index build after a restart, and meanwhile rejects the statement as a duplicate. That error does
+    not prove that the index will exist, because the build may still fail.
     """
     for _ in range(round(timeout_s / _INDEX_BUILD_POLL_S)):
         try:
@@ -194,10 +195,10 @@ async def _send_and_record_outcome(
     *,
     is_script: bool,
 ) -> Rows:
-    """Send a validated statement, and record its outcome in the ``ScriptGuard``, which tracks who owns each object.
+    """Send a validated statement, and report its outcome to ``guard``, which tracks who owns each object.
 
-    A resumed ``after_load`` hook ignores "already exists" errors for objects that it created earlier. It cannot ignore
-    them in a transaction, because any error aborts a transaction on PostgreSQL.
+    A resumed load repeats its DDL, so an "already exists" error is ignored if the interrupted load created the object.
+    Inside a transaction the error is still raised, because PostgreSQL has already aborted the transaction.
     """
     text, notify = statement.source.text, guard.permissions.notify
     may_be_repeated = guard.may_have_run_before(statement)

@@ -39,9 +39,10 @@ def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionSta
 
 
 async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> ObjectsNamedInDdl:
-    """Find the existing objects that the SQL strings from a scenario's source code would create or rename.
+    """Find the existing objects that a scenario's SQL would create or rename, without running the SQL.
 
-    If an object's whole name is computed at run time, any string in ``texts`` is taken as a possible name.
+    ``texts`` are the string literals in the scenario's source code. For a statement such as ``f"CREATE TABLE {name}"``,
+    the name is unknown, so each of the literals is tried as the name.
     """
     state = await objects.session_state()
     statements = list(parse_source_strings(texts, objects.dialect.syntax, state))
@@ -79,10 +80,9 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
 
 
 def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
-    """Return the actions that give objects new names, provided that at least one of them may rename an object of the
-    user's.
+    """Return the renames among ``actions``, to find the names under which a user's object may now exist.
 
-    Return an empty list if the statements rename only objects that they created themselves.
+    If every renamed object was created by an earlier action, no user's object is affected, and the list is empty.
     """
     created = set()
     for action, following in pairwise(actions):
