@@ -127,10 +127,12 @@ def _other_possibly_live_writers(
 async def _find_live_writer(
     table: Table, is_relevant: Callable[[WriterProcessInfo], bool], own_name: str = ""
 ) -> WriterProcessInfo | None:
-    """Return a live writer of the table that matches ``is_relevant``, or ``None``.
+    """Return another running command that writes to the table and matches ``is_relevant``, or ``None``.
 
-    This polls the heartbeats for a few seconds, and writes nothing. A writer is alive if its heartbeat changes. If two
-    commands start together and see each other, the one whose heartbeat name sorts first may proceed.
+    A command is running if its heartbeat changes during a few seconds of read-only polling.
+
+    ``own_name``, the name of the caller's heartbeat, breaks the tie when two commands start at once: the command whose
+    name sorts first waits for the other to give up.
     """
     first_seen: dict[str, WriterProcessInfo] = {}
     deadline = time.monotonic() + HEARTBEAT_TIMEOUT_S
@@ -266,11 +268,11 @@ class Heartbeat:
         return True
 
     async def _recover_after_failover(self) -> bool:
-        """Rewrite the metadata that the database lost in a failover during a load, because ``--resume`` needs it.
-        Return whether anything was restored.
+        """Restore the table metadata that a failover has lost or rolled back during a load. Return whether it was
+        restored.
 
-        The failover may have lost records too. So nothing is restored unless the load will search for lost records when
-        it ends.
+        ``--resume`` needs this metadata. However, restoring it could hide that records were lost too. So it is restored
+        only for loads that search for lost records when they end.
         """
         table, load = self._table, self._table.failover_watch
         if (
@@ -390,9 +392,10 @@ class Heartbeat:
 async def keep_heartbeat(
     table: Table, writer: WriterProcessInfo, report: ReportProblem = lambda _: None, stop: StopSignal | None = None
 ) -> AsyncIterator[Heartbeat]:
-    """Keep a heartbeat on the table within the context. Raises ``UsageError`` if another command conflicts.
+    """Show other commands that this process is writing to the table, by renewing a heartbeat within the context.
 
-    If the table is dropped or lost meanwhile, report a problem and request ``stop``.
+    Raises ``UsageError`` on entry if a conflicting command is using the table. If the table is later dropped or lost, a
+    problem is passed to ``report``, and the job is ended through ``stop``.
     """
     heartbeat = Heartbeat(table, writer, report, stop or StopSignal())
     if not table.uses_metadata:

@@ -44,8 +44,10 @@ class TableLoadState(NamedTuple):
     reason: str = ""
     """An explanation for the user. Empty if the table is complete or not loaded."""
     unwritten_records: range = range(0)
-    """The record numbers that an interrupted load has not written yet. This is filled in only if a run could use the
-    records loaded so far, which is not so for a load with several steps."""
+    """The record numbers that an interrupted load has not written yet.
+
+    Left empty if a run cannot use the partial data anyway, as after a load with several steps.
+    """
     ownership: TableOwnership | None = None
     """Which of a scenario's tables it has created itself, and which are someone else's. ``None`` unless the scenario
     declares ``tables=``."""
@@ -162,8 +164,7 @@ async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Tabl
 def _loaded_record_range(table: Table, config: LoadConfig) -> range:
     """Return the range of record numbers that a completed load has written.
 
-    A checkpoint can end one number higher, to show that the ``after_load`` hook has run. That number is not a record,
-    and is excluded.
+    Checkpoints count the ``after_load`` hook as one extra record at the end. The result excludes that extra number.
     """
     parts = [part for part in read_checkpoints(table, config).values() if part is not None]
     first = min((part.first for part in parts), default=0)

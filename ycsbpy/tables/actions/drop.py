@@ -82,9 +82,10 @@ class Dropped:
 
 
 class _StopDropScan(Exception):  # noqa: N818  not an error
-    """Raised to end the driver's key scan early, when the scan only checks whether a failed drop has deleted anything.
+    """Raised to abort the driver's key scan before it deletes anything.
 
-    ``count`` is the number of keys that still exist, out of the first batch that the drop tried to delete.
+    After a failed drop, the scan is started again only to check whether the first batch of keys has survived. ``count``
+    is the number of surviving keys.
     """
 
     def __init__(self, count: int) -> None:
@@ -155,8 +156,9 @@ class TableDropper:
     async def _is_empty_or_drops_in_one_step(self) -> bool:
         """Return whether the table is empty or can be dropped in one step.
 
-        Such a drop cannot be left half done, so it needs no "drop in progress" marker in the database. Writing a
-        needless marker could modify an application's database, or put a raw key into a transactional TiKV cluster.
+        Such a drop cannot be left half done, so the caller skips the "drop in progress" marker. The marker is best
+        avoided, because it is a write: it could modify an application's database, or put a raw key into a transactional
+        TiKV cluster.
         """
         return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
 
@@ -170,7 +172,8 @@ class TableDropper:
     async def _delete_keys(self) -> None:
         """Store a "drop in progress" marker in the metadata, and then delete the table's keys.
 
-        After an interruption, the marker explains the missing records, and the manifest still identifies the keys.
+        If the drop is interrupted, the marker shows later commands why records are missing. The manifest is not deleted
+        here, because a second drop would need it to recognise the remaining keys.
         """
         table, was_interrupted = self._table, DROP_IN_PROGRESS_KEY in self._table.metadata
         await table.write_metadata(DROP_IN_PROGRESS_KEY, json.dumps(DROP_MARKER_FORMAT.version_field))
@@ -184,9 +187,10 @@ class TableDropper:
             raise
 
     async def _has_deleted_nothing(self, error: BaseException) -> bool:
-        """Return whether the table is still intact after a failed drop.
+        """Return whether a drop failed with ``error`` before it had deleted any data.
 
-        The database may have refused to list the keys, to delete the first batch, or to drop the table.
+        If the drop had already tried to delete a first batch of keys, those keys are read to see whether all still
+        exist.
         """
         table, first = self._table, self._first_batch
         if not first and isinstance(error, UsageError):
@@ -294,11 +298,11 @@ class TableDropper:
         return self._deletes_any_key and b":" not in key[len(self.start) :]
 
     def _record_belongs_to_table(self, key: bytes, row: Row | None) -> bool:
-        """Return whether a key-value pair belongs to the table being dropped, judging by its value.
+        """Return whether a scanned key-value pair belongs to the table being dropped.
 
-        - A YCSB row belongs to it, unless the key seems to be from another table with the same prefix (``a:b`` when
-          dropping ``a``).
-        - Any other value belongs to it only if a scenario is known to have written all keys of the table.
+        - If the value is a YCSB row, the key must not look like another table's. For example, the scan of table ``a``
+          also finds the keys of table ``a:b``.
+        - If the value is anything else, a scenario must be known to have written all of the table's keys.
         """
         if not self._recognizer.is_benchmark_record(key, row):
             return self._deletes_any_key

@@ -41,8 +41,8 @@ __all__ = [
 
 _TABLE_GROWTH_PROBE_COUNT = 8
 _MAX_UNACKED_INSERTS_TO_CHECK = 20_000
-"""The maximum number of reads for checking whether unacknowledged inserts were applied. A run does not use the records
-that remain unchecked."""
+"""The maximum number of records to read before a run, to learn whether earlier unacknowledged inserts were applied.
+Beyond this limit, the run treats such records as absent."""
 
 
 async def find_end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
@@ -99,10 +99,10 @@ async def _record_range_after_deletes(
 async def _records_to_delete(
     driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges, config: Config
 ) -> range:
-    """Return the range of record numbers for a run that deletes the oldest records first.
+    """Return the record numbers that a run may delete, starting at the table's oldest existing record.
 
-    The range starts at the oldest existing record. If only unacknowledged inserts precede that record, the range
-    includes their numbers too, so that they end up recorded as deleted.
+    The range starts earlier if failed inserts have left a gap between the last deleted record and the oldest existing
+    one. The run then records the gap as deleted too.
     """
     wanted, has_range = initial_record_range(workload), _has_explicit_range(config)
     start = deleted.first_undeleted_record(wanted.start)

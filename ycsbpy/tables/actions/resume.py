@@ -162,11 +162,14 @@ async def _are_all_records_missing(
 
 
 async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, config: Config, start: int) -> int:
-    """Return the record number at which to resume a load, moving back from the checkpoint ``start`` if that is needed
-    to rewrite records lost in a failover.
+    """Return the record number at which to resume a load, so that records lost in a failover are written again.
 
-    Usually ``start`` is returned, because a resumed load has its own step that finds and rewrites lost records. That
-    step cannot help if records cannot be looked up, if strict data checking is on, or if nothing is left to load.
+    Usually this is the checkpoint ``start``, because a resumed load repairs lost records in a separate step. In three
+    cases, a loss moves the position back:
+
+    - Records cannot be looked up: resume before the first interruption, where a loss is possible.
+    - Strict data checking is on, which needs one contiguous range: resume at the first lost record.
+    - Nothing is left to load: resume at the last batch, because the repair runs only as part of a non-empty load.
     """
     this_part, workload = ShardLoadRange.from_config(config), make_workload(config, 0)
     margin = intact_count_to_end_search(RunSettings.from_config(config, "load"))

@@ -34,11 +34,13 @@ _KEY_SAMPLE_SIZE = 16
 
 
 async def with_table_properties(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
-    """Return the configuration with the properties that the table was loaded with, according to its manifest.
+    """Return ``config`` with the properties that the table was loaded with, according to its manifest.
 
-    Raises ``PropertyError`` if a user's value contradicts the manifest. However, the manifest is stale if another tool,
-    such as go-ycsb, has reloaded the table. It is therefore ignored if sample reads show that the keys match the user's
-    settings instead.
+    If a user's value contradicts the manifest, a few records are read to see which is right:
+
+    - If their keys match only the user's settings, another tool such as go-ycsb has reloaded the table. The stale
+      manifest is ignored with a warning.
+    - In any other case, ``PropertyError`` is raised.
     """
     if table.manifest is None:
         config = await lifecycle_for(config).detect_table_properties(table, config)
@@ -72,8 +74,11 @@ def with_interrupted_load_properties(table: Table, config: Config) -> Config:
 
 
 async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
-    """Fill in the configuration from the table's manifest. The user may set a ``recordcount`` above the manifest's, if
-    runs have since inserted enough records."""
+    """Fill in the configuration from the table's manifest.
+
+    Runs may have inserted records since the load. So the user's ``recordcount`` is checked against the table's current
+    size, not against the size in the manifest.
+    """
     text, manifest = table.metadata.get(MANIFEST_METADATA_KEY, ""), table.manifest
     if manifest is None or not manifest.matches_workload(config) or config.text("workload") not in CORE_WORKLOAD_NAMES:
         return apply_manifest(config, text)

@@ -128,8 +128,10 @@ class PostLoadCheck:
         await checkpointer.store_confirmed_losses(self._lost_records.ranges)
 
     async def _retry_if_load_complete(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
-        """Await ``call`` and return its result. If all of the load's inserts succeeded, retry the call after a database
-        outage; otherwise try only once."""
+        """Await ``call``, a query that verifies the load, and return its result.
+
+        The query is retried after a database outage, but only if all of the load's inserts succeeded.
+        """
         return await (retry_after_outage(call, self._table, self._job.config, notify) if self._is_complete else call())
 
     async def _check_batch_log(self, records: AcknowledgedRecords, notify: Callable[[str], None]) -> None:

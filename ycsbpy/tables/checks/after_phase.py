@@ -84,10 +84,10 @@ def _count_affected_records(summary: Summary, kind: OpKind) -> int:
 
 
 def _count_misses_of_failed_inserts(workload: CoreWorkload) -> int:
-    """Count the not-found results that are expected because this run's insert of the record had failed.
+    """Count the not-found results that this run's own failed inserts have caused. They are not data loss.
 
-    Most come from deletes, which visit every record number in order. Other operations avoid such records unless hardly
-    any others are left.
+    Most are results of deletes, which try every record number in order, even if its insert failed. Reads and updates
+    choose such a number only if hardly any records are left.
     """
     results = insert_tracker(workload)
     results.fetch_insert_results()
@@ -100,8 +100,8 @@ async def _unexplained_not_found_problem(
 ) -> Problem | None:
     """Return a problem if a run has more not-found results than its own deletes can explain.
 
-    Some are normal: one client may delete a record just before another reads it. They are accepted if the run made
-    enough deletes, and a sample of the undeleted records is complete.
+    Each delete can explain one not-found result for every other client, which may have been about to read that record.
+    Even within this limit, a sample of the undeleted records is read, and a missing record is a problem.
     """
     ended = non_insert_counts(summary.by_kind)
     misses = ended.not_found - _count_misses_of_failed_inserts(workload)

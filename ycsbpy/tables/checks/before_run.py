@@ -44,10 +44,10 @@ def are_misses_allowed(job: JobView, missing: float, count: int) -> bool:
 async def check_expected_records_exist(
     job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table | None, records: range
 ) -> None:
-    """Check before a run that the table has the expected records, and report any problems.
+    """Check before a run that the table has the expected records, and pass any problems to ``report``.
 
-    Raises ``RunError`` if the load is unfinished or used a different key format, which the run would misreport as wrong
-    data.
+    An unfinished load or a different key format raises ``RunError`` instead. If the run went ahead, it would blame the
+    database for the records that it cannot find.
     """
     with suppress(ClusterError, TimeoutError):  # the run itself reports what is wrong with the cluster
         async with asyncio.timeout(_CHECK_TIMEOUT_S):
@@ -66,10 +66,10 @@ async def check_expected_records_exist(
 
 
 async def lacks_all_records(job: JobView, driver: Driver | SyncDriver, records: range) -> bool:
-    """Return whether the table seems never to have been loaded, because none of a few sampled ``records`` exists.
+    """Return whether a run that inserts records is about to start on a table that was never loaded.
 
-    The sample is read only for workloads that insert; for others the result is false. Such workloads can read back
-    their own new records, which would hide the missing load.
+    Such a run could read its own new records and never notice the missing load. So a few of the expected ``records``
+    are read, and the result is true if none exists. Always false for runs without inserts.
     """
     if job.expects_all_records and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
@@ -206,11 +206,12 @@ async def _check_key_hashing_matches(
 
 
 def _report_or_raise(job: JobView, report: ReportProblem, problem: Problem, *, is_fatal: bool) -> None:
-    """Raise ``RunError`` for a problem with the table's data if ``is_fatal`` is set, and otherwise pass the problem to
-    ``report``.
+    """Pass a problem with the table's data to ``report``, or raise it as ``RunError`` if ``is_fatal`` is set.
 
-    Two kinds of job always just report it: insert-only runs, which need no existing data, and verifications, which go
-    on to count the missing records.
+    ``is_fatal`` is ignored for:
+
+    - insert-only runs, which need no existing data;
+    - verifications, which must go on to count the missing records.
     """
     reads = set(job.workload.operation_names(Phase.RUN)) - {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}
     if is_fatal and reads and not job.needs_existing_data:

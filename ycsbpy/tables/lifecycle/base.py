@@ -41,10 +41,10 @@ class DataLifecycle:
     runs_custom_ddl = False
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
     lacks_record_lookup = False
-    """Whether ycsbpy cannot compute a record's key from its number. True for scenarios, which choose their own keys.
+    """Whether records cannot be read back by number to verify a load. True for scenarios, which choose their own keys.
 
-    Such a load cannot be verified by reading records back. It counts as complete only if the database recorded every
-    batch as committed, or if no failover occurred.
+    A scenario's load therefore needs other evidence that it is complete: either the database has logged every batch as
+    committed, or no failover occurred.
     """
     multi_step_load: ScenarioLoad | None = None
     """The scenario's load workload if it consists of sequential steps, such as one per table; otherwise ``None``. All
@@ -122,9 +122,9 @@ class DataLifecycle:
         """Raise ``UsageError`` if the checkpoint belongs to a load with different steps or tables."""
 
     async def safe_resume_point(self, table: Table, part: ShardLoadRange, start: int) -> ResumePoint | None:
-        """Return where an interrupted load can safely resume, given a checkpoint at record ``start``.
+        """Return where a scenario's interrupted load can safely resume, given its checkpoint at record ``start``.
 
-        YCSB workloads return ``None``: the caller then finds the position by reading records back.
+        Return ``None`` for a YCSB workload, whose resume point the caller finds by checking which records exist.
         """
         return None
 
@@ -171,8 +171,10 @@ class DataLifecycle:
         return None
 
     def drops_scenario_schema_objects(self, table: Table) -> bool:
-        """Return whether ``ycsbpy drop`` removes the tables and other schema objects that a scenario created (true), or
-        the data of a single benchmark table (false)."""
+        """Return whether ``ycsbpy drop`` removes tables, views and other objects that a scenario has created.
+
+        If false, the drop deletes only the data of one benchmark table.
+        """
         return False
 
     async def drop_prompt(self, table: Table) -> str:

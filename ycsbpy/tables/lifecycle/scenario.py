@@ -127,7 +127,8 @@ class ScenarioLifecycle(DataLifecycle):
     async def _check_table_option(self, catalog: ScenarioCatalog, table: Table) -> None:
         """Raise ``UsageError`` if ``--table`` names an existing table that the scenario does not use.
 
-        For a scenario with its own tables, the option only sets the name under which the metadata is stored.
+        The user probably expects that table to be benchmarked. But a scenario that declares its own tables uses
+        ``--table`` only as the name for its metadata.
         """
         is_usual = table.name in (self._scenario.properties["table"], *self.declared_tables)
         if (
@@ -146,7 +147,8 @@ class ScenarioLifecycle(DataLifecycle):
     async def check_safe_to_load(self, job: JobView, table: Table) -> None:
         """Raise ``UsageError`` if the load conflicts with existing tables, rows or schema parameters.
 
-        Existing rows are allowed if ``insertstart`` is set, by ``--resume`` or by a user who adds records.
+        Existing rows are no conflict if the load is meant to add to them, with ``--resume`` or an explicit
+        ``insertstart``.
         """
         if (catalog := _scenario_catalog(table)) is None:
             return
@@ -321,8 +323,10 @@ class ScenarioLifecycle(DataLifecycle):
         self._workload._before_run_results.update(results)  # noqa: SLF001  ours
 
     async def _check_before_run_may_write(self, table: Table, name: str) -> None:
-        """Raise ``UsageError`` if one of the scenario's tables was created by someone else, because the ``before_run``
-        hook called ``name`` might modify it."""
+        """Keep a ``before_run`` hook from writing to tables that the scenario did not create.
+
+        Raises ``UsageError`` if any declared table is someone else's. ``name`` is the hook's name, for the message.
+        """
         catalog, ownership = _scenario_catalog(table), (await read_table_state(table, self._config)).ownership
         if catalog is not None and ownership is not None and ownership.unowned_tables:
             reason = await catalog.inventory.explain_unowned_tables(ownership)
@@ -415,10 +419,10 @@ class ScenarioLifecycle(DataLifecycle):
         return lines
 
     async def _is_data_from_this_scenario(self, table: Table) -> bool:
-        """Return whether this scenario wrote the table's data. Its ``before_drop`` cleanup hooks run only in that case.
+        """Return whether this scenario wrote the table's data, so that its ``before_drop`` hooks should run.
 
-        The manifest names the workload that loaded the table. A scenario without a load phase has no manifest, so if it
-        has a cleanup hook, it is assumed to have written whatever the table holds.
+        Normally the manifest shows which workload loaded the table. A scenario without a load phase leaves no manifest,
+        and is assumed to have written any data in the table.
         """
         if table.manifest is not None:
             return table.manifest.matches_workload(self._config)
@@ -428,7 +432,8 @@ class ScenarioLifecycle(DataLifecycle):
 async def _mark_table_as_damaged(table: Table) -> None:
     """Mark a table as damaged if the database has lost its metadata but still has some of its records.
 
-    The manifest is written again, but the load checkpoint is not. Later commands report that combination as data loss.
+    This is done by restoring only the manifest: later commands report data loss when they find a manifest without a
+    load checkpoint.
     """
     await table.refresh_metadata()
     if not table.metadata.keys() & {MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY} and not await table.is_empty():

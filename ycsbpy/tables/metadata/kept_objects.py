@@ -1,8 +1,9 @@
-"""Stores the list of database objects that ``ycsbpy drop`` must leave in place and report, because it is not certain
-that the scenario's load created them.
+"""Stores the list of database objects that ``ycsbpy drop`` must report but not delete.
 
-The list is keyed by the scenario's name, not by a table name. It therefore survives a drop, and is still found if the
-``table`` property changes, as in a sweep.
+These are objects that the scenario's load may not have created.
+
+The list is stored under the scenario's name, apart from the table's metadata. So it survives a drop, and is still found
+after a sweep has changed the ``table`` property.
 """
 
 from __future__ import annotations
@@ -37,11 +38,10 @@ class KeepOnDropReason(Enum):
     INTERRUPTED = "which an interrupted load may have created"
 
     def hook_may_replace_object(self, hook: SchemaHook) -> bool:
-        """Return whether the scenario's ``hook`` may drop, truncate or replace an object that ``ycsbpy drop`` keeps for
-        this reason.
+        """Return whether ``hook`` may drop, truncate or replace an object that is kept for this reason.
 
-        For example, ``ycsbpy drop`` keeps a table that ``before_run`` created, but the next ``before_run`` call may
-        recreate it.
+        Kept objects are protected from ``ycsbpy drop``, but not always from the scenario's own SQL. For example,
+        ``before_run`` may recreate a table that it created before the previous run.
         """
         if self is KeepOnDropReason.DOUBTFUL:
             return hook is SchemaHook.BEFORE_RUN

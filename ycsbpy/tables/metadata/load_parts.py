@@ -67,9 +67,10 @@ class ShardLoadRange(NamedTuple):
         return turn * self.batch + min(index, self.batch)
 
     def checkpoint_name(self, config: Config, loaded_with: Mapping[str, str] | None = None) -> str:
-        """Return the metadata key for this shard's checkpoint: a hash of the record range, shard and record format.
+        """Return the metadata key under which this shard's checkpoint is stored.
 
-        The record format comes from the properties in ``loaded_with``, or else from ``config``.
+        The key is a hash of the record range, shard and record format, so different loads get different keys.
+        ``loaded_with`` gives the record format's properties, and defaults to those in ``config``.
         """
         records = with_legacy_secret_masking(loaded_with or Manifest.from_config(config).record_properties)
         manifest = {**records, "recordcount": str(self.recordcount)}

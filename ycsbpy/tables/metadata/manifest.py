@@ -308,11 +308,10 @@ class Manifest:
         ]
 
     def missing_secrets(self, config: Config) -> list[str]:
-        """Return the names of the secret properties that the user must pass again to resume the load, because their
-        values are never stored.
+        """Return the names of the secret properties that the user still has to pass to resume the load.
 
-        These are the secrets whose values during the load differed from the defaults. Old manifests do not record which
-        those were, so all secrets are then required.
+        A manifest stores no secret values, so each secret that the original load changed from its default must be
+        passed again. If an old manifest does not show which secrets were changed, all are required.
         """
         unknown = [
             name
@@ -373,10 +372,10 @@ def manifest_may_fix_error(config: Config, error: UsageError, *extra_names: str)
 
 
 def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
-    """Fill in the configuration from a serialised manifest.
+    """Fill in the configuration from the serialised manifest ``text``.
 
-    Raises ``PropertyError`` if a user's value contradicts the manifest. Only ``recordcount`` may differ, up to the
-    table's current number of ``records``.
+    Raises ``PropertyError`` if a user's value contradicts the manifest. The user's ``recordcount`` need not match, but
+    must not exceed the table's size. Pass that size as ``records`` if the table has grown since its load.
     """
     table = printable(config.text("table"))
     manifest = Manifest.parse(text, table)
@@ -435,10 +434,10 @@ def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) 
 
 
 def _handle_excess_recordcount(config: Config, records: int, advice: str) -> Config:
-    """Handle a ``recordcount`` that exceeds the table's number of ``records``.
+    """Raise ``PropertyError`` because ``recordcount`` exceeds the table's size, which is ``records``.
 
-    go-ycsb scripts do this on purpose, to read keys that do not exist. So for a plain read-only run in go-ycsb mode,
-    return a configuration with the equivalent ``absentreadfraction``. Otherwise raise ``PropertyError``.
+    Plain read-only runs in go-ycsb mode are exempt, because go-ycsb scripts use a high count to read absent keys. For
+    such a run, return a configuration with the true count and an equivalent ``absentreadfraction``.
     """
     wanted = config.integer("recordcount")
     values = {"recordcount": str(records), "absentreadfraction": f"{1 - records / wanted:.6g}"}

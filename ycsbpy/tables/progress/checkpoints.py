@@ -53,11 +53,11 @@ _WRITE_TIMEOUT_S = 3.0
 def read_checkpoints(
     table: Table, config: Config, loaded_with: Mapping[str, str] | None = None
 ) -> dict[str, ShardLoadRange | None]:
-    """Return the table's load checkpoints, as a mapping from metadata key to record range and progress.
+    """Return the table's load checkpoints by metadata key. Raises ``NotSupportedError`` for a newer format version.
 
-    The value is ``None`` if the checkpoint is from a load with another record format than ``config``. For checkpoints
-    in the old version 1 format, it is also ``None`` if the record range, shard or batch size differs. Raises
-    ``NotSupportedError`` for a newer format version.
+    A checkpoint that does not match this load maps to ``None``. To match, it needs the same record format, which
+    ``loaded_with`` gives (by default, ``config``). A version 1 checkpoint also needs the same record range, shard and
+    batch size.
     """
     entries = {name: text for name, text in table.metadata.items() if name.startswith(CHECKPOINT_PREFIX)}
     return {name: _parse_checkpoint(config, name, text, loaded_with) for name, text in entries.items()}
@@ -100,8 +100,10 @@ def read_possibly_lost_ranges(table: Table, names: Iterable[str]) -> PossiblyLos
 def ranges_to_check_on_resume(table: Table, config: Config, start: int) -> PossiblyLostRanges:
     """Return the record ranges to check for data loss before a load resumes at ``start``.
 
-    Besides the ranges that checkpoints mark as possibly lost, this includes the last record before each checkpoint. If
-    ycsbpy crashed together with the server, it had no chance to mark those records.
+    They are:
+
+    - the ranges that the interrupted load marked as possibly lost;
+    - the last record before each checkpoint, in case ycsbpy crashed with the server and could mark nothing.
     """
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
     ends = PossiblyLostRanges.from_record_numbers(
@@ -325,10 +327,10 @@ class Checkpointer(NullObserver):
 
 
 def _first_written_record(parts: list[ShardLoadRange], end: int) -> int:
-    """Return the start of the contiguous range of already loaded records that ends at ``end``, according to the
-    checkpoints in ``parts``.
+    """Return the record number at which the earlier loads began, for a load that resumes at ``end``.
 
-    A range counts as loaded as soon as one of the loading processes has reached ``end``.
+    ``parts`` are the checkpoints of the earlier loads. A checkpoint counts only if it reaches ``end``, alone or
+    continued by other checkpoints. Return ``end`` if none does.
     """
     return min(
         [end, *(part.first for part in parts if part.next >= end or first_unwritten_record(parts, part.first) >= end)]

@@ -2,9 +2,13 @@
 
 A record whose insert was not acknowledged may or may not exist: it is *in doubt*. A range of such records is a *gap*.
 
-Once a second, each process of a run stores its gaps and its first unfinished insert. Its records from that insert on
-are in doubt too, because the process may be killed, or may stop earlier than the others. A process that ends with
-nothing in doubt deletes its metadata entry. Otherwise the next run that inserts merges the entry into its own.
+Once a second, each process of a run stores a metadata entry with:
+
+- its gaps;
+- its first unfinished insert. All its later inserts are in doubt too, because the process may be killed or stop early.
+
+If nothing is in doubt when the process ends, the entry is deleted. Entries that remain are taken over by the next run
+that inserts.
 """
 
 from __future__ import annotations
@@ -50,11 +54,13 @@ _PROGRESS_INTERVAL_S = 5.0
 
 
 class _FirstPendingInsert(NamedTuple):
-    """The first unfinished insert of one benchmark process. Its records from here on may or may not exist. The field
-    names are stored as JSON keys.
+    """The first insert that a benchmark process has not finished.
+
+    It is unknown whether this insert, and the process's later ones, were applied. The field names are stored as JSON
+    keys.
 
     - ``insert``: the insert's sequence number.
-    - ``record``: the number of the record that it writes.
+    - ``record``: the number of the record that the insert writes.
     - ``may_be_sent``: false if the process ended before sending the insert.
     - ``numbering``: the settings that map sequence numbers to record numbers.
     """
@@ -86,8 +92,11 @@ def _metadata_key(shard: int) -> str:
 def _serialize_shard_state(entry: _ShardInsertState) -> str:
     """Serialise a shard's unacknowledged inserts as compact JSON.
 
-    Each record range becomes ``[distance from the previous range, length]``. A range that also covers acknowledged
-    records gets a third element: the maximum number of missing records.
+    Each record range becomes ``[distance from the previous range, length]``, so records 10-12 and 20-21 give ``[[10,
+    3], [7, 2]]``.
+
+    If there are too many ranges, neighbours are merged. A merged range gets a third number: how many of its records may
+    be missing.
     """
     gaps, previous_stop = [], 0
     for gap in entry.unacknowledged_ranges.merge_to_max_gap_count(MAX_MISSING_RECORD_RANGES):
@@ -161,8 +170,11 @@ def _collect_unacknowledged_ranges(
 
 
 def _pending_insert_ranges(pending: _FirstPendingInsert, workload: CoreWorkload, end: int) -> list[range]:
-    """Return the ranges of record numbers that one process's unfinished inserts would have written. With several
-    processes, the ranges are recomputed from the run's random seed."""
+    """Return the record ranges that one process's unfinished inserts would have written.
+
+    In a single-process run, these are all records from ``pending`` to ``end``. In a run with several processes, their
+    record numbers interleave, so this process's numbers are regenerated from the run's seed.
+    """
     if pending.numbering.shards == 1:
         return [range(pending.record, end)]
     no_records: dict[str, Any] = {"recordcount": 0, "insertstart": 0, "insertcount": 0}
@@ -174,11 +186,10 @@ def _pending_insert_ranges(pending: _FirstPendingInsert, workload: CoreWorkload,
 
 
 async def find_end_of_inserted_range(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:
-    """Return the end (exclusive) of the record numbers that runs have inserted after the ``loaded`` initial records,
-    according to the metadata.
+    """Return the highest record number that runs have inserted, plus one, according to the metadata.
 
-    Return 0 if runs have inserted nothing, or if their records no longer exist, as after another tool has reloaded the
-    table.
+    ``loaded`` is the table's record count after its load. Return 0 if no run has added records. Also return 0 if a
+    sample shows that the added records are gone, for example because another tool has reloaded the table.
     """
     end = max((entry.end_of_acknowledged_records for entry in _read_shard_states(table)), default=0)
     if end > loaded and await sample_missing_fraction(driver, workload, range(loaded, end)) != 1:
@@ -212,12 +223,11 @@ async def resolve_unacknowledged_inserts(
     max_reads: int = MAX_COUNT,
     notify: Callable[[str], None] = lambda _: None,
 ) -> RecordGaps:
-    """Return the ranges within ``records`` that may be absent because their inserts were never acknowledged. Callers
-    skip these ranges.
+    """Return the ranges within ``records`` to skip because their inserts were never acknowledged.
 
-    The metadata describes some ranges only approximately, as in "at most 3 of these 100 records are missing". Such a
-    range is read to find the missing records. In this example at most 3 are returned, so that a fourth is still
-    reported as data loss.
+    The metadata describes some ranges only approximately, as in "at most 3 of these 100 records are missing". The 100
+    records are then read, and the first 3 missing ones are returned. A fourth missing record would be data loss, so it
+    must not be skipped.
     """
     known = insert_tracker(workload).possibly_missing_records().clip_to_range(records)
     all_reads = min(max_reads, known.record_count - known.gaps_with_no_acked_inserts().record_count)

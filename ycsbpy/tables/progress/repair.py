@@ -61,9 +61,9 @@ async def undeleted_ranges(
 async def plan_repair(
     job: JobView, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, notify: Callable[[str], None]
 ) -> RepairPlan | None:
-    """Search this shard's previously loaded records, and plan the loads that rewrite the lost ones.
+    """Find the records that this shard loaded but the database has lost, and plan small loads that rewrite them.
 
-    Return ``None`` if none is missing. Raises ``ClusterError`` if reads fail.
+    Return ``None`` if no loss is found. Raises ``ClusterError`` if reads fail.
     """
     if not can_detect_lost_records(job.config, job.workload):
         return None
@@ -92,7 +92,8 @@ async def plan_repair(
 def _repair_load_config(config: Config, part: ShardLoadRange, records: range, min_record: int) -> Config:
     """Return the configuration for a small load that rewrites this shard's records within the lost range ``records``.
 
-    The load may start earlier, at a batch boundary, but never below ``min_record``.
+    Shards take batches round-robin, so a sharded load's start is rounded down to a batch boundary. If that boundary is
+    below ``min_record``, the load instead rewrites exactly ``records``, for all shards.
     """
     batches, index = divmod(records.start - part.first, part.batch)
     start, shard = records.start - index, Shard((part.shard - batches) % part.shards, part.shards)

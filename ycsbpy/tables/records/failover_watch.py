@@ -20,8 +20,8 @@ __all__ = ["FailoverWatch"]
 
 _STALL_THRESHOLD_NS = 500_000_000
 _MAX_INTERVALS_TO_DETECT_ROLLBACK = 4
-"""The maximum number of reporting intervals between a failover and its detection through rolled-back metadata. On
-detection, the records written during this many past intervals count as possibly lost."""
+"""How many reporting intervals may pass before a load notices that a failover has rolled back its metadata. All records
+written in that time count as possibly lost."""
 
 
 class FailoverWatch:
@@ -70,11 +70,13 @@ class FailoverWatch:
         )
 
     def is_metadata_loss_from_failover(self) -> bool:
-        """Return whether missing table metadata can be blamed on a failover, rather than on another command dropping
-        the table.
+        """Return whether a failover, rather than another command's drop, explains why the table's metadata is missing.
 
-        This is so if a server connection was lost, and this process never stalled long enough for its heartbeat to
-        expire. No other command drops a table that has a live heartbeat.
+        Both of these must hold:
+
+        - A server connection was lost, which suggests a failover.
+        - This process never paused long enough for its heartbeat to expire. That rules out a drop, because a live
+          heartbeat blocks drops.
         """
         return self.server_loss_count > 0 and not self._has_process_stalled()
 
@@ -100,6 +102,8 @@ class FailoverWatch:
 
 
 def _tracks_each_insert(workload: Workload) -> TypeGuard[CoreWorkload]:
-    """Return whether the workload can list exactly which inserts of a load have failed, as the core workload can. Other
-    workloads only count the successful inserts up to the first failed or pending one."""
+    """Return whether the workload can list exactly which inserts of a load have failed.
+
+    The core workload can. Other workloads report only one position, below which all inserts have succeeded.
+    """
     return isinstance(workload, CoreWorkload) and type(workload).loaded_operations is CoreWorkload.loaded_operations

@@ -1,11 +1,11 @@
 """Looks up records by number: tests whether they exist, and searches for the first existing or unused number.
 
-In YCSB, every run inserts from ``recordcount``, so a second run overwrites the first run's inserts, and the table does
-not grow. ycsbpy finds the first unused number instead. Records are inserted in numerical order, so a binary search
-needs only tens of reads, even for millions of records.
+A run starts its inserts at the first unused number, so that the table grows. (YCSB always starts at ``recordcount``,
+and overwrites the previous run's inserts.) Records are inserted in numerical order, so a binary search finds that
+number in tens of reads, even among millions of records.
 
-Failed inserts leave gaps, which searches and samples skip if they are recorded. Other tools record no gaps, so a number
-counts as unused only if the next numbers, and some far ahead, are unused too.
+Failed inserts leave gaps that could be mistaken for the end of the table. Gaps that ycsbpy has recorded are skipped.
+Other tools record none, so an apparent end is confirmed by probing the next numbers and some far ahead.
 """
 
 from __future__ import annotations
@@ -97,8 +97,9 @@ async def first_existing_record(
 ) -> int | None:
     """Return the number of the first existing record from ``start`` on, or ``None`` if probing finds none.
 
-    The search covers ``size`` record numbers. With ``search_beyond``, it continues past them in larger steps, because a
-    killed run may have deleted more records than it recorded.
+    - ``size``: how many record numbers to search.
+    - ``search_beyond``: also probe higher numbers, in larger steps. A killed run may have deleted the whole range
+      without recording its deletes.
     """
     gaps = possibly_missing_records(workload).gaps_with_no_acked_inserts()
 

@@ -50,8 +50,11 @@ _RECORDS_CHECKED_BEFORE_FAILURE, _RECORDS_CHECKED_PER_STALL, _MAX_FAILED_RANGES_
 - the number of ranges of failed inserts to check.
 """
 _SPOT_CHECK_LOOKBACK_FACTORS = [round(2 ** (step / 4)) for step in range(4, 64)]
-"""The exponentially growing distances at which records written before a suspected failover are sampled for data loss.
-The unit is ``intact_count_to_end_search``, which is at least 4,096 records."""
+"""How far before a suspected failover to spot-check for lost records.
+
+Each factor is multiplied by the search margin, which is at least 4,096 records. With that margin, the factor 2 checks
+the record 8,192 positions before the failover. The factors grow exponentially, so a few reads reach far back.
+"""
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 

@@ -62,10 +62,10 @@ class KeyValueScenarioCatalog(ScenarioCatalog):
     which is created on first use."""
 
     async def is_empty(self, table: str) -> bool:
-        """Return whether the table behind the scenario's ``get`` and ``put`` calls is empty.
+        """Return whether the scenario has no data.
 
-        If that table does not exist, return whether no load is recorded, because a load may have written to other
-        tables.
+        - If its key-value table exists, return whether that table is empty.
+        - If not, a load may still have filled other tables. Return true only if the metadata shows no load.
         """
         if await self.table_manager.has_key_table(table):
             return await self._catalog.is_empty(table)

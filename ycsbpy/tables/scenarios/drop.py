@@ -104,19 +104,23 @@ class ScenarioDropper:
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
 
     async def record_remaining_objects(self) -> None:
-        """Record which of the objects created by the scenario have survived the drop, so that a later drop may still
-        delete them. Call this after the old metadata has been deleted."""
+        """Store the list of the scenario's objects that were not dropped, such as an extension that is still in use.
+
+        The list allows a later drop to delete them. Call this after deleting the table's metadata, which would erase
+        the list.
+        """
         if self._remaining_objects != CreatedObjects():
             await self._inventory.write_created_objects(self._remaining_objects)
 
     async def drop_empty_tables(
         self, ownership: TableOwnership, notify: Callable[[str], None]
     ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
-        """Drop the empty tables of an earlier load, so that the schema can be created again. Raises ``UsageError`` if a
-        table has rows.
+        """Drop the empty tables of an earlier load, so that the schema can be created again.
 
-        Return the surviving objects as a pair: those that the scenario created, and those that were kept because they
-        may be the user's.
+        Raises ``UsageError`` if a table has rows. Return what was not dropped, as a pair:
+
+        - the scenario's own objects, such as an extension that is still in use;
+        - the objects that may be the user's.
         """
         ownership, kept = await self._plan_drop(ownership)
         if (
@@ -225,8 +229,12 @@ class ScenarioDropper:
     def _should_call_before_drop(self, ownership: TableOwnership) -> bool:
         """Return whether the scenario has a ``before_drop`` cleanup hook that is safe to call.
 
-        The hook is safe if the scenario's schema was created successfully. Otherwise a table that the hook drops could
-        be a user's table with the same name, so the hook is called only if ycsbpy can block such statements.
+        If schema creation failed, the hook's ``DROP TABLE`` could hit a user's table of the same name. So the hook is
+        called only in these cases:
+
+        - the schema was created successfully;
+        - ycsbpy can check the hook's statements, and block harmful ones;
+        - the scenario has neither a load nor declared tables.
         """
         if not self._has_before_drop:
             return False
@@ -251,8 +259,11 @@ class ScenarioDropper:
     # -- messages
 
     async def _describe_retained_objects(self, ownership: TableOwnership, kept: ObjectsKeptOnDrop) -> list[str]:
-        """Describe the objects that the drop leaves in place, with reasons. An index or trigger is omitted if its table
-        is itself dropped or listed."""
+        """Describe the objects that the drop leaves in place, each with the reason.
+
+        Indexes and triggers share the fate of their table, so they are omitted if the drop's messages already name that
+        table.
+        """
         unnamed = await self._undeclared_tables(ownership)
         proven = await self._table_manager.tables_with_same_identity(ownership.created_objects.tables, unnamed)
         texts = [

@@ -27,9 +27,10 @@ async def mark_tables_may_be_emptied(table: Table) -> None:
 
 
 async def update_emptied_marker(table: Table) -> None:
-    """Remove the "this run may empty the tables" marker from the metadata if the tables still have rows after the run.
+    """Record in the metadata whether the run has left the scenario's tables empty.
 
-    Without the marker, later commands report empty tables as data loss. Raises ``ClusterError`` or ``TimeoutError``.
+    A run that may delete all rows stores a marker beforehand, so that later commands do not report empty tables as data
+    loss. This function removes the marker if rows remain. Raises ``ClusterError`` or ``TimeoutError``.
     """
     if EMPTIED_BY_RUN_KEY not in table.written_metadata or table.is_lost:
         return

@@ -88,10 +88,12 @@ def _common_prefix_regex(keys: Collection[bytes]) -> bytes | None:
 
 
 def _regex_for_binary_keys(keys: Collection[bytes]) -> bytes:
-    """Return a regular expression that matches binary keys shaped like the sample ``keys``.
+    """Return a regular expression that matches binary keys with the same layout as the sample ``keys``.
 
-    A key must have the samples' length. Where all samples have one of a few letters or symbols at some offset, such as
-    a record type ``I`` or ``D``, the key must have one of them too.
+    The layout consists of:
+
+    - the length, if all samples have the same one;
+    - tag bytes. For example, if the fifth byte of every sample is ``I`` or ``D``, only these two values match there.
     """
     expression = b""
     for column in zip(*keys, strict=False):  # as far as the shortest key goes

@@ -44,13 +44,12 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
 async def correct_legacy_object_list(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
 ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
-    """Split the objects that a release before 0.7.0 recorded as created by a load into those that are safe to drop and
-    those to keep.
+    """Correct a list of created objects that a release before 0.7.0 stored. Return ``(safe to drop, to keep)``.
 
-    Those releases also recorded objects that the load did not create. An object is kept if:
+    Those releases also listed objects that the load did not create. An object is kept if:
 
     - a ``before_run`` hook may have created or renamed it; or
-    - it is a table that the load's SQL does not create, so it may come from a hook that has since been removed.
+    - it is a table that the load's SQL does not create. A hook that has since been removed may have created it.
     """
     created_objects = replace(created_objects, hook_checksums={})
     if not (created_objects.objects or scenario._before_run_hooks_that_write):

@@ -42,7 +42,7 @@ class TableOwnership:
     written by old releases are filtered out."""
     objects_in_metadata: CreatedObjects | None
     wrongly_claimed_objects: ObjectsKeptOnDrop
-    """The objects that an old release recorded as created by the scenario's load, but that may have another origin. A
+    """The objects that an old ycsbpy release listed as the scenario's, although its load may not have created them. A
     drop leaves them in place."""
     has_manifest: bool
     """Whether a manifest exists, which means that a load got past creating the schema."""
@@ -274,8 +274,11 @@ class ScenarioObjectInventory:
         return UsageError(f"{await self.explain_unowned_tables(state)}, {consequence}; if nobody needs the data, {way}")
 
     async def _find_owner_of_unowned_tables(self, state: TableOwnership) -> str:
-        """Return the ``--table`` value of another ycsbpy load that created the tables whose names this scenario needs.
-        Return an empty string if no single load created them all."""
+        """Find out whether another ycsbpy load created the tables that occupy this scenario's table names.
+
+        Return the name under which that load stored its metadata (its ``--table``). Return an empty string if no single
+        load created all the tables.
+        """
         foreign = {name: state.existing_tables[name] for name in state.unowned_tables}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
             for other, text in (

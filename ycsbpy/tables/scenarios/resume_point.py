@@ -1,11 +1,13 @@
 """Decides whether a scenario's load is complete, and where ``--resume`` continues it.
 
 ycsbpy cannot read a scenario's records back, because it does not know their keys. It relies on the *batch log* instead:
-a table in which each batch commits a row together with its records. Without that log, a load is trusted only if there
-was no sign of a failover. Otherwise its checkpoint is reset to the start.
+a table in which each batch commits a row together with its records.
 
-Without the log, ``--resume`` must also rewrite records that may already exist. It then rejects every database call that
-is not idempotent (``scenario/idempotent_db.py``).
+If the database has no batch log, two restrictions apply:
+
+- Any sign of a failover resets the load's checkpoint to the start, because records may have been lost.
+- ``--resume`` may write some records twice, so it rejects database calls that are not idempotent
+  (``scenario/idempotent_db.py``).
 """
 
 from __future__ import annotations
@@ -144,8 +146,10 @@ def _has_incomplete_earlier_load_step(log: CommittedBatchLog, steps: Sequence[Lo
 
 
 def _has_ended_cleanly(table: Table, parts: dict[str, ShardLoadRange], this_part: ShardLoadRange, start: int) -> bool:
-    """Return whether earlier loads stopped exactly at the record ``start``, as after Ctrl-C. If so, resuming there
-    writes no record twice."""
+    """Return whether earlier loads are known to have written nothing from record ``start`` on.
+
+    This is so after an orderly stop, such as Ctrl-C. Resuming at ``start`` then writes no record twice.
+    """
     if this_part.shards > 1:
         parts = {
             name: part

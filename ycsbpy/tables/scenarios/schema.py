@@ -50,7 +50,8 @@ _IGNORE_MANIFEST_ADVICE = "; --ignore-manifest sends it all the same"
 async def _can_reuse_existing_tables(tables: ScenarioCatalog, state: TableOwnership, *, is_only_loader: bool) -> bool:
     """Return whether a load can use the scenario's existing tables instead of creating them.
 
-    If the tables are empty and no other process is loading, they are recreated, in case their definition has changed.
+    The schema must be complete. Empty tables are recreated anyway, in case their definition has changed, but only if no
+    other process takes part in the load (``is_only_loader``).
     """
     if not state.created_objects.is_schema_ready or not state.owned_tables or state.missing_tables:
         return False
@@ -125,8 +126,11 @@ async def wait_for_tables(inventory: ScenarioObjectInventory, notify: Notify) ->
 async def guard_schema_changes(
     inventory: ScenarioObjectInventory, hook: SchemaHook, notify: Notify, *, is_retry: bool = False
 ) -> AsyncIterator[SchemaGuard]:
-    """Run an ``after_load`` or ``before_run`` hook in a context that protects the user's objects, and records the
-    objects that the hook creates or rebuilds."""
+    """Provide the context in which an ``after_load`` or ``before_run`` hook runs.
+
+    Within the context, statements that would harm the user's objects are rejected. On exit, the objects that the hook
+    has created or rebuilt are recorded in the metadata.
+    """
     state = await inventory.read_ownership()
     created_objects, kept = await inventory.verify_objects(state)
     if hook is SchemaHook.BEFORE_RUN and "schema" in hooks_changed_since_load(
@@ -146,10 +150,10 @@ async def guard_schema_changes(
 async def _user_tables_named_in_schema_ddl(
     inventory: ScenarioObjectInventory, state: TableOwnership, created_objects: CreatedObjects, kept: ObjectsKeptOnDrop
 ) -> set[str]:
-    """Return the user's existing tables that the scenario's ``schema`` hook would try to create.
+    """Return the user's existing tables whose names appear in ``CREATE`` statements of the scenario's ``schema`` hook.
 
-    The hook's source code is searched for ``CREATE`` statements. This is needed if the hook was edited after the load,
-    which makes the name collisions recorded by the load outdated.
+    A load records such name collisions when it runs the hook. If the hook has been edited since, that list is outdated,
+    so this function searches the hook's source code.
     """
     created = (
         await inventory.table_manager.find_defined_objects(collect_literals(inventory.scenario.schema_steps.values()))
@@ -245,11 +249,12 @@ class _SchemaHookCall:
         await asyncio.shield(self._record_created_objects(has_failed=False))
 
     async def check_load_spares_user_tables(self) -> None:
-        """Raise ``UsageError`` if the load would write to a user's table that has the same name as a table which the
-        scenario tried to create.
+        """Raise ``UsageError`` if the load would write to a user's table by accident.
 
-        The check is skipped if no metadata records what earlier loads created, because their tables would be mistaken
-        for the user's.
+        That happens if the scenario tried to create a table, but the user already had one with that name.
+
+        The check needs the stored list of the scenario's objects, and is skipped without it: tables from earlier loads
+        would look like the user's.
         """
         if (
             self._permissions.colliding_tables
@@ -261,11 +266,11 @@ class _SchemaHookCall:
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _store_ids_that_survive_rebuild(self) -> None:
-        """Before a hook runs, store identifiers for the scenario's tables that ``ALTER`` and ``TRUNCATE`` do not
-        change.
+        """Keep the scenario's tables recognisable, even if ycsbpy is killed during the hook.
 
-        ycsbpy drops a table only if it matches its stored identifier, and a table rebuild can change the full
-        identifier. Without this step, a command killed during the hook could leave tables that ycsbpy refuses to drop.
+        ycsbpy drops a table only if its identity matches the stored one, and the hook's ``ALTER`` or ``TRUNCATE`` can
+        change part of that identity. So before the hook runs, each stored identity is reduced to the part that does not
+        change.
         """
         before, lasting = self._ownership_before, self._table_manager.stable_identity
         await self._inventory.kept_object_store.write(self._kept_objects)
