@@ -73,8 +73,8 @@ async def check_not_pd(send: SendRequest, *, force: bool) -> None:
 async def check_writable(send: SendRequest, table: str, key: bytes) -> None:
     """Raise an error if the user may not write ``key``.
 
-    Nothing is written: etcd checks the permissions for both branches of a transaction, but a transaction without a
-    condition never runs its ``failure`` branch.
+    To test this without writing, a put is sent in a transaction branch that never runs. etcd still checks the put's
+    permission.
     """
     try:
         response = await send_ignoring_permission_error(send, TxnRequest(failure=[RequestOp(put=PutRequest(key=key))]))

@@ -51,8 +51,11 @@ _MAX_RESPONSE_BYTES = 16 << 20
 _SERVER_VERSION_PATTERN = re.compile(r'^etcd_server_version\{(server_version)="([\w.-]{1,40})"', re.MULTILINE)
 _WAL_BYTES_METRIC = "etcd_disk_wal_write_bytes_total"
 _FSYNCS_AT_STARTUP, _WAL_SEGMENT_BYTES = 2, 64_000_000
-"""The number of syncs when a member creates its WAL, and the size of a WAL segment. Even with ``--unsafe-no-fsync``, a
-member makes these startup syncs, and one more for each new segment."""
+"""The number of fsyncs when etcd creates its write-ahead log (WAL), and the size of one WAL segment.
+
+Used to detect ``--unsafe-no-fsync``. With that flag, etcd syncs only at startup and once per new segment, so a higher
+fsync count proves that the flag is off.
+"""
 _MAX_PUTS_WITHOUT_FSYNC = 4
 _ACK_BEFORE_FSYNC_VERSION_PATTERN = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
 """Matches versions before 3.4.21 and 3.5.5, in which a single-member cluster acknowledges a write before its fsync has

@@ -237,8 +237,8 @@ def _apply_update(read_response: Any, values: Mapping[str, bytes]) -> bytes | Re
 def _put_if_exists(key: bytes, value: bytes) -> TxnRequest:
     """Build an etcd transaction that writes a key only if the key exists.
 
-    A single update gets this effect from a put with ``ignore_lease``, which fails for a missing key. In a batch, that
-    failure would abort all other writes too.
+    A batch update nests one such transaction per key, so that missing keys are skipped. A put with ``ignore_lease``, as
+    used for single updates, would fail the whole batch if one key were missing.
     """
     return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
 

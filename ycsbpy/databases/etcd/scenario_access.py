@@ -1,8 +1,11 @@
 """Implements the key-value API of scenarios on etcd. A key is stored as ``TABLE:KEY``.
 
-A transaction reads at the revision of its first read. The commit is one request, which writes only if the compared keys
-are unchanged since that revision. An optimistic transaction compares the keys that it writes. etcd has no locks, so a
-pessimistic transaction compares the keys that it has read for update, and gets a conflict where TiKV would wait.
+A transaction reads from a snapshot taken at its first read, and sends all its writes in one commit request. The commit
+fails with a conflict in these cases:
+
+- Optimistic transaction: another client has changed a key that the transaction writes.
+- Pessimistic transaction: another client has changed a key that the transaction read for update. TiKV would lock such a
+  key, but etcd has no key locks.
 """
 
 from __future__ import annotations
@@ -241,8 +244,11 @@ class _Transaction(BufferedTransaction):
         detect conflicts."""
 
     async def _read_at_snapshot(self, read: Callable[[int], Awaitable[_ReadResponse]]) -> dict[bytes, bytes]:
-        """Call ``read`` with the revision of the transaction's snapshot. The transaction's first read fixes that
-        revision, so concurrent reads wait for the first."""
+        """Read from the transaction's snapshot, and return the values by key.
+
+        ``read`` is a callback that reads at a given etcd revision. The transaction's first read establishes the
+        snapshot, so concurrent reads wait until that read has finished.
+        """
         found = None
         async with self._first_read_lock:
             if not self._revision:
@@ -264,11 +270,14 @@ class _Transaction(BufferedTransaction):
         return list((await self._read_at_snapshot(scan)).items())
 
     async def _commit(self) -> None:
-        """Commit the buffered writes, or raise a write conflict if another client changed a relevant key since the
-        snapshot.
+        """Commit the buffered writes, or raise a write conflict.
 
-        A pessimistic transaction checks the keys that it read for update. An optimistic transaction checks the keys
-        that it writes, unless it has read nothing and so has no snapshot.
+        There is a conflict if another client has changed one of these keys since the transaction's first read:
+
+        - In a pessimistic transaction: the keys that were read for update.
+        - In an optimistic transaction: the keys to be written.
+
+        A transaction that has read nothing never conflicts.
         """
         compared = sorted(self._locked if self._pessimistic or not self._revision else self._writes)
         if not compared and not self._writes:

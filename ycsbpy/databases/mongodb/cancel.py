@@ -22,12 +22,17 @@ if TYPE_CHECKING:
 __all__ = ["MongoAbandonedCall"]
 
 _RETRYABLE_KILL_ERROR_CODES = (6, 7, 50, 89, 133, 202, 262, 9001, 11601)
-"""The error codes after which ``killSessions`` may be retried: timeouts, interruptions, and servers that a router
-cannot reach. Any other code counts as a permanent rejection, because hosted services have their own codes."""
+"""The error codes after which ``killSessions`` is retried: timeouts, interruptions and unreachable servers.
+
+All other codes mean that the server does not allow the command. Those cannot be listed, because hosted services define
+their own codes.
+"""
 _PING_TIMEOUT_S = 1.0
 _KILL_CHECK_DELAY_S = 0.05
-"""The delay between ``killSessions`` and the check that the session has ended. A server that was frozen may start the
-abandoned command only after the kill."""
+"""How long to wait after ``killSessions`` before checking that the session has no running command.
+
+An immediate check could miss a command that a stalled server starts only after the kill.
+"""
 
 
 class MongoAbandonedCall(AbandonedCall):

@@ -126,9 +126,10 @@ def check_writable(hello: Document, write_concern_w: object, collections: Iterab
 
 
 def requires_secondaries(write_concern_w: object) -> bool:
-    """Return whether a write concern's ``w`` is a number above 1 or a custom name.
+    """Return whether a write concern's ``w`` needs more than one server, as ``w=2`` does.
 
-    Unlike ``w=1`` and ``w=majority``, such a write concern cannot be satisfied if the replica set has too few members.
+    A custom name is assumed to need several servers too. ``w=majority`` does not, because a single server is its own
+    majority.
     """
     return write_concern_w not in (None, 1, "majority")
 
@@ -165,8 +166,8 @@ def check_privileges(intent: JobIntent, database: str, privileges: Iterable[Docu
 def _required_privileges(intent: JobIntent) -> set[str]:
     """Return the MongoDB privilege actions, such as ``find``, that a job needs on its table.
 
-    A workload that does not declare its operation types appears to use all of them. In that case the operations are
-    ignored, because demanding every privilege could reject a job that would work.
+    If the job lists every operation type, its workload has probably not declared which types it uses. No privileges are
+    then required for its operations, so that a job that would work is not rejected.
     """
     actions = set()
     if not intent.operations.issuperset(_PRIVILEGES_BY_OPERATION):

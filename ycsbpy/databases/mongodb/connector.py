@@ -1,7 +1,11 @@
 """Connects to MongoDB, and classifies its errors by whether a write may have been applied.
 
-PyMongo discovers the servers and owns the sockets, so ycsbpy pools PyMongo's sessions instead. The pool limits the
-calls in flight, avoids creating a session for each call, and after a failure holds calls until the server responds.
+PyMongo manages the sockets itself, so a "connection" in ycsbpy's pool is a PyMongo session. The pool has three
+purposes:
+
+- It limits the number of concurrent calls.
+- It saves creating a session for each call.
+- After a failure, it makes calls wait until the server responds again.
 """
 
 from __future__ import annotations
@@ -199,9 +203,10 @@ class MongoConnector(Connector[AsyncClientSession]):
         return session
 
     async def _reset_sockets_after_failover(self) -> None:
-        """Reset PyMongo's sockets after a failover.
+        """Make PyMongo open new sockets if there has been a failover since the last reset.
 
-        PyMongo would keep its sockets to the former primary, although the address may now lead to the new primary.
+        This is needed if the same address now leads to the new primary, for example through a proxy. The old sockets
+        would stay connected to the former primary.
         """
         if self._socket_generation != self.reconnects.rounds:
             self._socket_generation = self.reconnects.rounds
@@ -303,7 +308,8 @@ def _client_options(config: Config) -> dict[str, Any]:
 def _login_options(config: Config) -> dict[str, str]:
     """Return PyMongo's login options for the properties ``mongodb.username`` and ``mongodb.password``.
 
-    Together, the two override the credentials in the URL. A password alone applies to the URL's user name.
+    If both properties are set, they override the credentials in the URL. If only the password is set, the user name
+    comes from the URL.
     """
     user, password, credentials = config.text(_USER_PROPERTY), config.text(_PASSWORD_PROPERTY), url_credentials(config)
     if user and password:

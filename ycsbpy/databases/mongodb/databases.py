@@ -1,8 +1,11 @@
 """Determines which MongoDB database contains a table.
 
-The database is ``mongodb.db``, with one exception. A URL that ends in ``/admin`` names only the authentication
-database, but an earlier release stored the tables there. With such a URL, a table stays in ``admin`` if it is already
-there, or if the user may use it only there.
+Normally, the property ``mongodb.db`` names the database. But an earlier release stored tables in ``admin`` if the URL
+ended in ``/admin``, which should only select the authentication database. For compatibility, such a URL still uses
+``admin`` in two cases:
+
+- The table already exists in ``admin``.
+- The user has privileges for the table only in ``admin``.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""The sessions and transactions of a scenario on MongoDB. PyMongo sends their commands.
+"""Runs a scenario's commands and transactions on MongoDB through PyMongo.
 
-A command outside a transaction takes any session of the driver's pool. A transaction keeps one until it ends, and sends
-its commands in the order in which they are called, also from ``asyncio.gather``.
+Outside a transaction, each command borrows a session from the driver's pool. A transaction holds one session from start
+to end. Its commands are sent in call order, even if the scenario starts them concurrently with ``asyncio.gather``.
 """
 
 from __future__ import annotations
@@ -174,9 +174,10 @@ class _MongoSession(Session):
         return self._send(command)
 
     async def _insert_missing_documents(self, command: Command, ids: list[object]) -> Document:
-        """Insert only the documents that do not exist yet.
+        """Run an ``insert`` command, skipping the documents whose ``_id`` already exists.
 
-        A resumed load repeats some records, and a duplicate key would abort a transaction.
+        A resumed load needs this, because it repeats some inserts. In a transaction, the existing IDs are looked up
+        first, because a duplicate key error would abort the transaction.
         """
         if not self.is_transaction:
             try:
@@ -205,11 +206,13 @@ class _MongoSession(Session):
     async def _send_and_record_stats(
         self, command: Command, if_lost: Outcome, work: Callable[..., Awaitable[Any]]
     ) -> Any:
-        """Send a command by calling ``work`` with a pooled session, and record the duration in the command's
-        statistics.
+        """Send a command on a pooled session, record its latency, and return the response.
 
-        If the server rejects the command, ``work`` must return the ``StatementError`` rather than raise it, so that the
-        session stays in use. This method then raises the error.
+        - ``if_lost``: the outcome to report if no response arrives.
+        - ``work``: the callback that sends the command. It must return a server's rejection as a ``StatementError``
+          instead of raising it, so that the pool keeps the session.
+
+        Raises ``StatementError`` if the command fails.
         """
         counts, began_ns, has_failed = (
             self._sessions.statements.counter_for_statement(command.text),
@@ -438,8 +441,7 @@ async def _as_awaitable(response: Document) -> Document:
 def _document_ids(insert: Command) -> list[object]:
     """Return the ``_id`` of each document in an ``insert`` command, or an empty list if any document lacks one.
 
-    A resumed load uses the IDs to skip documents that it has already inserted. It never repeats an insert that lacks
-    them.
+    A resumed load needs the IDs to skip existing documents, so it never repeats an insert without IDs.
     """
     try:
         return [document["_id"] for document in insert.document["documents"]]
@@ -450,8 +452,8 @@ def _document_ids(insert: Command) -> list[object]:
 def _reject_cross_database_rename(rename: Document, database: str) -> None:
     """Reject a ``renameCollection`` that moves a collection from another database to one of the scenario's table names.
 
-    The move gives the collection a new UUID. ycsbpy would then assume that the scenario created it, and a later drop
-    would delete the user's data.
+    This protects the user's data. A moved collection gets a new UUID, so it would look as if the scenario had created
+    it. Dropping the scenario's tables would then delete it.
     """
     guard = CURRENT_SCHEMA_GUARD.get()
     if (

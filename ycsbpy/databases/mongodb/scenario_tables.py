@@ -61,10 +61,10 @@ class MongoTables(ScenarioTableManager):
     async def tables_with_same_identity(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the names of the collections that have not been replaced since the scenario created them.
 
-        ``recorded`` maps each name to the UUID that was saved at creation, and ``present`` to the current UUID.
+        - ``recorded``: each collection's UUID at its creation, by name.
+        - ``present``: each collection's current UUID, by name.
 
-        Version 0.4.0 saved an empty string for views and time series, so an empty string matches any view or time
-        series.
+        ycsbpy 0.4.0 recorded an empty string for views and time series, so those are matched by name alone.
         """
         return [
             name
@@ -85,8 +85,8 @@ class MongoTables(ScenarioTableManager):
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
         """Create any of the named collections that are missing, and return the UUID of each.
 
-        The caller saves the UUIDs, to distinguish the scenario's collections from later ones with the same names. The
-        UUIDs are needed before the first insert, so MongoDB's implicit creation is not enough.
+        MongoDB would create a collection at the first insert, but the caller must save the UUIDs before that. They
+        later prove that a collection is still the scenario's, and not another one with the same name.
         """
         present = await self.fetch_table_identities(names)
         for name in names:

@@ -1,7 +1,7 @@
 """Warns about MongoDB URL options and properties that have no effect.
 
-An option that needs PyMongo gets no warning. It does take effect, because ycsbpy then uses PyMongo instead of the
-native engine (see ``native.py``).
+Some options make ycsbpy switch from the native engine to PyMongo (see ``native.py``). Those options do take effect, and
+get no warning.
 """
 
 from __future__ import annotations

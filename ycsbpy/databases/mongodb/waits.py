@@ -115,10 +115,10 @@ def _parse_current_op_response(response: Document, *, waits_for_replicas: bool) 
 
 
 def _command_label(name: str, collection: str, fields: Document) -> str:
-    """Return a label for a ``$currentOp`` entry, such as ``find account by _id``. The label is a prefix of the
-    command's label in reports (``Command.text``).
+    """Return a label for the command in a ``$currentOp`` entry, such as ``find account by _id``.
 
-    While a write waits for its write concern, the server may omit the collection.
+    The label begins like ``Command.text``, so that the entry can be matched to a scenario's command. If the entry names
+    no collection, the label is only the command name. This can happen while a write waits for its write concern.
     """
     if collection.startswith("$cmd"):
         return name

@@ -90,10 +90,13 @@ def _standalone_waits_for_sync(hello: Document, concern: Document) -> bool | Non
 
 
 def _with_majority_write_durability(setup: Setup, concern: Document, config: Document) -> Setup:
-    """Return a copy of ``setup`` with the durability of a ``w=majority`` write filled in.
+    """Return a copy of the server description ``setup`` that states how durable a ``w=majority`` write is.
 
-    The durability consists of whether the write waits for a disk sync, and how many members must acknowledge it.
-    ``journal=false`` has no effect if the replica set has ``writeConcernMajorityJournalDefault`` enabled.
+    Two fields are derived from the replica set's ``config``:
+
+    - ``copies``: how many members must acknowledge the write.
+    - ``syncs``: whether the write waits for a disk sync. With ``writeConcernMajorityJournalDefault`` enabled, it always
+      does, even with ``journal=false``.
     """
     if not config:
         return replace(setup, syncs=concern.get("j") or None)

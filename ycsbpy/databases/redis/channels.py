@@ -108,8 +108,8 @@ class _ChannelConnector(Connector[RedisChannel]):
 def to_statement_error(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> StatementError:
     """Convert a Redis error reply or a connection failure to the ``StatementError`` that the scenario sees.
 
-    Pass ``is_from_redis=False`` if a proxy may be in front of Redis. A generic error then does not prove that a write
-    failed.
+    Pass ``is_from_redis=False`` if the reply may come from a proxy. A write that gets an unrecognised ``ERR`` then has
+    an unknown outcome, because Redis may have applied it before the proxy failed.
     """
     if isinstance(error, StatementError):
         outcome = Outcome.FAILED if info.only_reads else error.result.outcome

@@ -81,7 +81,8 @@ async def check_can_drop(router: Router, table: str, keyprefix: str) -> None:
 async def check_can_list_keys(router: Router) -> None:
     """Raise ``NotSupportedError`` if ``SCAN`` is unavailable, or ``ClusterError`` if the server fails.
 
-    twemproxy closes the connection on an unknown command. A second attempt distinguishes that from a server shutdown.
+    A closed connection can mean either, because twemproxy disconnects on commands that it does not support. To
+    distinguish the two cases, ``SCAN`` is tried a second time.
     """
     master = router.masters()[0]
     for _ in range(2):

@@ -1,7 +1,11 @@
-"""Stores each record as a Redis hash. A write is usually one ``HSET``, which returns the number of new fields.
+"""Stores each record as a Redis hash.
 
-``HSET`` alone has two flaws: an insert would keep the extra fields of the record that it replaces, and an update would
-create a missing record. The reply shows when either may have happened, and further commands then repair the record.
+A write is usually one ``HSET``. Two cases need further commands:
+
+- An insert replaces an existing record. The old record's extra fields must be deleted.
+- An update targets a missing record. ``HSET`` creates the record, so it must be deleted again.
+
+The reply to ``HSET``, the number of new fields, shows when either case may have occurred.
 """
 
 from __future__ import annotations
@@ -27,9 +31,10 @@ if TYPE_CHECKING:
 __all__ = ["HashLayout", "parse_hash_reply"]
 
 _EXISTENCE_CHECKS_AFTER_MISS = 1000
-"""The number of subsequent updates that first check whether their key exists, once an update has hit a missing key.
+"""How many updates check that their key exists before writing, after one update has found a key missing.
 
-Without the check, ``HSET`` would create the missing record, and readers could see it until the driver deletes it.
+Without the check, ``HSET`` creates a missing record by accident. Readers can see that record until the driver deletes
+it.
 """
 _STRAY_RECORD_CLEANUP_WAIT_S = 0.2
 """How long to wait for another client to delete a stray record.
@@ -129,11 +134,11 @@ class HashLayout(RecordLayout):
         return list(map(parse_count_reply, await self._router.send_all(LOST_WRITE_OUTCOME, commands)))
 
     async def _undo_updates_of_missing_records(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
-        """Undo updates that accidentally created a record, as ``HSET`` does for a missing key.
+        """Undo updates that may have created a record by accident, as ``HSET`` does for a missing key.
 
-        ``added`` maps each key to the fields that this client created. Only these fields are deleted. Concurrent
-        clients do the same, so an accidental record ends up empty and disappears. If the record remains, the update was
-        valid, and its fields are written again.
+        1. Delete the fields that the updates created (``added``, by key). Other clients delete theirs, so an accidental
+           record becomes empty and disappears.
+        2. If a record still exists, its update was valid after all. Write the deleted fields again.
 
         Return the result of each update that failed or found no record, by key.
         """
@@ -159,13 +164,13 @@ class HashLayout(RecordLayout):
         return unsuccessful
 
     async def _find_missing_records(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
-        """Check which keys have no record, and map each of them to ``NOT_FOUND_RESULT``. A failed check maps to its
-        error.
+        """Return ``NOT_FOUND_RESULT`` for each key without a record, and an error for each key that could not be
+        checked.
 
-        A key can exist only briefly: another client's ``HSET`` creates it by accident, and that client then deletes it.
-        So a record that lacks fields, or was missing a moment ago, is polled for a short time to see whether it
-        disappears. If an incomplete record persists, such records are normal for this table, and later calls skip the
-        polling.
+        Another client's ``HSET`` may have created a record by accident, and that client will soon delete it. So a
+        record that is incomplete, or was recently missing, is polled briefly to see whether it disappears.
+
+        Polling is turned off once the table proves to have permanently incomplete records.
         """
         unsuccessful: dict[bytes, Result] = {}
         deadline = monotonic() + _STRAY_RECORD_CLEANUP_WAIT_S
@@ -196,9 +201,9 @@ def _encode_hset(write: RecordWrite) -> tuple[bytes, bytes]:
 
 
 def _fields_created_by_writes(writes: Sequence[RecordWrite], replies: Sequence[Any]) -> dict[bytes, dict[str, bytes]]:
-    """Return, for each key, the hash fields that a batch of ``HSET`` commands certainly created rather than overwrote.
+    """Return the hash fields that a batch of ``HSET`` commands newly created, as ``{key: {field: last value}}``.
 
-    If the batch wrote a field several times, the last value is returned.
+    ``HSET`` reports only how many fields were new. A field is omitted if those counts do not prove that it was new.
     """
     by_key: dict[bytes, list[tuple[Mapping[str, bytes], int]]] = {}
     for (key, values), reply in zip(writes, replies, strict=True):

@@ -69,11 +69,9 @@ class RedisAdapter(ServerAdapter):
     def _unsupported_batch_reason(self, rows: Sequence[Operation]) -> str:
         """Return the reason why the native engine cannot send this batch, or an empty string if it can.
 
-        The engine must keep repeated updates of one key in order. It can do so only in the two cases that built-in
-        workloads generate:
-
-        - All updates of the key write the same fields.
-        - Each update writes one field of a record that has several.
+        A batch is unsupported if it updates one key twice with different fields, because the engine cannot keep those
+        updates in order. There is one exception, which built-in workloads need: single-field updates of a multi-field
+        record are supported.
         """
         if rows[0].kind not in (OpKind.UPDATE, OpKind.READ_MODIFY_WRITE):
             return ""

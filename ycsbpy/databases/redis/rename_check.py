@@ -19,10 +19,11 @@ __all__ = ["RenameCommandValidator"]
 
 
 class RenameCommandValidator:
-    """Keeps a scenario from renaming a user's existing Redis key to a name that a later drop would delete.
+    """Rejects a scenario's ``RENAME`` that would move a user's existing Redis key into one of the scenario's tables.
 
-    A drop deletes all keys with the prefixes that the scenario declares as its ``tables``. One instance checks the
-    commands of one scenario function, which may rename keys that it has written itself.
+    A table is a key prefix, so dropping the table would delete the renamed key too.
+
+    Each instance checks one scenario function. That function is allowed to rename the keys that it wrote itself.
     """
 
     def __init__(self, rights: HookPermissions) -> None:

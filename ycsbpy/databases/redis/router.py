@@ -37,8 +37,8 @@ REPLICA_ERRORS = ("readonly", "masterdown")
 _SLOT_COUNT = 16384
 _SLOT_REFRESH_PAUSE_S = 0.5
 _MIN_POOL_SIZE = 8
-"""The default size of each server's connection pool. A load or run raises it to the number of clients, while commands
-such as ``verify data`` keep it."""
+"""The initial size limit of each Redis server's connection pool. A load or run raises the limit to its number of
+clients."""
 _ASKING_COMMAND = encode_command(("ASKING",))
 _FAILED_REPLY_TYPES = (ReplyError, Result)
 _REDIRECT_PATTERN = re.compile(r"(?P<kind>MOVED|ASK) (?P<slot>[0-9]{1,5}) (?P<node>\S+)")

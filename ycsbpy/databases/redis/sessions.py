@@ -1,8 +1,10 @@
 """Sends a scenario's commands to Redis.
 
-All clients share a connection to each server, and the commands of one call are never interleaved with others. In a
-cluster, a pipeline is split into parts, which go to the masters of their keys. A part is resent only after a redirect
-or ``TRYAGAIN``.
+All clients share one connection to each server. A client's pipeline is written as a whole, with no other client's
+commands in between.
+
+In a cluster, a pipeline is split into sub-pipelines, each sent to the master that owns its keys. A sub-pipeline is
+resent only after a redirect or ``TRYAGAIN``.
 """
 
 from __future__ import annotations
@@ -352,9 +354,9 @@ class RedisSession(Session):
         return [error] * len(part.commands)
 
     async def _follow_redirects(self, part: _SubPipeline, replies: list[Any]) -> list[Any]:
-        """Resend part of a pipeline until it is no longer redirected.
+        """Resend a sub-pipeline to the node that a ``MOVED`` or ``ASK`` reply names, and return the final replies.
 
-        A node that redirects a command has executed neither that command nor any other in the same ``MULTI``.
+        Resending is safe, because a node executes neither a redirected command nor the rest of its ``MULTI`` block.
         """
         sessions = self._sessions
         for _ in range(sessions.redirects if sessions.is_cluster else 0):
@@ -370,8 +372,8 @@ class RedisSession(Session):
     async def _retry_after_tryagain(self, part: _SubPipeline, replies: list[Any], began_ns: int) -> list[Any]:
         """Resend multi-key commands that got ``TRYAGAIN`` during a slot migration, until they are accepted or time out.
 
-        The retry may go to the migration's source or target node, because the target redirects to the source while it
-        is still importing.
+        Each retry goes to the node that replied last. If that node is still importing the slot, it redirects the retry
+        to the slot's current owner.
         """
         end_ns, pause_s = began_ns + self._sessions.connect_seconds * NS_PER_SECOND, _INITIAL_BACKOFF_S
         while _is_tryagain(replies) and monotonic_ns() + pause_s * NS_PER_SECOND < end_ns:
@@ -438,8 +440,10 @@ def _is_tryagain(replies: Sequence[Any]) -> bool:
 
 
 def _is_last_of_its_slot(part: _SubPipeline, parts: Sequence[_SubPipeline]) -> bool:
-    """Return whether no later command in the pipeline uses the same hash slot as ``part``. Only then can ``part`` be
-    retried without reordering the commands on a key."""
+    """Return whether the sub-pipeline ``part`` is the last one in ``parts`` that uses its hash slot.
+
+    Only the last one may be retried. Retrying an earlier one could reorder the commands on a key.
+    """
     return part is next(other for other in reversed(parts) if slot_of(other.routing_key) == slot_of(part.routing_key))
 
 
