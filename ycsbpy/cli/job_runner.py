@@ -109,10 +109,12 @@ def _announce_written_files(job: Job, document: Document, notify: Callable[[str]
 
 
 def _keep_or_remove_recovery_journal(job: Job, document: Document, *, was_printed: bool) -> None:
-    """Delete the run's crash-recovery file if the result was printed; otherwise save the result in that file.
+    """Clean up the run's crash-recovery file, unless the result could not be printed.
 
-    ``ycsbpy report`` can recover a result saved this way. A run with a JSON or HTML report needs no deletion here,
-    because writing the report deletes the recovery file.
+    An unprinted result is saved in the recovery file, where ``ycsbpy report`` can find it.
+
+    After a printed result, the recovery file is deleted. If the job has a JSON or HTML report, this deletion is left to
+    the code that writes the report.
     """
     if not was_printed:
         with ignore_first_interrupt():
@@ -154,8 +156,11 @@ def run_and_report(
 ) -> None:
     """Run a job, show its progress and result, and write its reports.
 
-    ``executor`` executes the job, for example on workers. ``add_checks`` adds the results of post-run checks to the
-    report. Raises the job's most severe problem, which may be a regression against ``baseline``.
+    - ``executor``: the function that runs the job, for example on worker processes.
+    - ``add_checks``: called after the run, to add the results of further checks to the report.
+    - ``baseline``: earlier results to compare with. A regression can fail the job.
+
+    If the job fails, its most severe problem is raised as an exception.
     """
     job = with_report_files(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     line = make_live_progress()

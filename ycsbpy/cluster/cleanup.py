@@ -1,8 +1,10 @@
-"""``ycsbpy clean``: kills the remaining processes of a playground and removes its folders.
+"""``ycsbpy clean``: stops a playground, kills its leftover processes and removes its folders.
 
-A playground that runs is stopped first. A process is killed only if its pid, start time and boot id match the state
-file. In a data folder that the user chose, only the folders of the playground's processes are removed, and only if this
-playground created the data. The data folder itself is removed if it is empty afterwards.
+Two rules protect what does not belong to the playground:
+
+- A process is killed only if its pid, start time and boot id all match the playground's state file.
+- A ``--data-dir`` folder is touched only if this playground created the data in it. Only the servers' subfolders are
+  then removed, followed by the folder itself if it is empty.
 """
 
 from __future__ import annotations

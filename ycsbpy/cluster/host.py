@@ -2,10 +2,16 @@
 
     python -m ycsbpy.cluster.host --tag TAG --spec JSON --owner-fd N --ready-fd M
 
-``ycsbpy playground`` runs the host in the foreground. With ``--background``, and for ``Playground``, it runs as a child
-process in its own session. It exits on a signal, on the ``stop`` command, when its parent exits (unless the parent has
-detached it), or when all cluster processes have exited. In each case, even during startup, it stops the cluster and
-removes temporary folders. If the host itself is killed, the reaper process cleans up.
+``ycsbpy playground`` runs the host in the foreground. ``--background`` and the class ``Playground`` run the host as a
+child process in its own Unix session.
+
+The host stops the cluster, removes temporary folders and exits on any of these events, even during startup:
+
+- It receives a signal or the ``stop`` command.
+- Its parent exits without having detached it.
+- All cluster processes have exited.
+
+If the host is killed, a separate reaper process does this cleanup.
 
 Backend calls run in a thread, one at a time, so that the event loop can keep serving commands.
 """
@@ -73,9 +79,10 @@ class ParentProcess:
     """The folder that gets the servers' logs if the playground fails."""
 
     def send(self, line: Mapping[str, Any]) -> None:
-        """Send a JSON message to the parent process, if there is one.
+        """Send a startup message to the parent process as JSON. Does nothing if there is no parent.
 
-        The pipe is closed after ``ready``, because the parent stops reading and a full pipe would block this process.
+        A message with the key ``ready`` is the last one that the parent reads. The pipe is then closed, so that later
+        messages cannot fill it and block this process.
         """
         if self.ready_fd is None:
             return
@@ -384,9 +391,10 @@ class Host:
     # ---- internals ----
 
     def _cancel_data_cleanup(self) -> None:
-        """Cancel the deletion of the data files at exit, if the playground is persistent (``--tag`` or ``--data-dir``).
+        """Keep the data files after exit, if the playground is persistent (``--tag`` or ``--data-dir``).
 
-        New files are first scheduled for deletion, so that a failed start leaves nothing behind.
+        New files are initially scheduled for deletion at exit, so that a failed start leaves nothing behind. This
+        method cancels that deletion once the servers have started.
         """
         if self._keeps_data:
             self._supervisor.keep_files()

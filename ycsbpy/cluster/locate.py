@@ -114,13 +114,17 @@ async def locate(
     playground: Callable[[], LocatedCluster | None] = running_playground,
     default: str | None = None,
 ) -> LocatedCluster:
-    """Choose the cluster to use. ``pd`` has the addresses (host:port) that the user gave, if any.
+    """Choose the TiKV cluster that a command uses. The first of these that exists is chosen:
 
-    Without an address or a running playground, a PD at ``default`` (127.0.0.1:2379) is used if it responds.
+    1. The cluster at ``pd``, the PD addresses (host:port) that the user gave.
+    2. The running local cluster that ``playground()`` returns. Errors from that function propagate.
+    3. A PD at the address ``default`` (127.0.0.1:2379).
+    4. An embedded cluster, which the caller must start.
 
-    Raises ``ClusterError`` if no PD responds at the given addresses, or if the PD at ``default`` is not ready, because
-    a fallback would put data in an unexpected cluster. Raises ``UsageError`` for ``tls`` without an address (local
-    clusters do not use TLS). Errors from ``playground`` propagate.
+    Raises ``ClusterError`` if ``pd`` does not respond, or if the PD at ``default`` is not ready. Falling back to the
+    next choice would put data in an unexpected cluster.
+
+    Raises ``UsageError`` if ``tls`` is given without ``pd``, because local clusters do not use TLS.
     """
     if pd:
         info = await asyncio.to_thread(probe_pd, pd, RESPONSE_TIMEOUT_S, tls)

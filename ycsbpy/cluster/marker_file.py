@@ -1,8 +1,8 @@
-"""The file ``playground.json`` in a data folder. It contains the topology of the playground that the data belong to.
+"""Reads and writes ``playground.json``, which lists the servers that keep their data in a data folder.
 
-It is first written when the cluster is ready. From then on the folders of the stores contain data, and all of them must
-be kept: PD may have moved replicas to a store as soon as it has joined. A restart uses the file to start the same
-stores with the same ports.
+A restarted playground uses the file to start the same stores on the same ports. The file is first written when the
+cluster is ready. From then on, every store's folder must be kept, because even a store that has just joined may hold
+replicas.
 """
 
 from __future__ import annotations

@@ -120,10 +120,13 @@ class Playground:
         return [Instance.from_json(value) for value in response]
 
     def scale_in(self, *, pid: int = 0, store: int = 0, wait_s: float = 0.0) -> str:
-        """Remove the store with this process id or store id. PD first moves its Regions to other stores.
+        """Remove a TiKV store, identified by its process id (``pid``) or its store id (``store``).
 
-        Returns TiUP's message, ``tikv will be stop when tombstone``. With ``wait_s``, waits until the store is
-        Tombstone and its process has exited, and raises ``ClusterError`` on timeout.
+        The removal takes time, because PD first moves the store's Regions to other stores. By default, this method does
+        not wait. With ``wait_s``, it waits up to that many seconds until the store is removed (Tombstone) and its
+        process has exited, and raises ``ClusterError`` on timeout.
+
+        Returns a status message in TiUP's exact wording: ``tikv will be stop when tombstone``.
         """
         return str(self._send_command("scale-in", pid=pid, store=store, wait_s=wait_s))
 

@@ -1,19 +1,20 @@
-"""Command lines and configuration files of pd-server and tikv-server in a playground. No I/O except reading and writing
-TOML files.
+"""Builds the command lines and TOML configuration files of a playground's pd-server and tikv-server.
 
-The flags are the same as in ``tiup playground``. The configuration has three layers; later ones take precedence: the
-defaults for a playground, the user's file, and command-line flags. The defaults for a playground are:
+The servers get the same flags as in ``tiup playground``. In their configuration, command-line flags override the user's
+file, which overrides these defaults:
 
-- ``max-open-files`` 256 in both RocksDB instances, because TiKV otherwise needs a limit of 50,152 files to start; no
-  reserved disk space, and no low-space checks in PD, because a laptop's disk is often nearly full;
-- PD's score formula v1 with a ``high-space-ratio`` of nearly 1, which balances by size alone. Below 50 GiB of free
-  space, the default formula balances the free space instead, which is the same for stores that share a disk;
-- ``graceful-shutdown-timeout`` 0, because otherwise each TiKV takes up to 20 s to move its leaders when it stops;
-- no merging in PD (``merge-schedule-limit`` 0), so that the small Regions of a demonstration remain;
-- with a small Region size, shorter intervals for TiKV's split check and its heartbeats to PD.
+- ``max-open-files`` is 256 in both RocksDB instances. TiKV would otherwise need a limit of 50,152 files to start.
+- No disk space is reserved, and PD does not check for low space, because a laptop's disk is often nearly full.
+- PD balances stores by data size alone (score formula v1, ``high-space-ratio`` near 1). With less than 50 GiB free,
+  PD's default formula balances free space, which is the same for all stores on one disk.
+- ``graceful-shutdown-timeout`` is 0. Each TiKV would otherwise spend up to 20 s moving its leaders when it stops.
+- ``merge-schedule-limit`` is 0, so that PD does not merge the small Regions of a demonstration.
+- If the Region size is small, TiKV checks for splits and sends heartbeats more often.
 
-``max-replicas`` is always 3, PD's default. Newer TiUP releases set it to 1 for a single store, and then a cluster that
-is scaled out later never gets replicas.
+``max-replicas`` is always 3, PD's default. Newer TiUP releases would set it to 1 for a single store, so adding stores
+later would not replicate the data.
+
+This module's only I/O is reading and writing the TOML files.
 """
 
 from __future__ import annotations

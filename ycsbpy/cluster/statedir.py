@@ -2,15 +2,17 @@
 
 ::
 
-    lock          locked by the owning process while it runs
-    state.json    the ``Topology``, mode 0600, replaced atomically
-    control.sock  the owner's socket for commands (``ycsbpy.cluster.control``)
+    lock          locked while the playground runs
+    state.json    the processes and addresses (``Topology``); mode 0600, replaced atomically
+    control.sock  the socket on which the playground accepts commands (``ycsbpy.cluster.control``)
     playground.log · prometheus/
-    data/         the processes' files, unless they are in a folder of the user's choice
+    data/         the servers' files, unless the user chose another folder
 
-If a playground was killed, its folder may remain with an unlocked ``lock`` file. Such a *stale* folder is listed, and
-can be removed with ``ycsbpy clean`` or, if the playground has ever been ready, started again by its tag. Its state file
-identifies its processes by pid, start time and boot id, so that ``clean`` kills only those.
+A killed playground may leave a *stale* folder, whose ``lock`` is not held. Such a playground is still listed. It can be
+restarted by its tag, provided that it has started successfully before.
+
+``ycsbpy clean`` removes a stale folder and kills leftover processes. So that no unrelated process is killed,
+``state.json`` records each process's pid, start time and boot id.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
-"""Completion scripts for bash, zsh and fish, based on click's.
+"""Completion scripts for bash, zsh and fish. Importing this module registers them with click.
 
-There are two changes. Bash also splits words at ``=`` and ``:``, so ``-p requestdistribution=zi`` arrives as three
-words, and a completion must contain only the part after the last separator. Therefore the bash script passes the whole
-line and its separators to Python, which does the splitting. Also, bash and zsh do not add a blank after ``NAME=`` or a
-folder.
+The scripts differ from click's own in two ways:
 
-Importing this module registers these classes with click.
+- The bash script passes the whole line and bash's word separators to Python, which splits the line itself. Bash would
+  split ``requestdistribution=zi`` into three words, because it treats ``=`` and ``:`` as separators. For the same
+  reason, a completion contains only the text after the last separator.
+- The bash and zsh scripts add no space after ``NAME=`` or a folder, so that the user can keep typing.
 """
 
 from __future__ import annotations

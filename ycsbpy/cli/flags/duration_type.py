@@ -13,7 +13,8 @@ __all__ = ["DurationRange"]
 class DurationRange(click.FloatRange):
     """A click type for a bounded duration, such as ``30s`` or ``1m30s``.
 
-    The result, the bounds and bare numbers are in multiples of ``unit`` seconds (60 for minutes).
+    ``unit`` is the flag's time unit, in seconds. With ``unit=60``, the bounds and the result are in minutes, and both
+    ``90s`` and ``1.5`` are parsed as 1.5.
     """
 
     name = "time"

@@ -1,8 +1,10 @@
-"""Environment variables ``YCSBPY_…`` that set flags. Flags on the command line override them.
+"""Lets environment variables set command-line flags.
 
-Flags that all workload commands share have one variable, such as ``YCSBPY_THREADS``. The variables of other flags
-contain the command's name, such as ``YCSBPY_WALK_ADD``. The variables for ``-P`` and ``-p`` can contain several words,
-quoted as in a shell. They do not replace the values on the command line but come before them.
+A variable's name includes the command: ``YCSBPY_WALK_ADD`` sets ``--add`` of ``ycsbpy walk``. Flags that all workload
+commands share omit the command, as in ``YCSBPY_THREADS``.
+
+A flag on the command line overrides its variable. The repeatable flags ``-P`` and ``-p`` are an exception: their
+variables hold a shell-quoted list, to which the command line's values are appended.
 """
 
 from __future__ import annotations

@@ -42,7 +42,8 @@ _SCAN_COUNT_PATTERN = re.compile(r"[0-9]{1,9}")
 class DriverCommand(NamedTuple):
     """A shell command that calls a driver method, such as ``read`` or ``scan``.
 
-    ``arguments`` follow the key in the call. The last one, if any, has the fields to read or the values to write.
+    ``arguments`` holds the method's arguments after the key. For ``scan user1 10 field0``, these are the count 10 and
+    the names of the fields to read.
     """
 
     method: str

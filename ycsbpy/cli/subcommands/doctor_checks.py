@@ -1,8 +1,9 @@
 """The checks of ``ycsbpy doctor``. Each check is a function that returns its results.
 
-This module imports nothing that needs a native module, so that it can report missing ones. A check is *needed* if
-ycsbpy cannot work without it, or if the user asked for it, for example by naming a PD. Other problems are reported but
-do not make the command fail.
+Only checks marked as *needed* can make the command fail. They cover what ycsbpy cannot work without, and what the user
+has asked for, such as a specific PD address.
+
+This module must be importable without the compiled extension modules, so that it can report that they are missing.
 """
 
 from __future__ import annotations

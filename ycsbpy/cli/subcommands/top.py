@@ -54,10 +54,12 @@ def top(pd: str | None, interval: float, once: bool, as_json: bool, tls: TlsFile
 
 
 def watch_cluster(http: PdHttp, timeline: Timeline, wait_for_quit: Callable[[], bool]) -> None:
-    """Refresh the live view until Ctrl-C, or until ``wait_for_quit()`` returns true.
+    """Show a live view of the cluster until the user quits or presses Ctrl-C.
 
-    ``wait_for_quit`` must also wait for the refresh interval. If PD does not respond, the error is shown below the last
-    state.
+    ``wait_for_quit()`` is called before each refresh. It must block for the refresh interval, and return true if the
+    user wants to quit.
+
+    While PD does not respond, the view shows the last known state and the error.
     """
     from rich.live import Live
 

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 __all__ = ["CliError", "CliUsageError", "notify", "print_result", "wrap_for_terminal"]
 
 _LEADING_LABELS_PATTERN = re.compile(r".* {2,}(?=\S)|scenario ")
-"""Matches the labels at the start of an output line, so that wrapped text can be indented past them.
+"""Matches the label before the value in an output line, such as ``driver`` in ``driver   memory``.
 
-An example is ``driver`` in ``driver   memory``.
+When a long line is wrapped, its continuation lines are indented by the width of the match.
 """
 
 

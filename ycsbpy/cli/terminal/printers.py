@@ -44,10 +44,12 @@ _ASSUMED_SCREEN_LINES = 20
 
 
 def make_result_printer(job: Job, line: LiveProgress | None, *, verbose: bool, summary: bool = False) -> ResultPrinter:
-    """Create the result printer for a job.
+    """Create a human-readable or a machine-readable printer for a job's results.
 
-    The output is human-readable with ``summary``, or on a terminal if no other format is set. Raises ``UsageError`` if
-    ``summary`` is combined with another format.
+    By default, the output is human-readable only if it goes to a terminal and the user has chosen no output format.
+
+    ``summary`` (the flag ``--summary``) forces human-readable output. Combining it with an explicit output format
+    raises ``UsageError``.
     """
     form_given = _has_explicit_output_format(job)
     if summary and form_given:
@@ -210,10 +212,10 @@ class HumanReadablePrinter(ResultPrinter):
 
 
 class MachineReadablePrinter(ResultPrinter):
-    """Prints machine-readable results to standard output, and messages to standard error.
+    """Prints machine-readable results to standard output, by default in go-ycsb's format.
 
-    The default format is go-ycsb's. Nothing is printed before the first result, so that an invalid address produces
-    only one error line.
+    Messages go to standard error. The header, which lists the properties, is delayed until the first measurements
+    arrive. A job that cannot connect therefore prints only its error.
     """
 
     def __init__(self, job: Job, line: LiveProgress | None, *, verbose: bool) -> None:
@@ -234,10 +236,12 @@ class MachineReadablePrinter(ResultPrinter):
         super().progress(progress)
 
     def print_after_script_error(self, document: Document) -> None:
-        """Print the metrics of a job that failed because of a bug in the user's workload script.
+        """Print any useful metrics of a job that failed because of a bug in the user's workload script.
 
-        Metrics are printed if the run reached its end with some successful operations, or if the user explicitly chose
-        an output format.
+        Metrics are printed in two cases:
+
+        - The bug did not abort the run, and some operations succeeded.
+        - The user explicitly chose an output format.
         """
         has_metrics = document.command == "run" and any(
             phase.accounting.ok and phase.stopped_by != MISTAKE for phase in document.phases

@@ -105,9 +105,10 @@ class _BackgroundWriter(WritingThread):
 
 
 def _detect_broken_pipe(output: ErrorHandlingOutput) -> OSError | None:
-    """Return a ``BrokenPipeError`` if the output is a pipe whose reader has closed it.
+    """Return a ``BrokenPipeError`` if ``output`` is a pipe whose reader has closed it, else None.
 
-    Polling detects this without a write. That matters when all output bypasses this buffer, as raw latencies do.
+    This polls the pipe instead of waiting for a write to fail, because there may be no write through ``output``. For
+    example, per-operation latencies (raw output) bypass that buffer.
     """
     poll = select.poll()
     poll.register(output, 0)
@@ -160,10 +161,12 @@ def _ignore_error(_error: OSError) -> None: ...
 
 @contextmanager
 def tolerate_output_errors(on_write_error: WriteErrorHandler) -> Iterator[None]:
-    """Call ``on_write_error`` instead of failing if standard output breaks inside the block.
+    """Keep a broken or blocked standard output from disturbing the code in the ``with`` block.
 
-    Background threads write the output, so a full pipe or a paused terminal does not block the caller. Leaving the
-    block waits until everything is written, or until Ctrl-C.
+    - A failed write calls ``on_write_error`` instead of ending the command.
+    - Background threads do the writing, so the caller does not wait for a full pipe or a paused terminal.
+
+    On exit, this waits until all output is written or the user presses Ctrl-C.
     """
     stdout, stderr = (getattr(stream, "buffer", None) for stream in (sys.stdout, sys.stderr))
     if not isinstance(stdout, ErrorHandlingOutput) or not isinstance(stderr, ErrorHandlingOutput):

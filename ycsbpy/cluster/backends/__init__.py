@@ -1,7 +1,10 @@
-"""The backends that can run a playground's cluster: ``tiup``, ``binaries`` and ``minicluster``.
+"""The backends that can run a local TiKV cluster: ``tiup``, ``binaries`` and ``minicluster``.
 
-``auto`` chooses the first available one in this order, because a real TiKV is preferred. Flags that select a TiKV, such
-as ``--version``, exclude backends that do not support them. If paths of programs are given, ``binaries`` comes first.
+``--backend auto`` uses the first available backend in that order, so it prefers a real TiKV to the embedded one. The
+user's flags can change the choice:
+
+- A backend is skipped if it does not support a flag that selects the TiKV installation, such as ``--version``.
+- ``binaries`` is tried first if the user gives the path of a server program.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
 """The interface of backends, which start a cluster's processes, add and remove stores, and stop the cluster.
 
-The playground's host process calls a backend from one thread at a time. Only ``stop`` may be called during another
-call, which then fails. Calls block. A backend starts all processes through the ``BackendContext``'s supervisor, so that
-none outlives the host.
-
-Backends do not judge the health of the cluster. That is done by querying PD, for any cluster.
+- A backend's methods block, and are called one at a time. The exception is ``stop``, which may interrupt another method
+  and make that method fail.
+- A backend must start all processes through the supervisor in its ``BackendContext``, so that no process outlives the
+  playground.
+- A backend does not check the cluster's health. Health checks query PD, so they work for any cluster.
 """
 
 from __future__ import annotations
@@ -106,10 +106,10 @@ class Backend(Protocol):
         """
 
     def scale_out(self, store_count: int) -> Sequence[Instance]:
-        """Add stores and return them when they are Up.
+        """Add ``store_count`` TiKV stores to the cluster, and return them when they are Up.
 
-        If some fail to join, raises ``ClusterError`` with the number that joined. Joined stores remain. The others are
-        removed, unless PD has registered them or the playground is stopping.
+        Raises ``ClusterError`` if not all of them join; the message says how many did. Stores that PD has registered
+        stay in the cluster. The unregistered stores are removed, unless the playground is already stopping.
         """
 
     def scale_in(self, instance: Instance) -> str:

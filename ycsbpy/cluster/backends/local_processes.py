@@ -288,7 +288,8 @@ class ProcessBackend(ABC):
     def _wait_for_stores_up(self, stores: list[_ServerProcess], deadline: float) -> None:
         """Wait until PD reports the stores as Up.
 
-        PD still reports a dead store as Up for a few seconds, so the store's start time is checked too.
+        After a restart, PD's "Up" can still refer to the store's old process for a few seconds. So this also waits
+        until PD reports the start time of the new process.
         """
         pd = PdHttp(self.endpoints)
 

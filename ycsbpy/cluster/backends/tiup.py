@@ -1,15 +1,15 @@
 """The backend ``tiup``: runs ``tiup playground``, which installs and starts any version of TiKV.
 
-TiUP's playground runs as a child of this process and owns PD and the stores. It accepts commands as JSON over HTTP, on
-the port given in the file ``port`` in ``$TIUP_HOME/data/TAG``. TiUP reports pids but no addresses, and PD reports
-addresses but no pids. They are matched by the processes' command lines, or, where the system does not show those, by
-the order of the store ids.
+TiUP runs as a child of this process, and itself starts PD and the stores.
 
-The TiUP tag is our tag with a prefix, so it cannot collide with the user's own TiUP playgrounds. TiUP is stopped like
-with Ctrl-C, by SIGINT to its process group. Remaining processes of its session are killed.
-
-TiUP chooses all its ports when it starts, but uses some of them only after it has downloaded and started everything. If
-two start at once, both choose the same ports, so only one playground of a user starts at a time.
+- Starting: a user's playgrounds start one at a time. TiUP chooses its ports long before it binds some of them, so two
+  concurrent starts would choose the same ports.
+- Naming: the tag passed to TiUP is the playground's tag with a prefix, to avoid collisions with clusters that the user
+  starts with TiUP directly.
+- Commands: TiUP accepts JSON over HTTP. Its port is in the file ``$TIUP_HOME/data/TAG/port``.
+- Listing stores: TiUP reports only pids, and PD only addresses. Each process's command line links the two. If command
+  lines are unreadable, addresses are assigned in the order of the store ids.
+- Stopping: TiUP's process group gets SIGINT, as with Ctrl-C. Any processes left in its Unix session are killed.
 """
 
 from __future__ import annotations
@@ -395,9 +395,10 @@ class TiupBackend:
 
 
 def _guess_store_addresses(instances: dict[int, Instance], views: Sequence[StoreView]) -> dict[int, Instance]:
-    """Guess the addresses of TiKV processes whose command line cannot be read.
+    """Fill in guessed addresses for TiKV processes whose command line cannot be read.
 
-    PD lists every store's address. Addresses that match no known process are handed out in order of store id.
+    ``views`` is PD's list of stores. The first process without an address is assumed to be the unmatched store with the
+    lowest id, and so on.
     """
     taken = {instance.address for instance in instances.values()}
     left = iter(sorted((view for view in views if view.address not in taken), key=lambda view: view.id))
