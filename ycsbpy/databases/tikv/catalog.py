@@ -222,11 +222,12 @@ def _metadata_text(row: Row | None) -> str:
 
 
 def _row_if_ycsb_encoded(value: bytes, first_field: str) -> Row | None:
-    """Return a placeholder row if ``value`` is in ycsbpy's row encoding, otherwise ``None``.
+    """Return the placeholder row ``{first_field: value}`` if ``value`` is an encoded YCSB record, otherwise ``None``.
 
-    A drop uses this to distinguish benchmark records from an application's data. The encoding stores no field names, so
-    the placeholder has the single field ``first_field``. An empty row gives ``None``: its encoding is one zero byte,
-    which could also be an application's value.
+    Before a table is dropped, this distinguishes benchmark records from an application's data. The real row cannot be
+    returned, because the encoding stores no field names.
+
+    A record without fields gives ``None``, because it is a single zero byte that any application could have written.
     """
     try:
         _ROW_CODEC.decode(value)

@@ -36,15 +36,19 @@ _MIN_COMPACTION_BYTES = 10_000_000
 """The minimum size of a dropped table for which its key range is compacted. Smaller tables are not worth the cost,
 which includes flushing the stores' memtables."""
 _TOMBSTONE_COST_BYTES = 1000
-"""The minimum size assumed per deleted key when deciding whether a dropped table is large enough to compact.
+"""The minimum number of bytes counted per deleted key, when deciding whether a dropped table is worth compacting.
 
-Many small records also justify a compaction, because their tombstones slow down scans.
+This minimum makes a table with many tiny records qualify too. Such a table uses little space, but its tombstones slow
+down scans.
 """
 _WAITING_MESSAGE_DELAY_S = 1.0
 _MIN_FREED_DISK_FRACTION_TO_AWAIT = 0.1
 _STORE_REPORT_WAIT_S, _DISK_MEASURE_INTERVAL_S = 12, 60
-"""The time to wait for a store's heartbeat to PD (sent every 10 s), and the interval at which some TiKV versions
-measure their disk usage."""
+"""The two delays before PD shows the disk space that a compaction has freed.
+
+- A store reports to PD only every 10 s. The wait adds a margin.
+- Some TiKV versions measure their disk usage only once a minute.
+"""
 
 
 async def reclaim_space(

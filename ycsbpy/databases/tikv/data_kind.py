@@ -54,11 +54,10 @@ def raw_txn_mismatch_error(table: str, stored_mode: str) -> PropertyError:
 
 
 def is_mvcc_key(key: bytes) -> bool:
-    """Return whether a key from a raw scan was written by a transaction, that is, is memcomparable and ends in a
-    timestamp.
+    """Return whether a key has the format of transactional (MVCC) data: a memcomparable key followed by a timestamp.
 
-    Transactions store long values in the same column family as raw data. If the table name is short, their encoded keys
-    still start with the table's prefix, so a raw scan of the table returns them.
+    Used to filter the results of raw scans. Transactions store long values in the same column family as raw data, so a
+    raw scan can return MVCC keys. This affects tables with short names, whose key prefix the encoding leaves unchanged.
     """
     if key.isascii():  # an encoded key never is, and decoding is slow
         return False

@@ -1,9 +1,12 @@
 """Deletes selected raw or transactional keys that have a common prefix.
 
-The keys are read in pages, without values. Fully selected pages are deleted as ranges, in one call per Region, because
-a store immediately removes the files that lie wholly inside the range. This also removes old MVCC versions, which would
-stay forever in a cluster without garbage collection. On other pages, the keys are deleted individually. Several Regions
-are processed concurrently.
+The keys are scanned in pages, several Regions at a time. The caller selects the keys to delete from each page:
+
+- If only some keys are selected, they are deleted individually.
+- If all keys are selected, the page is deleted as a range, with one request per Region.
+
+A range deletion immediately frees the files that lie wholly inside the range. It also removes old MVCC versions, which
+would stay forever in a cluster without garbage collection.
 """
 
 from __future__ import annotations
@@ -252,11 +255,12 @@ class _TxnKeyDeleter(KeyDeleter):
         return not response.HasField("error") and not response.locks
 
     async def _resolve_locks(self, key_ranges: _Ranges, notify: Callable[[str], None]) -> None:
-        """Resolve leftover transaction locks in these key ranges, including locks on keys that have no value yet.
+        """Resolve leftover transaction locks in these key ranges, including the locks of uncommitted inserts.
 
-        Call this before deleting anything. Resolving a lock reads its transaction's primary key, which must still
-        exist, and may write a rollback record there. Locks of transactions that are still running at the timeout are
-        left in place.
+        Running transactions are awaited until the timeout. After that, their locks are left in place.
+
+        Call this before deleting any key, because resolving a lock reads the transaction's primary key and may write a
+        rollback record there.
         """
         loop, deadline, has_notified = asyncio.get_running_loop(), self._deadline(), False
         now = await self._client.timestamps.next(deadline)

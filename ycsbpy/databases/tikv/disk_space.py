@@ -34,10 +34,10 @@ __all__ = ["DiskSpaceMonitor", "check_free_space", "watch_disks"]
 
 DISK_POLL_INTERVAL_S = 1.0
 _SMALL_LOAD_MAX_DISK_FRACTION = 0.1
-"""The fraction of a store's usable disk space below which a data load counts as small.
+"""A load counts as small if it needs less than this fraction of a store's usable free space.
 
-The free-space check is relaxed for a small load, so that it can run on an almost full disk. It may use half of the
-usable space.
+Small loads are allowed even on an almost full disk. They are stopped only before they would use half of the usable free
+space.
 """
 _DISK_USAGE_FORECAST_S = 12
 """How many seconds ahead a load's disk usage is predicted. This must cover the ten seconds until a store next reports
@@ -54,8 +54,9 @@ _DISK_FULL_ADVICE = "add space, or restart the stores with a smaller storage.res
 class DiskSpaceMonitor(NullObserver):
     """Predicts from a load's progress when the load must stop to avoid filling a disk.
 
-    ``size`` is the load's size in bytes, or 0 if unknown. ``reserves`` maps store IDs to disk reserves. A store that
-    joins later is assumed to have the largest reserve.
+    - ``size``: the load's total size in bytes, or 0 if unknown.
+    - ``reserves``: the disk space that each TiKV store keeps free, by store ID. For a store that joins later, the
+      largest of these values is assumed.
     """
 
     def __init__(

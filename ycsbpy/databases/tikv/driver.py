@@ -481,6 +481,9 @@ async def _result_of_write(call: Awaitable[None]) -> Result:
 
 
 def _results_of_failed_write(results: Sequence[Result], error: AccessError) -> list[Result]:
-    """Return a batch's results after its write failed: each success becomes ``error``. Records that were excluded from
-    the write, such as missing ones, keep their results."""
+    """Return the result of each record in a batch whose write failed with ``error``.
+
+    ``results`` are the results that a successful write would have given. Each success is replaced by the error. Other
+    results, such as "not found", are kept, because those records were not part of the write.
+    """
     return [error.result._replace(row=result.row) if result.outcome is _OK else result for result in results]

@@ -123,8 +123,8 @@ _NOT_PROPOSED_PATTERNS = _compile_patterns(
 )
 """Patterns for the Region error messages which prove that a write never reached the Raft log.
 
-They are needed for errors that have only a text, and no typed field in ``errorpb.Error``. After any other text-only
-error (from the disk, the storage engine or a dropped callback), the write may have been applied.
+They classify the errors that have no typed field in ``errorpb.Error``. If no pattern matches, the write may have been
+applied, as after a disk error, a storage engine error or a dropped callback.
 """
 
 _NEVER_PROPOSED_MESSAGE = "region is not found"

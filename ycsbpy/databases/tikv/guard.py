@@ -31,8 +31,8 @@ OWN_CLUSTERS_ENV_VAR = "YCSBPY_OWN_CLUSTERS"
 as the user's local playgrounds."""
 
 _CHECK_TIMEOUT_S, _ADVISORY_CHECK_TIMEOUT_S = 10.0, 1.0
-"""Timeouts for the requests of a safety check. A check that can reject the job waits at least ``_CHECK_TIMEOUT_S``. A
-check that can only warn waits ``_ADVISORY_CHECK_TIMEOUT_S``."""
+"""The timeouts of the cluster safety checks: the minimum for a check that can reject the job, and a shorter one for a
+check that can only warn."""
 _WAITING_MESSAGE_DELAY_S = 3.0
 
 
@@ -72,9 +72,11 @@ class ClusterSafetyChecker:
         self.warn(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
 
     def check_writes_are_safe(self, table: str = "") -> None:
-        """Reject writes in TiDB's key range, and raw writes to the transactional column families.
+        """Reject writes that would damage the cluster, unless the user gave ``--force``:
 
-        TiKV's resolved-ts worker mistakes such raw writes for parts of transactions, and panics.
+        - Writes to the key range in which TiDB keeps its schema.
+        - Raw writes to a transactional column family. TiKV's resolved-ts worker mistakes them for transaction data, and
+          panics.
         """
         tikv = self.cluster.tikv
         if (name := table.partition(":")[0]) in TIDB_RESERVED_TABLES:

@@ -75,8 +75,9 @@ class KeyCodec:
         return memcomparable(key) if self._uses_memcomparable_bounds else key
 
     def from_pd_key(self, bound: bytes) -> bytes:
-        """Decode a Region boundary from PD to a store request's key. An open boundary stays empty.
+        """Convert a Region boundary from PD's key encoding to the form used in requests to stores.
 
-        Raises ``ValueError`` if the boundary should be memcomparable but is not.
+        An empty boundary means "unbounded", and is returned unchanged. Raises ``ValueError`` if the boundary cannot be
+        decoded.
         """
         return from_memcomparable(bound) if self._uses_memcomparable_bounds and bound else bound

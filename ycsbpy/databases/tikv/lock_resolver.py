@@ -28,16 +28,16 @@ class LockState(IntEnum):
     REMOVED = 0
     """The lock was removed by a commit or rollback. Retry immediately."""
     IGNORED = 1
-    """The lock's transaction is invisible to the blocked read, which can ignore the lock. Never returned for writes.
+    """The blocked read can ignore the lock. Never returned for writes.
 
-    The transaction was rolled back, or its commit timestamp is or will be after the reader's ``start_ts``. Retry
-    immediately with the transaction in ``Context.resolved_locks``.
+    The lock's transaction either was rolled back, or commits after the reader's snapshot. Add that transaction to the
+    request's ``Context.resolved_locks``, and retry immediately.
     """
     COMMITTED = 2
-    """The lock's transaction committed at or before the reader's ``start_ts``, so the blocked read must see its
-    changes.
+    """The lock's transaction is committed, and its changes belong to the blocked read's snapshot. Never returned for
+    writes.
 
-    Retry immediately with the transaction in ``Context.committed_locks``. Never returned for writes.
+    Add that transaction to the request's ``Context.committed_locks``, and retry immediately.
     """
     ALIVE = 3
     """The locking transaction is still running. Retry after ``pause_ms``."""
@@ -58,23 +58,26 @@ class LockResolver(Protocol):
     """
 
     def resolve(self, lock: bytes, start_ts: int, *, is_write: bool, seconds: float) -> Future[LockResolution]:
-        """Resolve a lock that blocks the transaction ``start_ts``. The lock is removed if its owner has ended or
-        expired.
+        """Resolve another transaction's lock that blocks a request, and return how to retry the request.
 
-        ``lock`` is a serialised ``kvrpcpb.LockInfo``. ``is_write`` means that a prewrite is blocked, and the result
-        must be ``REMOVED`` or ``ALIVE``. A read need not wait for the removal: ``IGNORED`` or ``COMMITTED`` may be
-        returned first, and the lock removed in the background.
+        ``lock`` is a serialised ``kvrpcpb.LockInfo``, and ``start_ts`` identifies the blocked transaction. The lock is
+        removed if its owner has ended or expired.
+
+        - A blocked write (``is_write``) needs the lock to be gone, so the result is ``REMOVED`` or ``ALIVE``.
+        - A blocked read can bypass the lock, so the result may also be ``IGNORED`` or ``COMMITTED``. Any removal then
+          happens in the background.
         """
         ...
 
     def resolve_commit(self, start_ts: int, primary: bytes, keys: Sequence[bytes], *, seconds: float) -> Future[int]:
-        """Determine whether the engine's transaction ``start_ts`` was committed, and roll it back otherwise.
+        """Determine the outcome of a commit whose response was lost. If the transaction did not commit, roll it back.
 
-        In both cases, its remaining locks are removed. ``keys`` are all keys that the transaction writes, including
-        ``primary``. It may have used one-phase, async or two-phase commit. It sends no further requests, but earlier
-        ones may still reach a store.
+        The result is the commit timestamp, or 0 after a rollback. Either way, the transaction's locks are removed. An
+        exception means that the outcome stays unknown.
 
-        The result is the commit timestamp, or 0 after a rollback. An exception means that the outcome stays unknown.
+        ``keys`` are all keys that the transaction wrote, including ``primary``. Implementations must handle one-phase,
+        async and two-phase commits. The engine sends no more requests for the transaction, but delayed requests may
+        still reach a store.
         """
         ...
 

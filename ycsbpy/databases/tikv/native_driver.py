@@ -1,7 +1,9 @@
-"""The native TiKV driver, which runs whole phases in ``ext/tikv/worker``, without the GIL.
+"""The native TiKV driver, which sends requests from C++ (``ext/tikv/worker``) without holding the GIL.
 
-For scenarios and other workloads that need each result, an engine thread serves single calls (``create_call_engine``).
-This driver extends the pure Python driver, but uses it only to open the cluster and to resolve the occasional lock.
+Normally, the C++ engine runs a whole benchmark phase. Workloads that need each result in Python, such as scenarios,
+instead pass single calls to an engine thread (``create_call_engine``).
+
+Opening the cluster and resolving transaction locks are left to the base class, the pure Python driver.
 """
 
 from __future__ import annotations
@@ -33,8 +35,11 @@ if TYPE_CHECKING:
 __all__ = ["TikvNativeDriver"]
 
 _TARGET_CLIENTS_PER_THREAD_AND_STORE = 8
-"""The target number of clients per engine thread and store, used to choose the thread count. With fewer clients,
-request batches are small, and an operation needs several times as much CPU."""
+"""The minimum number of clients that an engine thread should serve per TiKV store. This limits the thread count.
+
+A thread batches its clients' requests to each store. With too many threads, the batches are small, and each operation
+needs several times as much CPU.
+"""
 
 
 class _TikvEngineAdapter(EngineAdapter):

@@ -193,8 +193,9 @@ class PdDirectory:
     def disks(self) -> list[Disk]:
         """Return the disk space of each store that has reported it and is not being removed.
 
-        Local stores with equal capacity are assumed to share a disk. The exception is a store with a configured
-        ``capacity``, recognisable because its used and available space add up to that capacity.
+        Stores on localhost that report the same capacity are assumed to share one disk. This does not apply if the
+        capacity is a configured quota rather than the disk's size. A quota is assumed if used and available space add
+        up exactly to the capacity.
         """
         disks, local, stores = [], {}, self.stores()
         with ThreadPoolExecutor(_MAX_CONCURRENT_CALLS) as pool:
@@ -237,11 +238,10 @@ class PdDirectory:
         return [(store.id, store.address) for store, reached in zip(stores, reachable, strict=True) if not reached]
 
     def replaceable_leader(self, key: bytes, *, must_be_gone: bool) -> int:
-        """Check whether the Region of ``key`` could elect a new leader. If so, return the current leader's store ID,
-        otherwise 0.
+        """Return the store ID of the leader of ``key``'s Region if an election could replace that leader, otherwise 0.
 
-        An election needs a reachable quorum among the other voters. With ``must_be_gone``, the current leader must also
-        be unreachable.
+        An election is possible if a majority of the voters is reachable without the leader. With ``must_be_gone``, the
+        result is also 0 if the leader is still reachable.
         """
         region = self.region(key)
         if region is None:

@@ -114,10 +114,11 @@ def split_and_scatter(
     seconds: float = SCATTER_TIMEOUT_S,
     sleep: Callable[[float], object] = time.sleep,
 ) -> str:
-    """Split Regions at the boundaries, and wait up to ``seconds`` for PD to scatter them.
+    """Split Regions at the keys in ``boundaries``, and have PD spread them over the stores. Return a one-line summary.
 
-    Keys include the keyspace prefix. Returns a one-line summary even if the result is incomplete, because a load works
-    with any distribution. Raises ``ClusterError`` if PD is unreachable or rejects the request.
+    This waits up to ``seconds``. Unfinished splits or moves are not an error, because the table can be loaded anyway.
+
+    Keys include the keyspace prefix. Raises ``ClusterError`` if PD is unreachable or rejects the request.
     """
     deadline = time.monotonic() + seconds
     if missing := [

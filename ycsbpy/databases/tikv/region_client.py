@@ -1,11 +1,11 @@
 """Sends gRPC requests to Region leaders, with a Region cache, retries and connection pooling.
 
-Reads are retried until their deadline. A write is retried only while every earlier attempt is known not to have been
-applied (``errors``). So an acknowledged write was applied once, and a write that ends in ``CallFailed`` may have been
-applied if one of its failures is inconclusive.
+A read is retried until its deadline. A write is retried only if no earlier attempt can have been applied, so it is
+never applied twice. A write that raises ``CallFailed`` may still have been applied; the module ``errors`` has the
+rules.
 
-If a store does not respond, PD is polled for a new leader, and the attempt is abandoned once there is one. A write
-waits longer, because it cannot be retried, and a slow store may still respond.
+While a store does not respond, the client polls PD. If the Region has a new leader, the pending request is cancelled. A
+write gets more time before it is cancelled, because it cannot be retried and a slow store may still respond.
 """
 
 from __future__ import annotations
@@ -179,10 +179,12 @@ class RegionClient:
         size: Callable[[bytes], int] = len,
         target_bytes: int = _MAX_REQUEST_BYTES,
     ) -> None:
-        """Sort keys into groups that each lie in one Region, and run ``call`` on all groups concurrently.
+        """Group keys by Region, and run ``call`` on all groups concurrently.
 
-        ``size`` returns the bytes of a key with its value. A group ends when it reaches ``target_bytes`` bytes, or
-        before it would exceed the request limits. A group that turns out to span Regions is split.
+        Large groups are divided into requests of about ``target_bytes``, within the request size limits. ``size``
+        returns the bytes that one key and its value add to a request.
+
+        If a group turns out to span several Regions, it is divided again.
         """
 
         async def call_group(group: Sequence[bytes]) -> None:

@@ -203,7 +203,8 @@ class TikvClientDriver(TikvDriver):
     async def answer(self, call: Awaitable[Any], deadline: float, *, proofs: Container[str] = ()) -> Any:
         """Await a tikv-client call until the deadline, and convert its errors to ``CallFailed``.
 
-        ``proofs`` names the errors which prove that nothing was written, regardless of earlier attempts.
+        tikv-client retries silently, so a failed write may have been applied by an earlier attempt. ``proofs`` lists
+        the error names that rule this out.
         """
         started = self._clock.now_ns()
         try:

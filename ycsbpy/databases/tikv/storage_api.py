@@ -38,10 +38,10 @@ def check_api_version(failure: Failure, settings: TikvSettings) -> None:
 
 
 async def is_ttl_disabled(calls: RegionClient, key: bytes, seconds: float) -> bool:
-    """Return whether the store of ``key`` reports that TTL is disabled.
+    """Return whether TTL support is disabled on the store that holds ``key``.
 
-    The probe is a put into a nonexistent column family, so nothing is written. TiKV checks the TTL first.
-    (``RawGetKeyTTL`` would crash a store without TTL support.)
+    The test sends a put with a TTL to a nonexistent column family. The put always fails, but a store without TTL
+    support rejects the TTL first. ``RawGetKeyTTL`` cannot be used as the test, because it would crash such a store.
     """
 
     def request() -> kvrpcpb.RawPutRequest:

@@ -1,12 +1,15 @@
 """Detects whether an API V1 cluster contains transactional data, which raw access could damage.
 
-The search takes about a second. In a small cluster, every Region is checked. In a large cluster, only Regions where the
-key prefix changes are sampled. Large amounts of transactional data are also recognised by the encoding of Region
-boundaries.
+The search takes about a second, and looks for two signs:
 
-Two kinds of leftovers are ignored. The Region boundaries of a dropped table remain until PD merges the Regions, so they
-count only if an adjacent Region still has a key. MVCC versions of ycsbpy's own metadata never count, because even a
-rejected command leaves them.
+- Region boundaries that are encoded like transactional keys.
+- MVCC keys inside Regions. A small cluster is checked completely. In a large cluster, a few Regions are sampled for
+  each key prefix.
+
+ycsbpy's own leftovers are ignored:
+
+- The boundaries of a dropped table's empty Regions, which remain until PD merges the Regions.
+- MVCC versions of ycsbpy's metadata, which even a rejected command leaves behind.
 """
 
 from __future__ import annotations
@@ -37,9 +40,10 @@ __all__ = ["TxnDataEvidence", "detect_txn_data"]
 _SEARCH_BUDGET_S = 0.7
 _FIRST_PAGE_REGIONS, _REGIONS_PER_PAGE, _MAX_SAMPLED_KEY_PREFIXES = 1024, 8, 24
 _SAMPLING_PREFIX_LENGTHS = (1, 8)
-"""The key prefix lengths, in bytes, by which a large cluster is sampled in the search for transactional data.
+"""The key prefix lengths, in bytes, used to sample a cluster that has too many Regions to check them all.
 
-For each length, the search takes a few Regions, skips ahead to the next key with a different prefix, and repeats.
+A few Regions are sampled per distinct prefix, so that one large table cannot hide other data. The first pass groups
+keys by their first byte, and the second by their first eight bytes.
 """
 _MAX_OPTIONAL_SCANS, _MAX_CONCURRENT_SCANS = 128, 16
 _MIN_REGIONS_SCANNED = 8
@@ -76,8 +80,10 @@ async def detect_txn_data(
 ) -> TxnDataEvidence:
     """Search a TiKV cluster for transactional data, without writing anything.
 
-    Large clusters are sampled, but the Region that contains ``table_key`` is always in the sample. ``seconds`` is the
-    timeout for Regions that may hold transactional data. ``directory`` is closed at the end.
+    - ``table_key``: a key whose Region is always included, even if a large cluster is only sampled.
+    - ``seconds``: the timeout for reading the Regions whose boundaries look transactional.
+    - ``check_gc_safe_point``: whether a nonzero GC safe point in PD counts as evidence.
+    - ``directory``: the PD client to use. This function closes it.
     """
     began = asyncio.get_running_loop().time()
     directory = directory or PdDirectory(settings)
@@ -208,8 +214,10 @@ def _decode_key(key: bytes) -> bytes | None:
 def _may_hold_txn_data(region: RegionBounds) -> bool:
     """Return whether a Region could contain transactional data, judging by its boundary keys.
 
-    Transactional keys are in memcomparable encoding. So either both boundaries must be valid in that encoding (or
-    open), or one must be a transactional key.
+    This is true in two cases:
+
+    - Either boundary is a transactional key.
+    - Each boundary is empty or valid in the memcomparable encoding, which transactional clients require.
     """
     is_usable = all(not bound or _decode_key(bound) is not None for bound in region)
     return is_usable or any(map(_is_txn_key_boundary, region))
@@ -218,7 +226,8 @@ def _may_hold_txn_data(region: RegionBounds) -> bool:
 def _boundary_implies_txn_data(bound: bytes) -> bool:
     """Return whether a Region boundary by itself proves that the cluster has transactional data.
 
-    A boundary of the form ``TABLE:…`` does not, because it may be left over from a dropped benchmark table.
+    The boundary must be an encoded transactional key. A benchmark table's key, such as ``usertable:user1``, is no
+    proof, because a table's Region boundaries remain after it is dropped.
     """
     key = _decode_key(bound) or b""
     return _is_txn_key_boundary(bound) and (
@@ -229,7 +238,8 @@ def _boundary_implies_txn_data(bound: bytes) -> bool:
 def _is_txn_key_boundary(bound: bytes) -> bool:
     """Return whether a Region boundary is an encoded transactional key.
 
-    Keyspace boundaries (``x`` or ``r``, and an ID) do not count, because PD splits there in a new cluster.
+    Return ``False`` for a bare keyspace prefix (``x`` or ``r``, followed by a 3-byte ID). PD creates those boundaries
+    even in an empty cluster.
     """
     key = _decode_key(bound)
     if not key or key in (b"s\0\0\0", b"y\0\0\0"):  # the ends of the last keyspace

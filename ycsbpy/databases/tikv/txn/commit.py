@@ -59,9 +59,11 @@ class CommitOptions:
     async_commit: bool = True
     one_pc: bool = True
     timestamps_per_txn: int = 1
-    """The number of timestamps that each transaction fetches from PD before its prewrite: 1 or 2.
+    """The number of timestamps that each transaction fetches from PD before its prewrite.
 
-    With 2, async and one-phase commits fetch a second timestamp to use for ``min_commit_ts``.
+    - 1: only the start timestamp.
+    - 2: also a fresh lower bound for the commit timestamp (``min_commit_ts``). This applies only to async and one-phase
+      commits.
     """
 
 
@@ -74,10 +76,12 @@ def lock_ttl_ms(size: int, age_ms: int) -> int:
 async def wait_for_locks(
     errors: Iterable[kvrpcpb.KeyError], locks: LockManager, start_ts: int, backoff: LockBackoff, deadline: float
 ) -> bool:
-    """Try to resolve the other transactions' locks that blocked a write, so that the write can be retried.
+    """Try to remove the locks that blocked a write, so that the write can be retried.
 
-    If a lock's transaction is still running, sleep for one backoff interval and return ``True``. Raises ``CallFailed``
-    if ``errors`` contains anything but lock errors.
+    Return ``False`` if all locks were removed. If a lock's owner is still running, sleep for one backoff interval and
+    return ``True``.
+
+    ``errors`` are the key errors in the store's response. Raises ``CallFailed`` if one of them is not about a lock.
     """
     for error in errors:
         if not error.HasField("locked"):
@@ -259,9 +263,11 @@ class Committer:
     # ---- failures
 
     async def _recover_after_failure(self, error: CallFailed, *, is_in_doubt: bool) -> int:
-        """Recover from a failed commit. Return the commit timestamp if it succeeded anyway, else raise ``CallFailed``.
+        """Handle an error during the commit. If the transaction was committed despite the error, return its commit
+        timestamp.
 
-        ``is_in_doubt`` is true if an attempt whose response was lost may have committed the transaction.
+        Raises ``CallFailed`` if the transaction was not committed, or its outcome stays unknown. ``is_in_doubt`` means
+        that a response was lost, so the commit may have succeeded.
         """
         if is_in_doubt:
             deadline = max(self._deadline, asyncio.get_running_loop().time() + _MIN_TXN_STATUS_TIMEOUT_S)

@@ -197,11 +197,14 @@ class LockManager:
         ttl_left_ms: int = 0,
         is_pessimistic: bool = False,
     ) -> _TxnStatus:
-        """Fetch a transaction's status from its primary key. If its lock has expired at ``now``, the transaction is
-        ended.
+        """Fetch a transaction's status by checking its primary key (``CheckTxnStatus``).
 
-        If the primary key has not been locked yet, the transaction counts as running, because its lock request may
-        still arrive. With ``roll_back_if_missing``, the transaction is rolled back instead.
+        The check can also end the transaction:
+
+        - If the primary lock has expired at the timestamp ``now``, the transaction is rolled back. An async commit that
+          has locked all its keys counts as committed instead.
+        - If the primary key was never locked and ``roll_back_if_missing`` is set, the transaction is rolled back.
+          Without that flag it counts as running, because its lock request may still arrive.
         """
         for is_forced in (False, True):
 
@@ -238,9 +241,10 @@ class LockManager:
         raise AssertionError
 
     async def _txn_status_from_secondaries(self, primary: kvrpcpb.LockInfo, deadline: float) -> _TxnStatus | None:
-        """Determine an async-commit transaction's status from its secondary locks, while its primary key is locked.
+        """Determine whether an async-commit transaction was committed, by checking the locks on its secondary keys.
 
-        Returns ``None`` if a store fell back to two-phase commit, so that only the primary key decides.
+        Return ``None`` if the transaction fell back to two-phase commit. The caller must then get the status from the
+        primary key.
         """
         locks = [primary]
         decided: list[int] = []
