@@ -412,8 +412,11 @@ cdef class NativeTableAccess:
 cdef class Transaction:
     """A TiKV transaction that buffers its writes until the commit.
 
-    Calls may overlap, with two exceptions: later calls wait for the first call, which fetches the start timestamp, and
-    for any call that takes pessimistic locks.
+    Its methods may be called concurrently. Two kinds of call change the transaction's state, so later calls wait until
+    they complete:
+
+    - the first call, which fetches the start timestamp;
+    - any call that takes pessimistic locks.
     """
 
     cdef NativeTableAccess access

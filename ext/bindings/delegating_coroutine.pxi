@@ -15,9 +15,14 @@ cdef object CoroutineType = _CoroutineType
 cdef class _DelegatingCoroutine:
     """A base class for coroutines written as callbacks, which are cheaper than ``async def``.
 
-    A subclass implements three methods. `begin` returns the first awaitable. `on_result` is called with an awaitable's
-    result. `failed` is called with any exception, including one from the other two methods. Both callbacks may return
-    the final result, raise, or await something else by calling `delegate_to`.
+    A subclass implements three methods:
+
+    - `begin` returns the first thing to await.
+    - `on_result` receives the awaited result.
+    - `failed` receives any exception, including one from `begin` or `on_result`.
+
+    `on_result` and `failed` end the coroutine by returning or raising. To await something else instead, they call
+    `delegate_to`.
     """
 
     cdef object iterator  # the iterator of the current awaitable

@@ -7,9 +7,10 @@
 
 @cython.final
 cdef class DirectResumeCoroutine:
-    """Wraps a coroutine so that database responses resume it directly, bypassing its asyncio task.
+    """Wraps a coroutine so that database responses resume it directly, which saves asyncio's scheduling overhead.
 
-    The task sees this object both as its coroutine and as one long-pending future.
+    The wrapper implements two interfaces. As a coroutine, it is run by an asyncio task. As a future, it keeps that task
+    suspended while responses resume the wrapped coroutine.
     """
 
     cdef public object _asyncio_future_blocking

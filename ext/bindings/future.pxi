@@ -86,10 +86,11 @@ cdef class _Future:
 
     @cython.final
     cdef resume_task(self, done_future):
-        """Resume the waiting task immediately.
+        """Immediately resume the task that awaits this future.
 
-        The task's wake-up callback receives ``done_future``, a dummy finished asyncio future, because asyncio checks
-        its own type for errors much faster. The coroutine still gets the real result or error from this object.
+        ``done_future`` is any successfully completed ``asyncio.Future``. It is passed to the task's wake-up callback
+        only for speed: asyncio checks a built-in future for errors much faster than a custom one. The ``await`` still
+        returns or raises this future's real outcome.
         """
         callback, self.callback = self.callback, None
         if callback is None:

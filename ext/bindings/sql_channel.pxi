@@ -244,9 +244,11 @@ cdef class SqlChannel(Channel):
         self.send_output()
 
     cdef bint handle_type_lookup_reply(self, Reply* reply) except -1:
-        """Process the server's reply to a parameter type lookup, and return whether the lookup continues.
+        """Process the reply to an internal query that determines a statement's parameter types.
 
-        It continues after a syntax or type error. Any other error fails the user's statement.
+        Return True if the reply was passed to the type lookup. This includes syntax and type errors, which are expected
+        while candidate types are tried. Return False for any other error, so that the caller fails the user's
+        statement.
         """
         code = reply.error_code.decode("utf-8", "replace")
         if code and (reply.has_run or not code.startswith(("0/42", "0/22", "0/0A"))):

@@ -212,9 +212,10 @@ cdef class SqlRequest(_Future):
         return is_complete
 
     cdef bint try_rewrite_for_column_types(self) except -1:
-        """Rewrite a MySQL statement whose SQL depends on both its parameter values and the column types.
+        """Rewrite this request's MySQL statement to suit the types of its columns.
 
-        Return false if the column types must be fetched from the server first.
+        For example, a datetime parameter needs a time zone conversion only for some column types. Return False if the
+        column types have not been fetched from the server yet.
         """
         if self.origin.rewriter.needs_column_types:
             return False

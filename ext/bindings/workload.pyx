@@ -1,10 +1,12 @@
 # cython: language_level=3
 # cython: binding=True, auto_pickle=False
-"""Python bindings of ``ext/common/generators``, ``ext/common/pacing`` and ``ext/common/integrity``, and the fast path
-of coroutine clients. Types and docstrings are in ``workload.pyi``. One module compiles faster than four.
+"""Python bindings for generating operations, scheduling them and verifying data. See ``workload.pyi`` for the API.
 
-The C++ code generates operations; this module converts them to Python objects. Keys and values are written directly
-into the returned ``bytes`` objects, and all operations share the same ``str`` objects for field names.
+The module wraps ``generators``, ``pacing`` and ``integrity`` in ``ext/common``, and also has the fast path of coroutine
+clients. These four parts share one module to save compile time.
+
+For speed, keys and values are written directly into the returned ``bytes`` objects, and all operations share the same
+``str`` objects for field names.
 """
 
 cimport cython

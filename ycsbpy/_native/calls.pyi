@@ -13,8 +13,10 @@ from typing import Self, final
 class EngineCallSender:
     """Passes key-value calls from an asyncio event loop to the native TiKV engine.
 
-    Give this object to the engine's constructor as ``source``. ``contract`` is the module ``ycsbpy.drivers.access``,
-    which provides the exception types. A transaction fails when it is older than ``timeout_ns``.
+    To connect the two, pass this object to ``Engine`` as ``source``. The constructor takes:
+
+    - ``contract``: the module ``ycsbpy.drivers.access``, which defines the exceptions to raise.
+    - ``timeout_ns``: how long a transaction may last before it fails.
     """
 
     def __new__(cls, loop: AbstractEventLoop, contract: ModuleType, timeout_ns: int) -> Self: ...

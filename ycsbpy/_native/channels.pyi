@@ -23,8 +23,8 @@ class StatementCounter:
     bytes_written: int
     """The total bytes written by all executions of this Redis command.
 
-    The Redis session counts keys and bytes here, because only it can interpret the replies. The counts are later added
-    to the scenario operation's totals.
+    The Redis session updates this counter, because counting requires interpreting Redis replies. The value is later
+    added to the statistics of the scenario operation that sent the command.
     """
     def record_call(self, ns: int, has_failed: bool) -> None: ...
 
@@ -69,14 +69,17 @@ class TransactionGuard:
 class SqlStatement:
     """A parsed SQL statement that can be executed with different values.
 
-    - ``id``: the key in the cache of prepared statements; 0: never prepare the statement.
-    - ``order``: for each parameter sent to the server, the index of the caller's value.
+    - ``id``: the key in the cache of prepared statements, or 0 if the statement must never be prepared.
+    - ``order``: which of the caller's values to send for each parameter. For example, (1, 0) swaps two values.
     - ``returns_changed``: whether the statement returns the rows that it changed (``RETURNING``).
     - ``plain_value``: converts a value that the native code cannot encode, or raises ``TypeError``.
-    - ``types``: on PostgreSQL, the ``ParameterTypes`` that looks up each placeholder's type.
-    - ``origins``: for each parameter, the index of its placeholder in ``types``.
-    - ``rewriter``: a ``StatementRewriter``, if some values require a different SQL text.
-    - ``is_uncached``: whether PostgreSQL should not keep the prepared statement.
+    - ``rewriter``: a ``StatementRewriter``, if some values, such as lists, require a different SQL text.
+
+    Only for PostgreSQL:
+
+    - ``types``: the ``ParameterTypes`` that looks up each placeholder's type on the server.
+    - ``origins``: for each parameter sent, the index under which ``types`` has its type.
+    - ``is_uncached``: whether the server should not keep the prepared statement.
     """
 
     restarts_transaction: bool
@@ -194,11 +197,12 @@ class SqlSender:
 class TransactionSender(SqlSender):
     """Sends the SQL statements of one transaction.
 
-    It borrows the connection of the enclosing session, ``outer``, until released. The Python subclass,
-    ``SqlTransaction``, must provide:
+    The transaction borrows the connection of ``outer``, the session that began it. The Python subclass,
+    ``SqlTransaction``, must provide two methods:
 
-    - ``_begin_statements()``: replaces the plain ``BEGIN``, for example to set an isolation level. It may raise.
-    - ``_commit_without_statements()``: handles the commit of an empty or ended transaction.
+    - ``_begin_statements()`` supplies the SQL to send instead of a plain ``BEGIN``, for example to set an isolation
+      level. It may raise.
+    - ``_commit_without_statements()`` is called on commit if the transaction is empty or has already ended.
     """
 
     isolation: str
@@ -229,15 +233,16 @@ class BufferedInsert:
     placeholder_count: int
     row_bytes: int
     table: str | None
-    """The table that the statement inserts into.
+    """The table that the statement inserts into, or ``None`` if the inserts must not be reordered.
 
-    ``None`` forbids bulk loading to reorder these rows with other inserts, for example because a trigger may depend on
-    the order.
+    A bulk load normally reorders inserts to group them by statement. That is unsafe if, for example, a trigger depends
+    on their order.
     """
     prerequisite_tables: frozenset[str] | None
-    """The tables whose rows must be inserted before this statement's rows, such as the parents of a foreign key.
+    """The tables that this ``INSERT`` may depend on: its own table, and those that its foreign keys reference.
 
-    Bulk loading reorders inserts, but keeps this order within each call of the scenario's load function.
+    A bulk load reorders inserts to group them by statement. It never moves this insert ahead of an insert into one of
+    these tables, if both come from the same call of the scenario's load function.
     """
     has_table_info: bool
     """Whether the table's definition was fetched from the server. Until then, ``try_add`` accepts no row."""
@@ -289,17 +294,23 @@ class InsertBuffer:
 def build_multirow_insert(
     batch: InsertBatch, first: int, single: SqlStatement, head: bytes, max_bytes: int
 ) -> tuple[bytes, int]:
-    """Build a multi-row MySQL ``INSERT`` that starts at row ``first``. Return its text and its number of rows.
+    """Build a multi-row MySQL ``INSERT`` from a batch. Return the SQL text and the number of rows in it.
 
-    It stops before a row that exceeds ``max_bytes`` or cannot be written as literals. ``single`` is the single-row
-    statement, and ``head`` is its text before the row's values.
+    Rows are added from index ``first`` on, as long as the text fits in ``max_bytes`` and their values can be written as
+    SQL literals.
+
+    - ``single``: the equivalent single-row statement.
+    - ``head``: the SQL before the first row, such as ``INSERT INTO t VALUES``.
     """
 
 def encode_copy_data(batch: InsertBatch, fields: list[tuple[int, object, Any]]) -> bytes | None:
-    """Encode the rows in the text format of PostgreSQL's ``COPY``. Return ``None`` if a value cannot be encoded.
+    """Encode a batch's rows in the text format of PostgreSQL's ``COPY``. Return ``None`` if a value cannot be encoded.
 
-    ``fields`` has (index, constant, encoders) for each column. The column gets the row's value at that index, or the
-    constant if the index is -1. The encoders map Python types to functions that format a value.
+    ``fields`` describes each output column as a tuple:
+
+    - the index of the column's value in a row, or -1 for a constant column;
+    - the value of a constant column;
+    - a map from Python types to the functions that format their values.
     """
 
 def encode_argument(word: object) -> bytes:

@@ -31,10 +31,13 @@ class OperationQueue:
         has_ttls: bool,
         due_ns: Callable[[int], int] | None,
     ) -> None:
-        """Create an empty queue.
+        """Create an empty queue for the operations that Python generates for the native engine.
 
-        If ``has_ttls`` is true, each insert carries its time to live in ``Operation.key_number``. If ``due_ns`` is
-        given, it maps an operation's number to its scheduled start, and replaces the engine's schedule.
+        - ``form``, ``limits``: which keys, values and operations the database supports.
+        - ``blind_updates``: whether an update writes its record without reading it first.
+        - ``keeps_key_order``: whether operations on the same key must run in the order of the queue.
+        - ``has_ttls``: whether inserts have a time to live. The field ``Operation.key_number`` is then reused for it.
+        - ``due_ns``: returns an operation's scheduled start, given its number. ``None`` uses the engine's schedule.
         """
 
     @property
@@ -65,7 +68,8 @@ class OperationQueue:
     def submit_buffered_operations(self) -> int:
         """Pass the buffered operations to the engine.
 
-        If a client is idle because the queue ran empty, return the time at which it began to wait. Otherwise return 0.
+        Return the time since which a client has been waiting on the empty queue, or 0 if none was waiting. Such a wait
+        shows that Python generates operations too slowly.
         """
 
     def close(self) -> None:
@@ -87,26 +91,33 @@ class OperationQueue:
 class PhaseEngine:
     """The base class of the native engines, which run one phase of a workload.
 
-    Times are nanoseconds of ``time.monotonic_ns()``. Only TiKV has stores; for other databases, the methods about
-    stores return empty results.
+    Times are nanoseconds of ``time.monotonic_ns()``. The methods about TiKV stores return empty results for other
+    databases. All subclasses accept the following keyword arguments, as ``**general``.
 
-    The ``general`` arguments of the subclasses are ``threads``, ``clients`` and these:
+    What to run:
 
-    - ``domain``: one of the ``DOMAIN_...`` constants of ``ycsbpy._native.workload``.
-    - ``count``: number of operations; ``None``: unlimited.
+    - ``threads``, ``clients``: the numbers of engine threads and of simulated clients.
+    - ``domain``: load, run or warm-up, as a ``DOMAIN_...`` constant of ``ycsbpy._native.workload``.
+    - ``count``: the number of operations, or of rows if they are batched. ``None`` means unlimited.
+    - ``batch_size``: the rows per batch; the last batch may have fewer. A batch is measured as one operation, and all
+      its rows get the operation type of the first.
     - ``shard``: (index, count) if several engines share the phase. The other arguments describe the whole phase.
-    - ``schedule``: when operations are due; ``None``: as fast as possible.
-    - ``catch_up``: what happens to operations that are more than ``LATE_THRESHOLD_NS`` late: one of the
-      ``CATCH_UP_...`` constants of ``ycsbpy._native.workload``.
-    - ``timeout_ns``: timeout of an operation.
-    - ``samples``: receives a sample of each operation. Threads wait while it is full. With ``samples_inner``, it also
-      receives the reads and updates inside read-modify-writes.
-    - ``batch_size``: rows per operation. If it is more than 1, ``count`` refers to rows, and the results to operations.
-      All rows have the kind of the first one. The last operation may have fewer rows.
-    - ``recorded_as``: for each kind of operation, the number under which it is recorded.
-    - ``absent_as``: the number under which a single read of an absent key is recorded.
-    - ``backoff_ns``: the delays before the retries of an operation; the last one repeats. Empty for no retries.
-    - ``transient``, ``transient_from_start``: the errors to retry (``ycsbpy.drivers.transient_errors``).
+
+    Timing and retries:
+
+    - ``schedule``: when operations are due. ``None`` means as fast as possible.
+    - ``catch_up``: the policy for operations more than ``LATE_THRESHOLD_NS`` late, as a ``CATCH_UP_...`` constant.
+    - ``timeout_ns``: the timeout of an operation.
+    - ``backoff_ns``: the delay before each retry; the last delay repeats. An empty list disables retries.
+    - ``transient_from_start``: the errors to retry before a thread's first successful operation.
+    - ``transient``: the errors to retry after that. See ``ycsbpy.drivers.transient_errors``.
+
+    Measurement:
+
+    - ``recorded_as``: for each operation type, the index of its histograms in the ``Recorder``.
+    - ``absent_as``: the histogram index for unbatched reads that miss on purpose.
+    - ``samples``: a queue that receives each operation's timing. Threads wait while it is full.
+    - ``samples_inner``: whether ``samples`` also receives the read and the update inside a read-modify-write.
     """
 
     def connect(self, until_ns: int) -> None:
@@ -167,25 +178,27 @@ class PhaseEngine:
 class Engine(PhaseEngine):
     """Runs one phase on TiKV with operations from ``source``.
 
-    If ``source`` is a ``EngineCallSender``, the clients run in Python and one thread serves their calls until ``stop``.
-    The engine must then have no key range.
-
-    - ``threads``: maximum number of threads. There are fewer if a thread would have less than ``clients_per_store``
-      clients for each store.
-    - ``clients``, ``connections``: number of clients, and of connections to each store. Both are divided among the
+    - ``threads``: the maximum number of threads.
+    - ``clients_per_store``: the minimum clients per thread and store. Fewer threads are used to reach this minimum.
+    - ``clients``, ``connections``: the number of clients, and of connections to each store. Both are divided among the
       threads; each thread has at least one connection.
-    - ``batch_limit``: maximum number of commands in one message.
+    - ``batch_limit``: the maximum number of commands in one gRPC message.
     - ``retries_inserts``: whether an insert without a response may be sent again.
-    - ``key_prefix``, ``key_end``: the table's key range. From ``api_version`` 2 on, with the prefix of the keyspace.
+    - ``key_prefix``, ``key_end``: the table's key range. With API V2, both include the keyspace prefix.
     - ``column_family``: empty for the default column family.
     - ``api_version``: a ``kvrpcpb.APIVersion``.
-    - ``ttl``: time to live of written values in seconds; 0: unlimited.
-    - ``strict``: stamps and logs the writes and checks the reads, for ``dataintegrity=strict``.
-    - ``tls``: the contents of the files ``tikv.ca``, ``tikv.cert`` and ``tikv.key``. Without the first, TLS is off.
-      Without the second, no client certificate is sent.
-    - ``transactions``: ``None`` for raw commands, or (allow one-phase commit, allow async commit, maximum retries after
-      write conflicts) to run each operation or batch as a transaction. The caller must then also call ``set_pd_leader``
-      and poll ``take_lock_query``.
+    - ``ttl``: the time to live of written values in seconds, or 0 for no expiry.
+    - ``strict``: the checker that detects lost and corrupted writes, for ``dataintegrity=strict``.
+    - ``tls``: the PEM contents of (CA, client certificate, key). An empty CA disables TLS. The client certificate is
+      optional.
+    - ``transactions``: (allow one-phase commit, allow async commit, maximum retries after write conflicts), or ``None``
+      for RawKV.
+
+    With ``transactions``, each operation or batch is one transaction. The caller must call ``set_pd_leader`` and poll
+    ``take_lock_query``.
+
+    With an ``EngineCallSender`` as ``source``, the clients run in Python, and one thread serves their calls until
+    ``stop``. Leave the key range empty, because these calls have complete keys.
 
     Raises ``ValueError`` if ``batch_size`` is more than 1 and the workload has scans. Raises ``RuntimeError`` if a
     certificate is invalid, or if TLS is needed and ``HAS_TLS`` is false.
@@ -249,16 +262,16 @@ class Engine(PhaseEngine):
     def take_lock_query(
         self, wait_ns: int
     ) -> tuple[tuple[int, int, int, int], int, bytes, bool, bytes, list[bytes], int] | None:
-        """Return the engine's next request to resolve a blocking lock or an unknown commit status.
+        """Return the engine's next request for Python's lock resolver, or ``None`` after ``wait_ns`` or the phase.
 
-        Return ``None`` after ``wait_ns``, or when the phase is over. The tuple has:
+        The tuple is (ticket, start_ts, lock, is_write, primary, keys, deadline_ns). Pass the ticket to
+        ``complete_lock_query`` with the result. ``start_ts`` identifies the requesting transaction, and the deadline is
+        in ``time.monotonic_ns()``. There are two kinds of request:
 
-        - a ticket to pass to ``complete_lock_query``;
-        - the start timestamp of the client's transaction;
-        - the encoded ``LockInfo``, or empty bytes in a request for the commit status;
-        - whether the lock blocks a write;
-        - the transaction's primary key, then all its keys (only for the commit status);
-        - the deadline, in ``time.monotonic_ns()``.
+        - Resolve a lock that blocks the transaction. ``lock`` is the encoded ``LockInfo``, and ``is_write`` is whether
+          a write is blocked.
+        - Find out whether the transaction has committed. ``lock`` is empty, ``primary`` is the transaction's primary
+          key, and ``keys`` are all its written keys.
         """
 
     def complete_lock_query(
@@ -270,13 +283,14 @@ class Engine(PhaseEngine):
         commit_ts: int = 0,
         problem: str = "",
     ) -> None:
-        """Give the engine the result of resolving a blocking lock or an unknown commit status.
+        """Send the lock resolver's result to the engine, so that the waiting transaction can continue.
 
-        - ``lock_ticket``: the request's id, from ``take_lock_query``.
-        - ``state``: the lock's ``LockState``; for a commit status, any ``LockState``. ``None`` means that resolving
-          failed.
-        - ``commit_ts``: for a commit status, the commit timestamp, or 0 if the transaction was rolled back.
-        - ``problem``: the error message if resolving failed.
+        ``lock_ticket`` identifies the request, and comes from ``take_lock_query``. There are three cases:
+
+        - A blocking lock was examined: pass its ``LockState`` as ``state``. If the lock is still held, ``pause_ns``
+          limits the wait before the next attempt.
+        - An unknown commit outcome was determined: pass ``state=0`` and ``commit_ts``, which is 0 for a rollback.
+        - The resolver failed: pass ``state=None``, and the error message as ``problem``.
         """
 
     def lost_stores(self) -> list[tuple[int, str, int, int]]:
@@ -295,10 +309,10 @@ class Engine(PhaseEngine):
         """
 
     def take_latency_breakdown(self) -> list[tuple[int, str, int]]:
-        """Return and reset the time spent on timestamps, locks, retries and each TiKV command.
+        """Return and reset the totals that show where operations spent their time, such as on locks or retries.
 
-        Each row is (operation type, component name, sum) for one thread, so the caller must add up matching rows. See
-        ``ext/tikv/worker/time_breakdown.hpp``.
+        Each row is (operation type, component name, total). Each thread contributes separate rows, so the caller must
+        sum those with the same type and name. ``ext/tikv/worker/time_breakdown.hpp`` lists the components.
         """
 
     def take_key_sample(self) -> list[tuple[bytes, int, int]]:
@@ -337,10 +351,11 @@ class NativeSocket:
 
 @final
 class ServerEngine(PhaseEngine):
-    """Runs one phase on a database other than TiKV, with a protocol codec from ``ext/servers/worker/codecs.cpp``.
+    """The native engine for databases other than TiKV. It runs one phase of a workload.
 
-    The codec calls ``reply`` from the engine's threads when it needs information from Python. A connection is closed
-    if a message exceeds ``max_message_bytes`` bytes.
+    - ``codec``: the name of the wire protocol's implementation in ``ext/servers/worker/codecs.cpp``.
+    - ``reply``: a callback through which the codec requests information from Python. It runs on the engine's threads.
+    - ``max_message_bytes``: the size limit of a message. A larger message closes its connection.
     """
 
     def __init__(
@@ -360,10 +375,12 @@ class ServerEngine(PhaseEngine):
 
     def take_lost_connections(self) -> list[int]: ...
     def take_interrupted_connections(self) -> list[tuple[int, int]]:
-        """Return the connections that the engine abandoned with a request in flight, including at a forced stop.
+        """Return the connections that the engine abandoned mid-request, so that the caller can cancel those requests.
 
-        Each is (the ``slot_id`` passed to ``add``, the socket's file descriptor or -1). The caller must close the
-        socket. ``take_lost_connections`` never reports such a connection before this method can.
+        This happens, for example, at a forced stop. Each item is (``slot_id`` as passed to ``add``, the socket's file
+        descriptor or -1). The caller must close the socket.
+
+        A connection appears here before it appears in ``take_lost_connections``.
         """
 
     def set_connect_error(self, pool: int, problem: str) -> None:

@@ -6,16 +6,15 @@ from ycsbpy._native.recording import Recorder
 
 @final
 class NullStores:
-    """Fake TiKV stores that accept raw and transactional commands. Each listens on a free port of 127.0.0.1.
+    """Fake TiKV stores that accept raw and transactional commands. Every write succeeds, but nothing is stored.
 
-    Every read returns ``value``. Every write succeeds, but nothing is stored. Connections are closed after
-    ``drop_after`` responses (0: never).
+    - ``value``: the result of every read.
+    - ``drop_after``: the number of responses after which a connection is closed (0: never).
+    - ``delay``: the simulated service time of batched commands, as (constant delay, mean of an additional exponential
+      delay, probability of a spike, length of a spike). Times are in nanoseconds.
+    - ``workers``: how many commands are served at the same time (0: no limit).
 
-    ``delay`` simulates the service time of batched commands, in nanoseconds. It is (constant delay, mean of an
-    additional exponential delay, probability of a spike, length of a spike). ``workers`` limits how many commands are
-    served at the same time (0: no limit).
-
-    Raises ``OSError`` if a store cannot listen.
+    Each store listens on a free port of 127.0.0.1. Raises ``OSError`` if that fails.
     """
 
     def __init__(

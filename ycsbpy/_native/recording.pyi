@@ -33,9 +33,11 @@ class LatencyCounts:
     def reset(self) -> None: ...
     def copy(self) -> LatencyCounts: ...
     def add_counts(self, counts: object, sum_ns: int, min_ns: int, max_ns: int) -> None:
-        """Add a buffer of ``BUCKET_COUNT`` unsigned 64-bit counters, for example decoded by ``hdrhistogram``. Raises
-        ``ValueError`` and changes nothing if `min_ns` and `max_ns` are not in the first and the last non-empty
-        bucket."""
+        """Merge a histogram that is given as raw bucket counts, for example from the ``hdrhistogram`` package.
+
+        `counts` is a buffer of ``BUCKET_COUNT`` unsigned 64-bit integers. `min_ns` must lie in its first non-empty
+        bucket, and `max_ns` in its last. A mismatch raises ``ValueError`` and changes nothing.
+        """
 
     def sparse_bytes(self) -> bytes:
         """Serialise the non-empty buckets in native byte order. ``add_sparse_histogram`` reads the result."""
@@ -112,11 +114,12 @@ class SampleQueue:
     """
 
     def __init__(self, names: Sequence[Sequence[tuple[str, str, bool]]], *, wide: bool, totals: bool) -> None:
-        """Create a queue with the given CSV format.
+        """Create a queue that formats each operation's latency as a CSV line.
 
-        ``names[kind][outcome]`` is (operation name, outcome name, whether the operation counts in the total). Samples
-        with an empty operation name are omitted. ``wide`` adds columns for the response time and the outcome.
-        ``totals`` repeats each line that counts in the total under the name ``TOTAL``.
+        - ``names``: the labels, indexed by operation type and then by outcome. Each entry is (operation name, outcome
+          name, in_total). An empty operation name suppresses the line.
+        - ``wide``: adds columns for the response time and the outcome.
+        - ``totals``: writes each ``in_total`` line a second time with the name ``TOTAL``, as go-ycsb does.
         """
 
     def configure_timestamps(self, offset_ns: int, *, paced: bool) -> None:
@@ -153,9 +156,13 @@ class Recorder:
 
     def __init__(self, kinds: int, outcomes: int, *, response: bool, samples: SampleQueue | None = None) -> None: ...
     def record(self, kind: int, outcome: int, intended_ns: int, start_ns: int, end_ns: int) -> None:
-        """Record one operation. Its service time is ``end - start``; its response time is ``end - intended``. Raises
-        ``ValueError`` and records nothing if the kind or the outcome is unknown or the end is before the start. If
-        ``samples`` is full, releases the GIL and waits briefly for the writer."""
+        """Record one operation's service time (from ``start_ns``) and response time (from ``intended_ns``).
+
+        If the queue of CSV samples is full, this releases the GIL and waits briefly for free space.
+
+        Raises ``ValueError`` and records nothing if ``kind`` or ``outcome`` is out of range, or if the end is before
+        the start.
+        """
 
     def record_dropped(self, kind: int, intended_ns: int, now_ns: int) -> None:
         """Record an operation that was scheduled but never sent.

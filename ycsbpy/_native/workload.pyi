@@ -152,10 +152,9 @@ class OperationSource:
 
     @property
     def finished_inserts(self) -> int:
-        """The count of the run's inserts before the first unfinished one, such as 2 if inserts 0, 1 and 3 have
-        finished.
+        """The number of inserts that this process has finished without a gap, in the warm-up and the run.
 
-        Only this load generator's inserts count, including those of the warm-up.
+        For example, the number is 2 if inserts 0, 1 and 3 have finished.
         """
 
     def failed_inserts(self, start: int, stop: int) -> list[range]:
@@ -165,9 +164,9 @@ class OperationSource:
         """
 
     def records_of_inserts(self, start: int, stop: int) -> list[range]:
-        """Return the record numbers that this load generator's inserts [`start`, `stop`) write, as ranges.
+        """Convert the insert sequence numbers [`start`, `stop`) to ranges of the record numbers that they write.
 
-        Its inserts are counted from 0, and need not have been issued yet.
+        Sequence number 0 is this process's first insert. The conversion also works for future inserts.
         """
 
     @property
@@ -205,9 +204,11 @@ class OperationSource:
     def digest(self, domain: int, first: int, count: int, row: bool = False) -> int:
         """Generate `count` operations, and return a 64-bit hash of their bytes to check reproducibility.
 
-        With `row`, values are hashed in go-ycsb's row encoding. Each insert is treated as successful at once. The
-        digests of subranges add up, modulo 2^64, to the digest of the whole range. Releases the GIL. For the
-        definition, see ``ext/common/generators/digest.hpp``.
+        The result is the sum of the operations' hashes modulo 2^64, so a range can be hashed in pieces. If `row` is
+        true, values are first encoded as go-ycsb rows. Nothing is sent to a database; all inserts are assumed to
+        succeed.
+
+        Releases the GIL. ``ext/common/generators/digest.hpp`` defines the hash.
         """
 
 @final
@@ -280,17 +281,26 @@ class Draw:
 def fnv64(number: int) -> int: ...
 def key_name(number: int, *, prefix: str, zeropadding: int, order: str) -> bytes: ...
 def encode_row(values: Mapping[str, bytes], columns: Mapping[str, int], any_names: bool = False) -> bytes:
-    """Encode a row in go-ycsb's format. Each field consists of 0x08, the column as a zigzag varint, 0x02, the length as
-    a zigzag varint, and the bytes. An empty row is one zero byte. Fields are written in column order. Raises
-    ``KeyError`` if a field is not in `columns`.
+    """Encode field values as a row in go-ycsb's format.
 
-    With ``any_names``, a field that has no column is stored together with its name."""
+    `columns` maps field names to column numbers. A field that it does not list raises ``KeyError``. With `any_names`,
+    such a field is instead stored together with its name.
+
+    Fields are written in column order, each as: 0x08, column number, 0x02, value length, value. Both numbers are zigzag
+    varints. An empty row is one zero byte.
+    """
 
 def decode_row(
     data: bytes, names: Sequence[str], fields: Sequence[str] | None = None, any_names: bool = False
 ) -> dict[str, bytes]:
-    """Decode a row. The result is in the order of `names`; unknown columns are omitted. With `fields`, returns only
-    those. Raises ``ValueError`` with the position of the error if the row is invalid."""
+    """Decode a row in go-ycsb's format, and return its values by field name, in column order.
+
+    - `names`: the field name for each column number. Other columns are skipped.
+    - `fields`: the fields to return, or ``None`` for all.
+    - `any_names`: also decode the fields that were stored with a name instead of a column number.
+
+    Raises ``ValueError`` with the position of the error if the row is invalid.
+    """
 
 LATE_THRESHOLD_NS: Final[int]
 """The delay after its scheduled start beyond which an operation counts as late."""
@@ -373,10 +383,12 @@ class IntegrityChecker:
         """Make verification accept missing records from this number on, unless a write log shows a write to them."""
 
     def findings(self) -> list[tuple[bytes, int, int, str, str]]:
-        """Return the wrong or ambiguous records, as (key, Region id, store id, expected, found).
+        """Return the records that the integrity check flagged, as (key, Region id, store id, expected, found).
 
-        For a wrong record, the two strings describe the mismatch. For an ambiguous record they are empty: its value is
-        valid, but another write could also have been the last.
+        A record is flagged for one of two reasons:
+
+        - Its value is wrong. ``expected`` and ``found`` describe the mismatch.
+        - Its value is one of several valid ones, for example after concurrent writes. Both strings are then empty.
         """
 
 @final
@@ -457,9 +469,13 @@ class DirectResumeCoroutine(Coroutine[Any, Any, None]):
 class ClientLoop:
     """The loop in which each coroutine client takes, executes and records operations.
 
-    ``shared`` is the ``PhaseState`` of all clients. ``not_started`` is the result to report for an operation that was
-    never sent. The Python subclass handles misbehaving drivers: ``_validate_result`` is called if a driver returns an
-    unexpected type, and ``_result_of_error`` if it raises.
+    - ``shared``: the ``PhaseState`` of all clients.
+    - ``not_started``: the result to report for an operation that was never sent.
+
+    The Python subclass must provide two methods that handle faulty drivers:
+
+    - ``_validate_result``: called if a driver returns an unexpected type.
+    - ``_result_of_error``: converts a driver's exception to a result.
     """
 
     ended_ns: Final[int]
@@ -475,17 +491,19 @@ class ClientLoop:
         not_started: object,
     ) -> None: ...
     async def run(self, key_order_slot: object) -> None:
-        """Run one client until the phase ends.
+        """Run one client, which executes operations one after another until the phase ends.
 
-        ``key_order_slot``, unless ``None``, makes the client wait for earlier operations on the same key. A client
-        yields to the event loop when no other client has run for a millisecond. Otherwise, a driver that never waits
-        (``memory``) would block the progress display and Ctrl-C.
+        ``key_order_slot`` keeps operations on the same key in order: the client waits on it until the earlier ones have
+        finished. Pass ``None`` if the order does not matter.
+
+        A client that has run alone for a millisecond yields to the event loop. This keeps the progress display and
+        Ctrl-C working with a driver that never waits for I/O, such as ``memory``.
         """
 
 class OperationChooser:
     """Chooses which of a scenario's functions each operation runs, at random by ``weights``.
 
-    Function i is reported as ``Operation.kind`` = ``first_kind`` + i.
+    The choice is returned in ``Operation.kind``, which numbers the functions consecutively from ``first_kind``.
     """
 
     def __init__(self, seed: int, weights: Iterable[float], first_kind: int) -> None: ...
@@ -512,12 +530,14 @@ class ClientContext:
     db: DbCalls | None
 
 class ScenarioFunctionCaller:
-    """Calls a scenario's operation function, each time with a new database handle and random generator.
+    """Calls a scenario's operation function, each time with a new database handle (``db``) and random generator.
 
     - ``db_type``: the class of the database handle.
-    - ``mode``: the options of the transaction around each call; ``None``: no transaction.
-    - ``client``: a context variable through which other code finds the handle during the call.
-    - ``done``: the result of a successful call. After an exception, the subclass's ``_result_of_error`` builds one.
+    - ``mode``: the options of the transaction in which the function runs, or ``None`` for no transaction.
+    - ``client``: a context variable that gives access to the current handle while the function runs.
+    - ``done``: the result to report if the function returns normally.
+
+    If the function raises, the subclass's ``_result_of_error`` converts the exception to a result.
     """
 
     call_counters: Final[CallCounters]
@@ -539,8 +559,8 @@ class ScenarioFunctionCaller:
 class RecordLoadLoop:
     """An awaitable that calls a scenario's load function for each of the ``records``, all in one transaction.
 
-    It returns the number of records loaded, and stops early at the transaction size limit,
-    ``blocks.max_transaction_records``. ``records`` must not be empty.
+    ``records`` must not be empty. ``blocks`` supplies the transaction size limit, in its attribute
+    ``max_transaction_records``. The loop stops early at this limit, and returns the number of records loaded.
     """
 
     def __init__(self, db: DbCalls, function: object, source: DrawSource, records: range, blocks: object) -> None: ...
@@ -594,9 +614,10 @@ class DbCalls:
     def _track_command(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _track_scan(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _track_multi_call_helper(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
-        """Wrap a helper that makes several database calls, so that a failure or a missing ``await`` is detected.
+        """Wrap a ``db`` method that consists of several database calls, to detect its failure or a missing ``await``.
 
-        Only the inner calls count in the statistics.
+        The method is not counted in the call statistics, because each of its database calls already is. ``writes`` is
+        the number of writes to record as possibly applied.
         """
 
     async def _run_transaction(
