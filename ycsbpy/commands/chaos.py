@@ -59,10 +59,12 @@ _MIN_FAULT_GAP_S = 2.0
 
 
 class Fault(NamedTuple):
-    """A planned fault.
+    """A fault to inject into the cluster during a chaos test.
 
-    ``at_s`` is its start time and ``seconds`` is the store's downtime. ``target_selector`` is a random number that
-    selects the store, the new leaders or the split key.
+    - ``at_s``: when to inject the fault, in seconds from the start.
+    - ``kind``: "pause", "kill", "cut connections", "move leaders" or "split".
+    - ``seconds``: how long a paused or killed store stays down.
+    - ``target_selector``: a random number that picks the fault's target, such as the store to kill.
     """
 
     at_s: float
@@ -94,10 +96,11 @@ def inject_faults(
     notify: Notify,
     keys: Sequence[bytes] = (),
 ) -> Iterator[FaultInjector]:
-    """Inject the faults from a background thread during the ``with`` block. Paused stores are always resumed.
+    """Inject the faults from a background thread during the ``with`` block. No store is left paused afterwards.
 
-    ``codec`` encodes the tables' keys for PD. A "split" fault splits a Region of the first table at one of ``keys``, by
-    default ``user10`` to ``user99``.
+    - ``tables``: the tables whose Regions the faults affect.
+    - ``codec``: converts the tables' keys to the form that PD uses.
+    - ``keys``: the keys of the first table at which a fault may split a Region; by default ``user10`` to ``user99``.
     """
     injector = FaultInjector(playground, tables, codec, notify, keys)
     thread = threading.Thread(target=injector.run, args=(faults,), name="ycsbpy-chaos")
@@ -150,10 +153,10 @@ def with_check_results(checks: Iterable[Callable[[], str]], document: Document) 
 
 
 def _mark_replicas_recovered(document: Document) -> Document:
-    """Record in a fault-injection report that all Regions are fully replicated again, as of now.
+    """Return a chaos test's report with the current time recorded as the moment when replication recovered.
 
-    Call this after the final replication check has passed. The report changes only if replicas were still missing when
-    the workload ended.
+    Replicas can still be missing when the workload ends, so that the report has no recovery time. Call this once a
+    later check finds all Regions fully replicated. A report without missing replicas is returned unchanged.
     """
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:

@@ -86,9 +86,10 @@ class ChaosPlan:
     def prepare_built_in(
         self, check_logs: Callable[[Config, Sequence[str]], str], notify: Notify, show: Notify
     ) -> Iterator[ChaosRun]:
-        """Start a playground, load the built-in workloads, and yield the prepared run.
+        """Start a local cluster, load the built-in workloads' data, and yield the chaos test, ready to run.
 
-        ``check_logs`` verifies that a table contains all logged writes.
+        The test logs its acknowledged writes to files. After the run, it calls ``check_logs(config, log_files)`` to
+        verify that none of those writes was lost.
         """
         tolerant = self._error_tolerant_properties
         with TemporaryDirectory(prefix="ycsbpy-") as folder, Playground(self._spec, notify=notify) as playground:

@@ -36,10 +36,12 @@ def with_scenario_checks(config: Config, wait_for_recovery: Callable[[], str], d
 
 
 def _run_scenario_checks(config: Config, document: Document) -> str:
-    """Run the scenario's data checks after a chaos run, and return their summary.
+    """Run the scenario's data checks after a chaos test, and return their summary.
 
-    Raises ``RunError`` if the scenario's own code raised an exception, which injected faults should not cause. Also
-    raises it if an operation never succeeded, because the checks would then pass on untouched data.
+    Even if the checks pass, ``RunError`` is raised in two cases:
+
+    - The scenario's own code raised an exception during the test. Injected faults should not cause that.
+    - One type of operation never succeeded, so the checks may have passed only because the data did not change.
     """
     proof, run = check_table("tikv", config), document.phases[-1]
     for error in run.errors:

@@ -34,9 +34,11 @@ def drop(
 ) -> Dropped:
     """Delete the configured table.
 
-    With ``all_keys``, delete every key with the table's prefix, even keys that do not look like benchmark records.
-    ``confirm`` receives the confirmation prompt, and may raise an exception to cancel. ``UsageError`` is only raised
-    before anything is deleted. Raises ``ClusterError`` if the cluster is missing or fails; a retry deletes the rest.
+    - ``all_keys``: delete every key with the table's prefix, even keys that do not look like benchmark records.
+    - ``confirm``: called first with a question for the user. It can cancel the deletion by raising an exception.
+
+    If ``UsageError`` is raised, nothing has been deleted. ``ClusterError`` means that the cluster is missing or has
+    failed. The table may then be partly deleted; call this function again to delete the rest.
     """
     database = make_database(name, config.without("ignoremanifest"), driver)
     if not database.capabilities.has_catalog:

@@ -80,9 +80,10 @@ _MAX_MERGED_RATE_RATIO = 1.005
 _WIDE_CONFIDENCE_INTERVAL_RATIO = 1.12
 """A capacity estimate gets a warning if its upper confidence bound exceeds the lower one by more than this factor."""
 _MAX_SLO_LATENCY_NS = NS_PER_SECOND
-"""The largest latency SLO that a capacity search accepts.
+"""The largest latency limit that an SLO may have in a capacity search.
 
-Each rate runs for only a few seconds, too briefly for an overload to build up a longer queueing delay.
+The search tries each rate for only a few seconds. That is too short for queueing delays to exceed a higher limit, so an
+overloaded database would appear to meet the SLO.
 """
 _ADVICE_BY_OVERRIDDEN_PROPERTY = {
     **dict.fromkeys(("maxexecutiontime", "operationcount"), "--minutes limits its duration"),
@@ -131,10 +132,13 @@ def build_search_job(
 def capacity_search(
     minutes: float = 3.0, executor: JobExecutor | None = None, max_rate: float | None = None
 ) -> JobExecutor:
-    """Return a job executor that spends about ``minutes`` searching for the highest rate that meets the SLOs.
+    """Return a function that runs a job as a search for the highest rate that meets the job's SLOs.
 
-    It wraps ``executor`` (default: ``run_job_async``), and tries no rate above ``max_rate``. Its report has the result
-    in ``capacity``, and the metrics of the trial run closest to that rate.
+    - ``minutes``: the approximate duration of the search.
+    - ``executor``: the underlying function that runs the job; by default ``run_job_async``.
+    - ``max_rate``: the highest rate to try, in operations per second.
+
+    The job's report has the rate found in ``capacity``. Its other metrics come from the trial run closest to that rate.
     """
     if max_rate is not None and not 1 <= max_rate <= MAX_RATE:
         raise UsageError(f"--max-rate: a rate is from 1 to {MAX_RATE:,.0f} operations per second")
@@ -186,8 +190,9 @@ def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
 class _RateTrialMeasurements:
     """The measurements of one trial of a capacity search: a short run at one target rate.
 
-    ``violations`` counts the violations of each SLO. The trial's first seconds are a warm-up and are excluded;
-    ``warmup_counts`` has the operation counts at the end of the warm-up.
+    - ``violations``: for each SLO, how many operations violated it.
+    - ``warmup_counts``: the operation counts of the warm-up, the trial's first seconds. The other fields exclude the
+      warm-up.
     """
 
     rate: float
@@ -222,10 +227,10 @@ class _RateTrialMeasurements:
         return {slo: late for slo, late in pairs if late.late > (slo.allowed or 0) * late.total}
 
     def describe_missed_slo(self, slos: Sequence[Objective], displayed_slo: Objective) -> str:
-        """Describe an SLO that this trial run missed, such as "12 of 900 operations failed", for the progress line.
+        """Explain why this trial run missed an SLO, such as "12 of 900 operations failed"; return "" if it missed none.
 
-        Return "" if all SLOs were met. Also return "" if the miss is obvious, because the line already shows a latency
-        above the limit of ``displayed_slo``.
+        The text is appended to a progress line, which already shows the latency measured for ``displayed_slo``. If that
+        latency is visibly over its limit, no explanation is needed, and "" is returned too.
         """
         reasons = []
         for slo, (late, total) in self.missed_slos(slos).items():
@@ -245,7 +250,8 @@ class _RateTrialMeasurements:
 def _count_slo_violations(slos: Sequence[Objective], series: Mapping[str, Series]) -> list[SloMissCount]:
     """Count the operations that violate each SLO.
 
-    Failed operations also count against latency SLOs, unless an error SLO covers them.
+    By default, a failed operation counts as too slow for a latency SLO. If the user has also set an error-rate SLO for
+    the same operations, failures count only against that SLO.
     """
     limited = {slo.kind for slo in slos if slo.figure == "errors"}
     return [slo.late(series, with_failed=limited.isdisjoint((TOTAL, slo.kind))) for slo in slos]
@@ -267,10 +273,12 @@ class _SloViolationCounter(NullObserver):
         """Do nothing: the counter does not need the phase's start time."""
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
-        """Count the SLO violations in one measurement interval of a trial run. Warm-up intervals are skipped.
+        """Count the SLO violations in one second of a trial run, and pass them to the capacity search.
 
-        Intervals last one second, except the final one. If that is under half a second and has no violations, the
-        capacity search ignores it.
+        Stops the trial once the search has enough data. Warm-up seconds are skipped. The trial's last interval can be
+        shorter than a second; if under half a second, it is passed on only if it has violations.
+
+        ``series`` has the measurements by operation type, and ``inner`` those of the steps of read-modify-writes.
         """
         if (start_ns + end_ns) // 2 < self._begin_ns:
             return
@@ -285,9 +293,9 @@ class _SloViolationCounter(NullObserver):
             self.stop.request("the search")
 
     def progress(self, progress: Progress) -> None:
-        """Save the operation counts of a trial run's warm-up, so that they can be subtracted from its result.
+        """Called once a second, after ``window``, to save the operation counts while a trial run is warming up.
 
-        Called once a second, after the ``window`` callback.
+        The saved counts are later subtracted from the trial's totals, so that its result excludes the warm-up.
         """
         window = progress.window
         if window is not None and (window.start_ns + window.end_ns) // 2 < self._begin_ns:
@@ -397,10 +405,10 @@ class _RateTrialRunner:
         return summary
 
     async def _reseeded_workload(self) -> Workload:
-        """Return the workload with a new seed, so that a trial run does not benefit from keys that the previous one
-        cached.
+        """Return the workload for the next trial run, with a new random seed.
 
-        The returned workload inserts new records after all existing ones.
+        With the same seed, the trial would request the keys that the previous trial left in the database's cache.
+        Inserts continue after the last existing record.
         """
         workload = self._workload
         fresh = workload
@@ -481,9 +489,10 @@ class RateSearch:
         return result if limiting is None else replace(result, diagnosis=self._diagnose_with_slos(limiting))
 
     def _diagnose_with_slos(self, step: Summary) -> Diagnosis | None:
-        """Find the bottleneck that made a trial run miss its SLOs.
+        """Find the bottleneck that made a trial run miss its SLOs. ``step`` is the trial's summary.
 
-        Trials run without SLOs, so the diagnosis already in ``step`` does not take them into account.
+        The summary already has a diagnosis, but that was made without knowledge of the SLOs. This method repeats the
+        diagnosis with the SLO results added.
         """
         known = step.diagnosis
         if known is None or not known.breakdowns:
@@ -492,9 +501,10 @@ class RateSearch:
         return diagnose_from_recorded_metrics(judged, known)
 
     def _lowest_rate_failing_trial(self, rate: float) -> Summary | None:
-        """Return the summary of the lowest-rate trial that missed an SLO, ignoring trials below ``rate``.
+        """Return the summary of the trial run that best shows which bottleneck limits the capacity, or None.
 
-        That trial shows which bottleneck limits the capacity.
+        ``rate`` is the estimated capacity. Of the trials at or above that rate that missed an SLO, the one with the
+        lowest rate is chosen.
         """
         missed = [done for done in self._completed_steps if done[0].rate >= rate and not self._meets_slos(done[0])]
         return min(missed, key=lambda done: done[0].rate)[1] if missed else None
@@ -536,10 +546,12 @@ class RateSearch:
         )
 
     def _latency_curve_points(self, slo_index: int, nearest: _RateTrialMeasurements) -> tuple[CapacityPoint, ...]:
-        """Build the points of the latency-versus-rate curve, sorted by rate.
+        """Build the points of the latency-versus-rate curve from the trial runs, sorted by rate.
 
-        Trials at nearly the same rate are merged if both met or both missed the SLOs. ``nearest``, the trial closest to
-        the capacity, is never merged, so that its point matches the metrics in the report.
+        Trials with nearly the same rate and the same verdict (SLOs met or missed) are merged into one point.
+
+        ``nearest`` is the trial whose metrics the report shows. Its point uses that trial's data alone, so that the
+        curve agrees with the report.
         """
         joined: list[_RateTrialMeasurements] = []
         for step, _ in sorted(self._completed_steps, key=lambda done: done[0].rate):
@@ -565,10 +577,10 @@ class RateSearch:
         )
 
     def _summarize_rate_trial(self, step: _RateTrialMeasurements, full_summary: Summary, plan: PhasePlan) -> Summary:
-        """Return the summary of one trial run of the capacity search, with the warm-up subtracted from
-        ``full_summary``.
+        """Return the summary of one trial run of the capacity search, excluding the trial's warm-up.
 
-        The summary reports a problem if more operations failed than the user's ``plan`` allows.
+        ``full_summary`` covers the whole trial, including the warm-up. ``plan`` supplies the user's limit on failed
+        operations, which is checked here unless an error-rate SLO replaces it.
         """
         summary = summary_from_counts(
             counts_from_summary(full_summary).delta_since(
@@ -589,19 +601,19 @@ class RateSearch:
 
 
 def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -> Objective:
-    """Choose the latency SLO whose percentile the output of a capacity search shows.
+    """Choose the latency SLO whose percentile, such as p99, is shown in the output of a capacity search.
 
-    This is ``slos[limiting_index]``, the SLO that limits the capacity. If that is an error-rate SLO, the first latency
-    SLO is used. ``Capacity.shown_objective`` makes the same choice.
+    The SLO that limits the capacity, ``slos[limiting_index]``, is preferred. An error-rate SLO has no percentile, so
+    the first latency SLO is used in its place. Keep this rule in sync with ``Capacity.shown_objective``.
     """
     return next(each for each in (slos[limiting_index], *slos) if each.figure != "errors")
 
 
 def _mark_failed_if_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
-    """Return a run's summary, marked as failed if the user's script raised more errors than ``plan`` allows.
+    """Return the summary ``probe``, marked as failed if the user's script raised more errors than ``plan`` allows.
 
-    ``probe`` is the initial run of a capacity search, which does not enforce the error limit itself. On failure, the
-    script errors replace the summary's warnings.
+    A capacity search begins with a short probe run that has no error limit, so the limit is applied here afterwards. A
+    summary that is marked as failed lists the script errors and omits all warnings.
     """
     if script_errors := find_script_errors(plan, probe):
         return replace(probe, problems=worst_first((*script_errors, *(one for one in probe.problems if one.exit_code))))

@@ -72,11 +72,13 @@ def replay_job(
     driver: DriverBase | None = None,
     notify: Notify = lambda _: None,
 ) -> Iterator[Job]:
-    """Read a trace from one or more files, and yield the job that replays it. Raises ``UsageError``.
+    """Read a trace from one or more files, and yield the job that replays it.
 
-    ``speed`` is a multiple of the recorded speed. With ``preload``, the job first creates the records that the trace
-    expects to exist. With ``keep_misses``, the preload skips records that were also missing when the trace was
-    recorded.
+    - ``speed``: the replay speed; 2 is twice as fast as recorded.
+    - ``preload``: before the replay, create the records that the trace accesses and expects to exist.
+    - ``keep_misses``: do not preload records that the trace recorded as missing, so that their reads miss again.
+
+    Raises ``UsageError`` for an invalid trace or invalid options.
     """
     files = trace_paths(trace)
     _validate_options(config, speed, keep_misses_without_preload=keep_misses and not preload)
@@ -259,9 +261,11 @@ def _explain_missing_records(store: TraceStore, *, preload: bool) -> str:
 async def _run_replay(
     schedule: TraceSchedule | None, stream: TraceStream, truncated_at: int | None, why_missing: str, order: PhaseRequest
 ) -> Summary:
-    """Replay a trace and return the summary, with warnings such as operations delayed by others on the same key.
+    """Replay a trace, and return the run's summary with replay-specific warnings added.
 
-    ``truncated_at`` is the number of operations read if the trace was only partly read, else None.
+    - ``truncated_at``: the number of operations read, if only the start of the trace was read; else None.
+    - ``why_missing``: the explanation to include in a warning about records that were not found.
+    - ``order``: the benchmark phase to run, with its plan and workload.
     """
     plan, workload = order.plan, order.workload
     assert isinstance(workload, ReplayWorkload)

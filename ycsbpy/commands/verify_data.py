@@ -80,10 +80,13 @@ def verify_data(
     on_workers: bool = False,
     notify: Notify = lambda _: None,
 ) -> Verification:
-    """Verify a table's records. With ``logs``, verify that the table contains all logged writes.
+    """Verify that a table's records exist and are correct.
 
-    ``execute_job`` runs the job that reads the records. Raises ``YcsbpyError`` if the job cannot start, or if one of
-    the workload's checks fails.
+    - ``logs``: files that list acknowledged writes. If given, the table must contain all those writes.
+    - ``execute_job``: the function that runs the job which reads the records.
+
+    Without ``logs``, a workload that defines its own data checks is verified by those instead. Raises ``YcsbpyError``
+    if such a check fails, or if the job cannot start.
     """
     if logs and on_workers:
         raise UsageError("--log: cannot be used with --workers")
@@ -115,8 +118,9 @@ def verify_data(
 def _merge_results(results: Sequence[Verification], expected_records: ExpectedRecords) -> Verification:
     """Combine the results of verifying several ranges of a table's records into one result.
 
-    Records that an earlier run may have deleted, or failed to insert, are not verified; a warning about them begins the
-    summary. If so many are missing that data loss is likely, the result is a failure.
+    The ranges exclude records that may be missing for a good reason, such as a delete or a failed insert in an earlier
+    run. The combined text starts with a warning about those records. If more are missing than the table's metadata
+    explains, the result reports possible data loss as an error.
     """
     texts, error = [result.text for result in results], results[-1].error
     if len(expected_records.record_range_configs) > 1:

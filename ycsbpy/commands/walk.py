@@ -412,12 +412,12 @@ def _cluster_snapshot_to_json(snapshot: Snapshot) -> dict[str, Any]:
 
 
 def scale_out_metrics(phase: Summary, timeline_began_at: float, joined_s: float) -> dict[str, Any]:
-    """Summarize the workload during scale-out: operation counts and latencies, in total and per second.
+    """Return the operation counts and latencies of the run during which stores were added, in total and per second.
 
-    - ``timeline_began_at``: the Unix time that counts as second 0, for ``joined_s`` and the result's timestamps.
-    - ``joined_s``: the second at which the new stores were added.
+    - ``timeline_began_at``: a Unix time. The result's timestamps are in seconds since then.
+    - ``joined_s``: when the stores were added, also in seconds since ``timeline_began_at``.
 
-    Latencies are service times in microseconds, and ``None`` for a second without successes.
+    Latencies are service times in microseconds. They are ``None`` for a second in which no operation succeeded.
     """
     ended = phase.accounting
     began_s = phase.started_wall_ns / NS_PER_SECOND - timeline_began_at

@@ -151,10 +151,10 @@ def _render_regions(result: Proof, *, with_chart: bool) -> str:
 
 
 def _replica_counts_after_step(step: Step, timeline: Timeline) -> dict[int, int]:
-    """Return each store's number of Region replicas at the time when the step checked the cluster.
+    """Return the number of Region replicas on each store after a tutorial step, keyed by store id.
 
-    The end of the step would be too late, because PD keeps moving replicas. If the step failed before its check, the
-    last counts in the timeline are used.
+    The counts that the step itself verified are preferred, because PD may have moved more replicas before the step
+    ended. A step that failed early has no such counts, so the last sample in ``timeline`` up to its end is used.
     """
     if "stores" in step.facts:
         return {store["id"]: store["regions"] for store in step.facts["stores"]}

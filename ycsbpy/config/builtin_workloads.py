@@ -1,7 +1,7 @@
 """Finds the workload files that come with ycsbpy.
 
-In a source folder, also after ``pip install -e``, they are in ``workloads/``. In a wheel, ``setup.py`` puts a copy next
-to the modules.
+A source checkout or editable install has them in ``workloads/``. A wheel has a copy in ``ycsbpy/_workloads/``, made by
+``setup.py``.
 """
 
 from __future__ import annotations

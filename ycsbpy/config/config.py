@@ -449,7 +449,8 @@ def _settings_from_overrides(overrides: Sequence[str]) -> Iterator[_RawSetting]:
 def _settings_from_kwargs(arguments: Mapping[str, object], extra: Sequence[Property]) -> list[_RawSetting]:
     """Convert Python keyword arguments to property assignments.
 
-    A keyword is named after a property or a flag. If both are given, the flag wins.
+    A keyword can be a property's name (``threadcount=8``) or the name of its command-line flag (``threads=8``). If both
+    forms set the same property, the flag's form wins.
     """
     taken = {*PROPERTY_TABLE, *(entry.name.lower() for entry in extra)}
     by_flag = {entry.flag[2:].replace("-", "_"): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
@@ -556,9 +557,10 @@ def _build_config(
 
 
 def _property_from_wildcard(wildcard: Property, item: _RawSetting) -> Property:
-    """Define a property for one name that matches a wildcard such as ``mysql.session.*``.
+    """Create the definition of a concrete property from the wildcard definition that matches its name.
 
-    With its own definition, the setting appears in reports and sweeps.
+    For example, ``mysql.session.sql_mode`` gets a renamed copy of ``mysql.session.*``. A property needs a definition of
+    its own to appear in reports and sweeps.
     """
     member, prefix = copy.copy(wildcard), wildcard.name.removesuffix("*")
     object.__setattr__(member, "name", prefix + item.name[len(prefix) :])  # the driver decides which names are valid
@@ -566,10 +568,12 @@ def _property_from_wildcard(wildcard: Property, item: _RawSetting) -> Property:
 
 
 def _has_secret(item: _RawSetting, entry: Property | None) -> bool:
-    """Return whether a property's value contains a secret, such as a password.
+    """Return whether a property's unexpanded value contains a secret, such as a password.
 
-    Warnings about unset ``${name}`` variables must not quote such a value, because the apparent variable may be part of
-    the password. A value that is exactly one ``${name}`` is a real reference, not a secret.
+    The caller then masks variable names in warnings. For the password ``ab${cd}``, the warning "${cd} is not set" would
+    reveal part of the password.
+
+    A value that is only a reference, such as ``${DB_PASSWORD}``, does not count as a secret.
     """
     if [item.text] == [f"${{{name}}}" for name in find_references(item.text)]:
         return False

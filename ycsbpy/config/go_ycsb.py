@@ -54,9 +54,12 @@ _PROPERTIES_UNSET_IF_EMPTY = ("fieldlengthhistogram", "hdrhistogram.percentiles"
 
 
 def should_use_default(entry: Property, text: str) -> bool:
-    """Return whether a property's value means "use the default" in go-ycsb: an empty value, or 0 for some properties.
+    """Return whether ``text`` is go-ycsb's way of asking for the property's default.
 
-    An empty address or name is not replaced by its default, which could send a load to the wrong destination.
+    That is an empty value, or 0 for ``minscanlength`` and ``maxscanlength``.
+
+    An empty address or name is an exception, and returns False. Silently using its default could write data to the
+    wrong server or table.
     """
     if text.strip() == "0" and entry.name in _PROPERTIES_UNSET_IF_ZERO:
         return True

@@ -1,8 +1,14 @@
 """Reads the file for ``fieldlengthhistogram``, which defines how often each value length occurs.
 
-The format is YCSB's. The first line has ``BlockSize``, a tab and a number of bytes. Each following line has a bucket, a
-tab and a count. Values of bucket b have (b + 1) * BlockSize bytes. As in go-ycsb, buckets can be in any order, and
-missing buckets are empty. Spaces, a comma or a semicolon can stand for the tab.
+The format is YCSB's. The first line gives the bucket width in bytes, and each other line a bucket number and a count.
+Values in bucket b have (b + 1) * BlockSize bytes. This file has three 100-byte values for each 500-byte value::
+
+    BlockSize  100
+    0          3
+    4          1
+
+Columns are separated by a tab, spaces, a comma or a semicolon. As in go-ycsb, buckets can be in any order, and missing
+buckets are empty.
 """
 
 from __future__ import annotations

@@ -1,17 +1,21 @@
 """Makes text safe to print and to store: masks passwords and other secrets, and removes escape sequences.
 
+A secret is recognised by the name of its property, or by its position in an address:
+
 >>> masked("db.password", "hunter2"), masked("db.url", "mysql://app:hunter2@db:3306/x")
 ('***', 'mysql://app:***@db:3306/x')
 
-A secret is recognised by the name of its property, or by its position in an address. The secrets of all parsed
-properties are registered for the whole process, because a driver's error can repeat them in any form.
-
-Masked text is only for display and storage. Compare and pass on the real values, because all masked secrets look the
-same; a sweep numbers them, as ``*** (1)``. In labels, image names and key prefixes, ``a:b@c`` counts as an address only
-with a scheme, a port, a path or an IP address.
+Labels, image names and key prefixes can resemble ``user:password@host`` by accident. They are masked only if they also
+contain a scheme, a port, a path or an IP address:
 
 >>> masked("tokens", "500"), masked("label", "nightly 02:00 @rack3"), masked("env.image", "tikv:v8.1@prod")
 ('500', 'nightly 02:00 @rack3', 'tikv:v8.1@prod')
+
+The secrets of all parsed properties are remembered for the whole process. They can then be masked in any text, such as
+a driver's error message.
+
+Use masked text only for display and storage, and never compare it: all secrets become the same ``***``. A sweep over
+several secrets tells them apart by a number, as in ``*** (1)``.
 """
 
 from __future__ import annotations
@@ -279,9 +283,10 @@ def _mask_spans(text: str, spans: Iterable[tuple[int, int]]) -> str:
 
 
 def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
-    """Yield the (start, end) offsets of each secret ``S`` in ``password=S``, ``Bearer S`` and ``user:S@host``.
+    """Yield the (start, end) offsets of secrets, as in ``password=SECRET``, ``Bearer SECRET`` or ``user:SECRET@host``.
 
-    ``name`` is the property's name, or empty if the text is not a property value.
+    ``name`` is the property whose value is ``text``, or empty for other text. The name helps to decide whether the text
+    is a server address.
     """
     yield from _secret_spans_in_assignments(text, is_secret)
     yield from (token.span(1) for token in _AUTH_TOKEN_PATTERN.finditer(text))

@@ -38,8 +38,10 @@ class Origin(StrEnum):
     RESUME = "--resume"
     """A value that a resumed load restored from its checkpoint."""
     RESUME_REWRITE = "--resume, which repeats records"
-    """The value is an ``insertcount`` set by ``--resume``, and includes records that the interrupted load may already
-    have written. Only scripted workloads (scenarios) use this origin."""
+    """Marks an ``insertcount`` that ``load --resume`` computed, when some of the records to insert may already exist.
+
+    A scenario's load checks for this origin to learn that it may be writing records for the second time.
+    """
 
 
 class FileOrigin(str):
@@ -57,7 +59,11 @@ class FileOrigin(str):
 
 
 def is_origin_one_of(origin: str, *members: Origin) -> bool:
-    """Return whether a setting's origin is one of these ``Origin`` members, and not merely an equal string."""
+    """Return whether a setting came from one of the given sources, such as ``Origin.URL``.
+
+    Use this instead of ``origin in members``. ``Origin`` is a string enum, so ``in`` would also match an ordinary
+    string that happens to have the same text.
+    """
     return isinstance(origin, Origin) and origin in members
 
 

@@ -16,8 +16,10 @@ _MAX_LOAD_OUTAGE_S = 600.0
 def load_retry_delays(config: Config) -> tuple[float, ...]:
     """Return the backoff delays, in seconds, for retrying inserts after a transient error in a load.
 
-    The last delay repeats. An empty result turns this backoff off: the user has set YCSB's own retry limit, or the
-    program was invoked as go-ycsb.
+    If there are more retries than delays, the last delay is reused.
+
+    Returns an empty tuple, which disables this backoff, in go-ycsb compatibility mode or if the user has set YCSB's
+    ``core_workload_insertion_retry_limit``.
     """
     if config.as_go_ycsb or config.was_set("core_workload_insertion_retry_limit"):
         return ()
@@ -34,9 +36,10 @@ def max_load_outage_seconds(config: Config) -> float:
 
 
 def max_timed_run_outage_seconds(config: Config) -> float:
-    """Return how many seconds a fixed-duration run may stall before it aborts; 0 for no limit.
+    """Return how many seconds a fixed-duration run waits for an unresponsive database before aborting; 0 for no limit.
 
-    By default, a run that allows all errors has no limit, because it may be measuring an outage.
+    The limit is the property ``giveupafter``. Its default does not apply in go-ycsb compatibility mode. Nor does it
+    apply if the user allows 100% errors, because such a run may be meant to measure an outage.
     """
     allows_outage = config.as_go_ycsb or config.allowed_errors().percent == 100
     return 0.0 if allows_outage and not config.was_set("giveupafter") else config.number("giveupafter")

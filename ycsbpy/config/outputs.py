@@ -26,9 +26,10 @@ class OutputSettings:
     - ``tables_file``: the file for result tables; empty for standard output.
     - ``raw``: whether to write one latency line per operation.
     - ``raw_file``: the file for those lines; empty for standard output.
-    - ``hlog``: the HdrHistogram log. For this and the other files, an empty name disables the file.
+    - ``hlog``: the file for the HdrHistogram log.
 
-    File names are kept as the user wrote them.
+    An empty ``hlog``, ``history`` or ``write_log`` means that the file is not written. File names are stored exactly as
+    the user typed them.
     """
 
     style: str = "plain"

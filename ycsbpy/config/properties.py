@@ -1,11 +1,16 @@
 """The table of all properties: name, type, default, choices, meaning, and the other tools that have the property.
 
-Parsing and checks (``config``), ``workloads/workload_template``, ``docs/properties.md`` (``generate``) and the
-command-line flags are all based on it. The defaults are those of YCSB and go-ycsb if the two agree and the default is
-safe; ``differs`` explains other defaults. A property can also be
+The table drives parsing, validation and the command-line flags. ``workloads/workload_template`` and
+``docs/properties.md`` are generated from it.
 
-- *ignored*: it belongs to another tool and has no effect here; setting it prints a warning;
-- *refused* for some values that are not supported yet. Remove the ``Refusal`` when you add the feature.
+A property has the same default as in YCSB and go-ycsb, provided that the two agree and their default is safe. Any other
+default is explained in the property's ``differs`` field.
+
+Some properties of other tools are not fully supported:
+
+- An *ignored* property has no effect, and setting it prints a warning.
+- A property with a ``Refusal`` rejects the values that are not implemented. Remove the ``Refusal`` when you add the
+  feature.
 """
 
 from __future__ import annotations

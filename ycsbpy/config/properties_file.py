@@ -1,10 +1,14 @@
-"""Reads and writes Java's ``.properties`` format, with the line number of each value.
+r"""Reads and writes Java's ``.properties`` format, with the line number of each value.
 
-Source: the documentation of ``java.util.Properties.load``. In short: a line is a name, then ``=``, ``:`` or white
-space, then a value; ``#`` or ``!`` at its start makes it a comment; a backslash at its end joins the next line, whose
-leading white space is dropped; ``\\t \\n \\r \\f \\uXXXX`` stand for characters, and a backslash before any other
-character is dropped. Lines end with LF, CR or CR LF and nothing else. Unlike Java, which reads Latin-1, files are read
-as UTF-8 (as go-ycsb does), as UTF-16 if they begin with its mark, and as Latin-1 if they are neither.
+The syntax follows the documentation of ``java.util.Properties.load``:
+
+- A line has a name, a separator (``=``, ``:`` or white space) and a value. Only LF, CR or CR LF ends a line.
+- A line that starts with ``#`` or ``!`` is a comment.
+- A line that ends with a backslash continues on the next line, whose leading white space is dropped.
+- The escapes are ``\\t \\n \\r \\f \\uXXXX``. A backslash before any other character is dropped.
+
+Files are read as UTF-8, as in go-ycsb, or as UTF-16 if they have its byte order mark. Java's encoding, Latin-1, is the
+fallback.
 """
 
 from __future__ import annotations

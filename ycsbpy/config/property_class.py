@@ -40,7 +40,8 @@ class Section(enum.Enum):
 class Refusal:
     """A rule that rejects property values which other tools support but ycsbpy does not.
 
-    It rejects the given ``values``, or all except the default if none are given. ``sentence`` is the error message.
+    - ``sentence``: the error message.
+    - ``values``: the values to reject. If empty, only the property's default is accepted.
     """
 
     sentence: str

@@ -76,9 +76,10 @@ _JDBC_PREFIXES = ("db", "jdbc")
 
 
 class UnsupportedDriverProperty(Property):
-    """A property that another tool's driver supports but ycsbpy's does not, declared only to improve the error.
+    """A driver property that exists in another benchmark tool, but not in ycsbpy.
 
-    Setting it fails as an unknown property, with ``meaning`` as the hint.
+    Setting it causes the usual "unknown property" error. The declaration only adds advice to that error, taken from the
+    ``meaning`` field.
     """
 
 

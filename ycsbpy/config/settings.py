@@ -93,8 +93,11 @@ class WorkloadSettings:
     writeallfields: bool
     dataintegrity: bool
     strict: bool = False
-    """Whether ``dataintegrity=strict`` is set. Each write then replaces the whole record, and embeds its own ID for
-    later verification."""
+    """Whether ``dataintegrity=strict`` is set.
+
+    In this mode, each write replaces the whole record, and its values contain an ID of the write. A later check can
+    then tell which write a stored record came from.
+    """
     compressibility: float = 0.0
     keyprefix: str = "user"
     zeropadding: int = 1
@@ -387,8 +390,8 @@ def _zipfian_exponent_warnings(config: Config) -> list[str]:
 def conflict_error(config: Config, reason: str, *names: str) -> PropertyError:
     """Create the error for properties whose values contradict each other.
 
-    The message lists all of ``names``, and blames the one whose source has the highest precedence, such as a flag over
-    a file.
+    The message shows the value and origin of each property in ``names``. It is headed by the property that was set with
+    the highest precedence; for example, a command-line flag outranks a file.
     """
     blamed = max(names, key=config.rank)
     details = ", ".join(_format_value_and_origin(config, name) for name in names)
@@ -396,9 +399,10 @@ def conflict_error(config: Config, reason: str, *names: str) -> PropertyError:
 
 
 def add_property_names_to_error(names: tuple[str, ...], error: PropertyError) -> PropertyError:
-    """Attach the names of other properties that contribute to a configuration error, and return the error.
+    """Record in ``error`` that the properties ``names`` are also involved, and return the error.
 
-    Changing any of them could fix the error.
+    The message does not change. Code that catches the error uses the names to decide whether different values for those
+    properties could fix it.
     """
     error._properties += names  # noqa: SLF001  ours
     return error

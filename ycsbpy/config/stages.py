@@ -1,6 +1,7 @@
 """Parses a schedule of target rates, such as ``30s:1000, 2m:5000, 1m:0``.
 
-The rate begins at 0. In each stage, it changes linearly to the given rate. A stage of 0 seconds is a step.
+In this example, the rate rises linearly from 0 to 1000 in 30 seconds, then to 5000 in two minutes, and falls to 0 in
+one minute. A stage of 0 seconds jumps straight to its rate.
 """
 
 from __future__ import annotations

@@ -44,8 +44,11 @@ _CONNECTION_CLOSED_PATTERN = re.compile("Socket closed|Connection reset")
 
 
 def find_tls_file_error(ca: Path, cert: Path | None = None, key: Path | None = None) -> tuple[str, str] | None:
-    """Check with OpenSSL that the PEM files are valid. Returns None, or the name of the invalid file (``ca``, ``cert``
-    or ``key``) and the reason. The required strength of keys is only checked when connecting."""
+    """Check the TLS certificate and key files with OpenSSL, and return the first error, or None.
+
+    The error is a pair: the name of the invalid argument ("ca", "cert" or "key") and the reason. A key that is too weak
+    passes this check, and is only rejected when connecting.
+    """
     import ssl  # imported here because most runs do not use TLS
 
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -68,9 +71,12 @@ def find_tls_file_error(ca: Path, cert: Path | None = None, key: Path | None = N
 
 
 def explain_connection_error(details: str, *, tls: bool, tls_settings_hint: str = "tikv.ca, --ca") -> tuple[str, str]:
-    """Extract the server's address (or an empty string) and the cause from gRPC's message about a failed connection.
+    """Translate gRPC's message about a failed connection into ``(server address, readable cause)``.
 
-    ``tls`` is whether this client used TLS. ``tls_settings_hint`` names the settings that enable TLS, for the message.
+    The address is empty if the message has none.
+
+    ``tls`` is whether the client used TLS. If the server closed a connection without TLS, the cause suggests enabling
+    TLS with the settings named in ``tls_settings_hint``.
     """
     line = " ".join(details.split())
     match = _GRPC_LAST_ERROR_PATTERN.search(line)

@@ -1,6 +1,7 @@
 """Expands ``${name}`` in property values, as go-ycsb does.
 
-A reference becomes the last value of that property, else that environment variable, else an empty string.
+``name`` is looked up first among the properties, where the last assignment wins, and then in the environment. An
+unknown name expands to an empty string.
 """
 
 from __future__ import annotations
@@ -27,10 +28,13 @@ def find_references(text: str) -> list[str]:
 
 
 def expand_references(text: str, values: Mapping[str, str]) -> tuple[str, dict[str, bool]]:
-    """Expand the ``${name}`` references in ``text`` from the properties in ``values`` and the environment.
+    """Replace each ``${name}`` in ``text`` by the property in ``values``, or else the environment variable, of that
+    name.
 
-    Return the expanded text, and whether each referenced name is set. Names are case-sensitive, so that
-    ``table=${TABLE}`` refers to the environment variable. Raises ``ValueError``.
+    Returns the expanded text, and a dict that tells for each referenced name whether it was found. Raises
+    ``ValueError`` for circular, too many or oversized references.
+
+    Names are case-sensitive, so ``table=${TABLE}`` reads the environment variable and is not circular.
     """
     used: dict[str, bool] = {}
     count = 0
