@@ -229,9 +229,10 @@ def _stage_latencies_in_store(request_type: str, store: Store, request_types: Co
 
 
 def _has_fresh_metrics(store: Store, request_types: Collection[str]) -> bool:
-    """Return whether a store's latency metrics are free of measurements from an earlier run.
+    """Return whether a store's latency metrics contain only this run's requests.
 
-    TiKV can publish measurements late. This shows as more latency measurements than received requests.
+    TiKV buffers latency measurements, so those of an earlier run can appear during this run. That is assumed if the
+    store reports clearly more measurements than it received requests.
     """
     received = store.figures.get("requests", 0.0) + _METRICS_LAG_S * store.rate("requests")
     return not received or sum(map(store.count, request_types)) <= received + 20

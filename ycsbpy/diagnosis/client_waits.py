@@ -77,10 +77,13 @@ def thread_time_fraction_in_scenario_code(summary: Summary) -> float:
 def with_load_generator_delays(
     breakdowns: Sequence[Breakdown], summary: Summary, unexplained_part: str
 ) -> tuple[Breakdown, ...]:
-    """Return copies of the latency breakdowns that also show the delays inside the load generator.
+    """Return copies of the latency breakdowns, with two estimated delays inside the load generator added:
 
-    Two delays are estimated: a response waits for a busy client thread, and the thread waits for a CPU. To keep the
-    total unchanged, the delays are subtracted from the unexplained latency, whose key is ``unexplained_part``.
+    - The time that responses wait for a busy client thread.
+    - The time that the client thread waits for a CPU.
+
+    ``unexplained_part`` names the component that holds latency with no known cause. The delays are subtracted from that
+    component, so each total stays the same.
     """
     load = busiest_thread_load(summary)
     busy = min(1.0, load.cpu + load.waiting + thread_time_fraction_in_scenario_code(summary))

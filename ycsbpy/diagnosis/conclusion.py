@@ -34,9 +34,10 @@ __all__ = ["diagnose", "diagnose_from_recorded_metrics", "diagnose_merged_shards
 
 _MIN_OPERATIONS_TO_DIAGNOSE = 30
 _MIN_SLOW_CALLS_TO_DIAGNOSE, _MIN_TOTAL_WAIT_TO_DIAGNOSE_S = 3, 2.0
-"""The minimum number of database calls, and their minimum total duration, for diagnosing a short but slow phase.
+"""The thresholds for diagnosing a phase that made only a few slow database calls.
 
-Other phases need at least ``_MIN_OPERATIONS_TO_DIAGNOSE`` operations or calls.
+A diagnosis normally needs ``_MIN_OPERATIONS_TO_DIAGNOSE`` calls. Three calls are enough if they took at least two
+seconds in total.
 """
 _MIN_DURATION_FOR_METRICS_S = 2.0
 """How long a phase must run to get metrics from the TiKV stores. Rates need two scrapes of ``/metrics``, and a shorter
@@ -192,8 +193,8 @@ def _operations_violating_slo(summary: Summary) -> list[str]:
 def _operation_types_to_diagnose(missed: Sequence[Breakdown]) -> list[str]:
     """Return the operation types on which the diagnosis should focus, or an empty list for all types.
 
-    Normally these are the types in ``missed``, which missed an SLO. But if their operations were late mainly because no
-    client was free, any type may have kept the clients busy, so all types are examined.
+    The focus is normally on the types that missed an SLO (``missed``). But if one of them mostly waited for a free
+    client, all types are diagnosed, because any type may have kept the clients busy.
     """
     if any(each.of("client") > each.service_ns for each in missed):
         return []

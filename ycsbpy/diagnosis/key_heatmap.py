@@ -106,11 +106,11 @@ class KeySamples:
 
 
 def _assign_keys_to_buckets(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
-    """Distribute sorted keys over the heat map's buckets, and yield each key with its bucket index.
+    """Distribute sorted keys over ``width`` heat map buckets, starting at ``begin``. Yield each key and its bucket.
 
-    ``width`` buckets are available, starting at index ``begin``. The keys are grouped by the first byte in which they
-    differ. Each group gets an equal number of buckets, and is divided again recursively. As a result, hot keys get no
-    extra buckets, and unused key ranges get none.
+    The buckets are divided by key prefix, recursively, as in a trie. For example, with the keys ``a1``, ``a2`` and
+    ``z1``, the prefixes ``a`` and ``z`` each get half of the buckets. So busy key ranges are not stretched, and unused
+    ranges take no space.
     """
     if len(keys) == 1 or width < 1 / 16:
         yield from ((key, int(begin + width / 2)) for key in keys)

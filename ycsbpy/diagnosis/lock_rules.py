@@ -107,7 +107,8 @@ def detect_frequent_aborts(server: ServerMetrics) -> BottleneckCause | None:
 def may_have_slow_lock_holders(server: ServerMetrics, operation: Breakdown) -> bool:
     """Return whether an operation's lock waits could be caused by slow benchmark statements that hold the locks.
 
-    This is considered only for row locks and advisory locks, and not if another program holds them.
+    Two conditions must hold: the waits are mainly for row or advisory locks, and the holders are not known to be
+    another program.
     """
     kind = _most_awaited_lock_type(server, operation)
     return server.lock_holder_activity != Activity.FOREIGN and kind in (Activity.ROW_LOCK, Activity.ADVISORY_LOCK)

@@ -134,10 +134,10 @@ def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> boo
 
 
 def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False) -> Finding | None:
-    """Detect that throughput is limited by the number of clients: all clients are busy, but the database has spare
-    capacity.
+    """Detect that throughput is limited by the number of clients: all are busy, but the database has spare capacity.
 
-    Pass ``has_write_timings`` if the server's metrics break down the latency of writes, as TiKV's metrics do.
+    ``has_write_timings`` means that the server measured what writes wait for. If writes are slow and that measurement
+    is missing, nothing is reported, because the database might be the limit.
     """
     summary, waited = run.summary, run.time_in_components("client")
     if (
@@ -514,11 +514,10 @@ def _cpu_bound_latency_ns(run: PhaseMetrics) -> float:
 
 
 def _load_fraction_without_skew_or_other_traffic(run: PhaseMetrics, stores: Sequence[int]) -> float:
-    """Return the fraction of the stores' load that would remain if only this benchmark ran, with evenly spread
-    requests.
+    """Return the fraction of the stores' load that is caused neither by other programs nor by an uneven distribution.
 
-    The latency blamed on a lack of CPU is multiplied by this fraction. That avoids double counting, because other
-    programs' traffic and uneven load are reported separately.
+    Those two causes have their own findings. A finding about CPU shortage scales its latency by this fraction, so that
+    no latency is reported twice.
     """
     (received, others), (busiest, excess) = run.total_and_external_qps, find_overloaded_store(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)
@@ -617,9 +616,12 @@ def _time_fraction_lost_to_store(run: PhaseMetrics, store: int) -> float:
 def _disk_read_fraction(run: PhaseMetrics, stores: Sequence[Store]) -> float:
     """Estimate the fraction of the stores' read time that is spent waiting for the disk after block cache misses.
 
-    The estimate is the number of misses times RocksDB's mean block read time. That mean lags by up to a minute, so the
-    time that read threads spent off the CPU is used if it is larger. Off-CPU time is ignored on a saturated machine,
-    where it includes waiting for a core.
+    The larger of two estimates is used:
+
+    - The number of misses times RocksDB's mean block read time. This can be too low, because the mean lags by up to a
+      minute.
+    - The time that working read threads spent off the CPU. This estimate is skipped on a saturated machine, where
+      threads also wait for a core.
     """
     working = waiting = 0.0
     for store in stores:
@@ -634,10 +636,10 @@ def _disk_read_fraction(run: PhaseMetrics, stores: Sequence[Store]) -> float:
 
 
 def _is_compaction_debt_growing(store: Store) -> bool:
-    """Return whether a store's pending compaction bytes grow over the course of the phase.
+    """Return whether a store's compaction backlog (pending compaction bytes) grows during the phase.
 
-    The value is updated every 10 s, and rises and falls with each compaction. So the minimum of the phase's last third
-    is compared with the maximum of its first third.
+    Single readings are unreliable: the backlog fluctuates with each compaction, and is updated only every 10 s. So
+    every reading in the last third of the phase must clearly exceed every reading in the first third.
     """
     debts = [store.figures.get("first_debt", 0.0), *(point.debt_bytes for point in store.points)]
     third = max(1, len(debts) // 3)

@@ -1,8 +1,13 @@
 """Lists the TiKV stores through PD, and reads each store's settings and metrics.
 
-During a phase, the scraper is a separate process, so that it never holds the GIL of Python clients. It reads three
-lines from stdin: the cluster's addresses, an empty line once the benchmark is running, and finally the phase's start
-time. It then writes the stores as JSON. It exits when stdin closes.
+During a phase, this module runs as a subprocess, so that it does not compete with the benchmark's clients for the GIL.
+The parent controls it with three lines on stdin:
+
+1. The cluster's addresses: find the stores.
+2. An empty line: start reading metrics, because the benchmark is running.
+3. The phase's start time: finish, and print the stores' metrics as JSON.
+
+The subprocess exits when stdin closes.
 """
 
 from __future__ import annotations
@@ -203,16 +208,18 @@ class Scraper:
     def start_scraping(self) -> None:
         """Start reading the stores' metrics periodically.
 
-        Call this after the benchmark has run for a while. An idle TiKV thread keeps measurements of earlier runs in a
-        buffer until it gets new work, and they must not count for this run.
+        Call this only after the benchmark has run for a while. An idle TiKV thread publishes its buffered measurements
+        when it gets new work. If scraping began sooner, measurements from an earlier run would be counted for this run.
         """
         self._begun.set()
 
     def finish_scraping(self, phase_start_s: float) -> dict[str, Any]:
-        """Take the final scrape, and return the stores in the format of ``stores_to_json``.
+        """Read the stores' metrics a last time, and return all collected metrics.
 
-        The extra key ``problem`` gives the reason if there are no stores. ``replicas`` is PD's number of voters per
-        Region, or 0 if unknown.
+        The result has the format of ``stores_to_json``, with two more keys:
+
+        - ``problem``: an error message if no stores were found.
+        - ``replicas``: the configured number of voters per Region, or 0 if unknown.
         """
         now_s = time.monotonic()
         self._ended.set()

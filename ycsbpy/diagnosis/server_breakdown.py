@@ -62,11 +62,13 @@ def _break_down_call_latency(breakdown: Breakdown, server: ServerMetrics, unexpl
 
 
 def _split_tikv_time_into_stages(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:
-    """Refine the latency components in ``parts``: split TiDB's waits for TiKV into stages such as queueing, fsync and
-    apply.
+    """Split the time that TiDB waited for TiKV into stages such as queueing, fsync and apply.
 
-    The proportions come from the stores' metrics. The component ``running`` is renamed to ``tidb``. It may still
-    include TiKV requests that TiDB does not time.
+    ``parts`` maps latency components to nanoseconds, and is updated in place. The stores' metrics give each stage's
+    proportion.
+
+    TiDB's own execution time is moved from the key ``running`` to ``tidb``. That time can include TiKV requests that
+    TiDB does not measure separately.
     """
     parts["tidb"] = parts.pop("running", 0.0)
     for part, kinds in (("store_reads", READ_REQUEST_TYPES), ("store_writes", ("kv_prewrite", "kv_commit"))):

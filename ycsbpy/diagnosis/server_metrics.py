@@ -34,8 +34,10 @@ _MIN_LOCK_HOLDER_SAMPLES = 3
 _SATURATED_CPU_FRACTION = 0.95
 _SLOW_SYNC_WHEN_SATURATED_S = 0.01
 _SETUP_REQUESTS_PER_CONNECTION, _EXTRA_REQUESTS_PER_FAILURE = 8, 4
-"""The maximum extra requests that ycsbpy sends to set up one connection, and after one error or missing record. These
-must not be mistaken for other clients' traffic."""
+"""Upper bounds for ycsbpy's overhead requests: per new connection, and per operation that fails or finds no record.
+
+The overhead is counted as the benchmark's traffic, so that it is not attributed to other programs.
+"""
 _METADATA_REQUESTS_PER_S, _REQUESTS_PER_SAMPLE = 6, 2
 _OVERHEAD_REQUESTS_PER_PROCESS = 50
 """An allowance for the metadata queries and checks that each ycsbpy process sends, so that they are not mistaken for
@@ -152,8 +154,11 @@ class ServerMetrics:
     def has_session_name_collision(self) -> bool:
         """Whether another program appears to connect with the same application name as the benchmark.
 
-        Sessions are sampled by that name, so the samples would be misleading. A collision is assumed if the server
-        shows more sessions than the benchmark has, and over twice as much busy time.
+        ycsbpy finds its sessions on the server by that name, so it would sample the other program's sessions too. A
+        collision is assumed if both hold:
+
+        - More sessions have that name than the benchmark opened.
+        - Their total busy time is over twice the total latency that the benchmark measured.
         """
         waits, run = self.counters.waits, self.phase
         if (

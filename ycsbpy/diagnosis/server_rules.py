@@ -116,8 +116,8 @@ class _LatencyComponentTime(NamedTuple):
     def is_worth_diagnosing(self) -> bool:
         """Whether this source of latency accounts for at least a quarter of the operation's service time.
 
-        The load generator's waits for a CPU are first subtracted from the service time, because they would make every
-        other source look small. At most half of the service time is subtracted.
+        If the load generator lacks CPU, the service time is inflated and every other source looks small. So the load
+        generator's CPU waits are excluded from the service time, up to half of that time.
         """
         service_ns = self.breakdown.service_ns
         return self.breakdown.of(*self.component_names) >= MIN_BOTTLENECK_TIME_FRACTION * max(
@@ -201,11 +201,10 @@ def _latency_component_times(operations: Iterable[Breakdown]) -> list[_LatencyCo
 def _diagnose_latency_components(
     components: Sequence[_LatencyComponentTime], server: ServerMetrics
 ) -> list[BottleneckCause]:
-    """Apply the diagnosis rules to the latency components, largest first, until a bottleneck is found. Return the
-    causes.
+    """Apply the diagnosis rules to the latency components, largest first, and return the bottlenecks found.
 
-    An overloaded load generator is reported, but does not end the search, because it may only be a symptom of a busy
-    machine.
+    The search stops at the first component with a bottleneck. The exception is an overloaded load generator, which may
+    only be a symptom of a busy machine: it is added to the result, and the search continues.
     """
     causes: list[BottleneckCause] = []
     for component in components:
@@ -235,10 +234,10 @@ def _apply_rules(
 
 
 def _explain_long_held_locks(locks: _LatencyComponentTime, server: ServerMetrics) -> list[BottleneckCause]:
-    """Return the bottleneck that makes transactions hold their locks for long, such as a full scan or a slow fsync.
+    """Find out why transactions hold their locks for so long, for example because of a full scan or a slow fsync.
 
-    The diagnosis rules are applied to the lock holders' largest source of latency other than lock waits. The list is
-    empty if no rule finds a cause.
+    This diagnoses the activity on which the lock holders spend the most time, apart from their own lock waits. Return a
+    list with the one cause, or an empty list if none is found.
     """
     holder = server.lock_holder_activity
     if not lock_rules.may_have_slow_lock_holders(server, locks.breakdown):

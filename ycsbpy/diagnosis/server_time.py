@@ -78,9 +78,10 @@ def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
 def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add the execution and wait times from the server's per-statement statistics to ``times_by_call``.
 
-    One entry in the statistics can match several of the benchmark's statements. The entry's time is then divided in
-    proportion to each statement's still unexplained latency. The generic entries ``select`` and ``begin`` match the
-    most statements, so they are processed last.
+    The server groups statements by normalised text, so one group can cover several benchmark statements. The group's
+    time is divided among those statements, in proportion to the latency that each still has unaccounted for.
+
+    The catch-all groups ``select`` and ``begin`` are processed last, so that specific groups take priority.
     """
     counters = server.counters
     executions = counters.increase_by_table_or_command("executions")
@@ -111,9 +112,13 @@ def calls_matching_fingerprint(calls: Sequence[CallProfile], fingerprint: str) -
 
 
 def _max_statement_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) -> float:
-    """Return an upper bound for how often ``call`` executed the statement with this fingerprint.
+    """Return the maximum number of times that the benchmark can have executed a SQL statement.
 
-    If the server counted more executions, the rest came from other programs or workers.
+    ``fingerprint`` is the statement's normalised text. Only the executions that belong to the profile ``call`` are
+    counted.
+
+    The server's statistics also include other programs and workers. The caller uses this maximum to estimate the
+    benchmark's fraction of them.
     """
     if len(call.grouped_statements) > 1:
         statements = server.phase.summary.calls[call.operation].statements
@@ -127,10 +132,11 @@ def _max_statement_executions(server: ServerMetrics, call: CallProfile, fingerpr
 
 
 def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Estimate from samples of the server's sessions how long each statement ran or waited, and update
-    ``times_by_call``.
+    """Add each statement's running and waiting times to ``times_by_call``, estimated from samples of the server's
+    sessions.
 
-    Time that ``times_by_call`` already contains is not counted twice.
+    ``times_by_call`` may already have times from the server's statement statistics. Only the sampled time in excess of
+    those is added.
     """
     sampled: ActivityTimesByCall = {call: defaultdict(float) for call in times_by_call}
     waits = [wait for wait in server.sampled_waits.waits if wait.activity in LATENCY_COMPONENT_BY_ACTIVITY]
@@ -155,9 +161,8 @@ def _distribute_time_over_statements(
 ) -> None:
     """Divide the server's total time in one activity, such as lock waits, among the statements in ``times_by_call``.
 
-    ``ns`` is the total according to a server counter. ``times_by_call`` usually has part of this time already,
-    estimated from samples of the sessions. Only the remainder is added: the waits that sampling missed, or mistook for
-    running time.
+    ``ns`` is the total from a server counter. Time that is already assigned is not added again. For example, if the
+    counter shows 10 s of lock waits and session sampling has found 7 s, the remaining 3 s are divided.
     """
     calls = _calls_that_may_have_waited(server.phase.call_profiles, activity, "")
     if ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(
@@ -240,10 +245,9 @@ def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: Se
 
 
 def is_ycsb_redis_command(server: ServerMetrics, command: str) -> bool:
-    """Return whether a command in Redis's statistics may come from ycsbpy's standard record operations.
+    """Return whether ycsbpy's Redis driver may have sent this command, such as ``HSET`` or ``GET``, to access records.
 
-    This is true for commands such as ``HSET`` and ``GET``, unless the workload is a scenario that sends its own
-    commands.
+    Always ``False`` for a scenario that sends its own Redis commands instead of using the key-value API.
     """
     has_own_commands = any(counts.statements and not counts.key_calls for counts in server.phase.summary.calls.values())
     return not has_own_commands and _YCSB_REDIS_COMMAND_PATTERN.fullmatch(command) is not None

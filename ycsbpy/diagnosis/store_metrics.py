@@ -36,8 +36,8 @@ WRITE_REQUEST_TYPES = (
 )
 """TiKV's gRPC request types that write.
 
-A store's latency metric for a request type has the same name as the type. Read types also have a metric such as
-``kv_get.work``, which measures only the processing time.
+Each name is also the key of that request type's latency in a store's metrics. Unlike reads (``kv_get.work``), writes
+have no separate metric for processing time.
 """
 
 SLOW_SYNC_S = 0.004
@@ -217,11 +217,13 @@ class _RocksdbDeltas:
                 self._deltas[name] += value
 
     def extrapolate_to(self, seconds: float) -> dict[str, float]:
-        """Extrapolate the accumulated increases of RocksDB's counters to a period of ``seconds``.
+        """Estimate how much each RocksDB counter grows in ``seconds``, at the rate observed so far.
 
-        TiKV publishes these counters every ten seconds, so the period that the increases cover must be estimated.
-        Counting the observed changes is not enough: a publication may change nothing, and several may fall between two
-        scrapes.
+        TiKV updates these counters only every ten seconds, so the length of the observed period is not exactly known.
+        The larger of two lower bounds is used:
+
+        - Ten seconds per observed update. This misses updates that changed nothing, or that shared a scrape interval.
+        - The time spent observing, minus ten seconds.
         """
         covered_s = max(self._updates_seen * _ROCKSDB_UPDATE_INTERVAL_S, self._seconds - _ROCKSDB_UPDATE_INTERVAL_S)
         return {name: value * seconds / covered_s for name, value in self._deltas.items()}

@@ -1,8 +1,9 @@
 """Rules that detect bottlenecks in a TiDB cluster: in TiDB itself, in PD or in the TiKV stores.
 
-TiDB's statement statistics show how long a statement waited for TiKV, but not for which store or why. If the user gives
-PD's address, the stores' metrics are read too, and the TiKV rules are applied. The latency that TiDB measured for each
-store is then available in metrics such as ``tidb.kv_get``.
+TiDB's statement statistics show how long a statement waited for TiKV, but not for which store or why. That needs the
+stores' metrics, which are read only if the user gives PD's address. The rules for TiKV are then applied too.
+
+A store metric with the prefix ``tidb.``, such as ``tidb.kv_get``, is the store's latency as measured by TiDB.
 """
 
 from __future__ import annotations
@@ -52,9 +53,9 @@ _SLOW_STORE_CHECK_REQUEST_TYPES = (*READ_REQUEST_TYPES, "kv_prewrite", "kv_commi
 their latency depends on other transactions."""
 _SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 50_000_000
 _BUSY_HOST_LATENCY_MULTIPLIER, _BUSY_CPU_FRACTION = 4, 0.85
-"""The multiplier for the "slow" latency thresholds on a busy machine, and the CPU utilisation that counts as busy.
+"""On a machine with at least 85 % CPU utilisation, latencies must be 4 times higher to be reported as slow.
 
-Higher latencies are normal on a busy machine, because TiDB, PD and TiKV each wait for a core.
+Higher latencies are normal on such a machine, because TiDB, PD and TiKV each wait for a core.
 """
 _LOCKING_STATEMENT_PATTERN = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
 _MAX_SMALL_COMMIT_KEYS = 30
@@ -76,10 +77,12 @@ def _latency_threshold_factor(server: ServerMetrics) -> int:
 def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect that TiDB waits too long for transaction timestamps from PD.
 
-    PD serves timestamps from memory, so a request should take about one network round trip.
+    PD serves timestamps from memory, so a request should take about one network round trip. Much slower requests are
+    reported in two cases:
 
-    All queries except point reads need a timestamp, but TiDB's statistics count that wait as execution time. So slow
-    timestamps are also reported if they could account for half of an operation's latency.
+    - The statement statistics show that timestamp waits are a notable part of the operation's latency.
+    - One timestamp request takes at least half as long as the operation. This covers queries other than point reads,
+      whose timestamp wait TiDB counts as execution time.
     """
     counters, time = server.counters, _latency_component(server, operation, "timestamps")
     waited_s = counters.of("all_timestamps_s") or sum(counters.increase_by_table_or_command("timestamp_s").values())
@@ -268,10 +271,11 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
 
 
 def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> float:
-    """Estimate the latency that TiDB should see for one request type on ``store``, judging by the other stores.
+    """Estimate the latency that TiDB would see for one request type if ``store`` were as fast as the other stores.
 
-    If the others get too few requests of this type (for example, only for system tables), the estimate is this store's
-    own processing time plus the others' median network time.
+    Normally, the estimate is the median latency of the other stores. But they may get too few such requests to compare,
+    for example if they hold only system tables. The estimate is then the processing time of ``store`` plus the other
+    stores' median network time.
     """
     seen = f"tidb.{kind}"
     if alike := [other for other in others if other.count(seen) >= max(MIN_SIGNIFICANT_EVENTS, store.count(seen) / 5)]:
@@ -286,10 +290,11 @@ def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> fl
 
 
 def _detect_hot_store(server: ServerMetrics) -> Finding | None:
-    """Detect a TiKV store that gets nearly all of TiDB's inserts, or so many requests that they queue.
+    """Detect a TiKV store that is a hotspot for TiDB's requests. There are two cases:
 
-    Inserts with ascending keys all go to one Region, even if the table has many Regions. The queueing case is not
-    reported if all stores run on one machine, where they share the same cores anyway.
+    - The store gets nearly all inserts. This is typical of ascending keys, which all go to the same Region.
+    - The store gets so many requests that they queue. This case is ignored if all stores run on one machine, because
+      spreading the requests would gain no CPU.
     """
     run, counters = server.phase, server.counters
     writes = {store.id: store.count("tidb.kv_prewrite") or store.count("kv_prewrite") for store in run.stores}

@@ -217,11 +217,13 @@ def _is_source_of_excess_row_reads(server: ServerMetrics, call: CallProfile, rea
 
 
 def _could_have_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: float, fastest_ns: float) -> bool:
-    """Return whether a statement ran long enough to have scanned ``rows`` rows per call on MySQL.
+    """Return whether a statement ran long enough to have scanned ``rows`` rows per execution on MySQL.
 
-    This check is needed because MySQL's scan counters also include other sessions. It uses the duration of the fastest
-    call, ``fastest_ns``, because waits for a CPU inflate the mean. The mean is used only if the statement is already
-    known to be slow.
+    MySQL's scan counters include all sessions, so this check avoids blaming a quick statement for other sessions'
+    scans.
+
+    The statement is judged by its fastest execution, ``fastest_ns``, because waits for a CPU inflate the mean. A
+    statement that is already known to be slow is judged by its mean.
     """
     if not call.statement and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
         return False  # it uses the primary key of a table without triggers
@@ -240,10 +242,11 @@ def _reads_no_rows(server: ServerMetrics, call: CallProfile) -> bool:
 
 
 def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
-    """Estimate the total number of rows that one statement read, from the server's counters in ``reads``.
+    """Estimate the total number of rows that a statement read, from the server's counters in ``reads``.
 
-    Normally, all counted rows are assigned to the statement. But if a server-wide counter shows far more scans than the
-    statement had calls, other statements scanned too. Each call is then assigned one scan of average size.
+    Normally, the statement is assumed to have read all counted rows. But if the whole server did far more scans than
+    the statement had executions, other statements must have scanned too. The estimate is then the number of executions
+    times the mean rows per scan.
     """
     if (
         reads.full_scan_count
@@ -257,7 +260,8 @@ def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
 def _rows_returned_or_changed(server: ServerMetrics, call: CallProfile) -> float:
     """Return an upper bound for the number of rows that a statement returned or changed.
 
-    Rows are not counted per statement, so the bound includes the other statements of the same operation type.
+    ycsbpy does not count rows per statement. The bound is therefore the total for the operation type that sends the
+    statement.
     """
     counts = server.phase.summary.calls.get(call.operation)
     if counts is None:
@@ -362,12 +366,14 @@ def _describe_temp_file_spills(server: ServerMetrics, call: CallProfile) -> str:
 
 
 def is_slow_statement(server: ServerMetrics, call: CallProfile, ns: float) -> bool:
-    """Return whether a statement is slow in itself, rather than delayed by other clients. ``ns`` is its total time.
+    """Return whether a statement is expensive to execute, as opposed to merely queueing behind other clients.
 
-    The statement's mean duration must be long, and one of these must hold:
+    ``ns`` is the total time of all its executions. The mean must be at least 5 ms. Queueing also raises the mean, so
+    one more sign is required:
 
-    - Even the fastest operation that sent the statement was slow.
-    - So few calls completed per second that each call must be slow, even if the server ran only one at a time.
+    - Even the fastest execution is estimated to be slow.
+    - The statement's throughput is low, at most 100 executions per second. A cheap statement would complete more often,
+      however long the queue.
     """
     summary = server.phase.summary
     if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch
