@@ -100,8 +100,9 @@ class BasicAcknowledgedCounter {
         return (word / kWords) % 2 == 0;
     }
 
-    /// Whether the completion bitmap has space yet for the 64 inserts from number `word * 64` on. The bitmap is a ring
-    /// buffer, so the inserts that last used this space must all have completed.
+    /// Whether the bitmap of completed inserts can store word number `word` yet. Each word covers 64 inserts.
+    ///
+    /// The bitmap is a ring buffer. It reaches only `kWords` words ahead, counted from the first unfinished insert.
     [[nodiscard]] bool fits_in_completion_bitmap(std::uint64_t word) const noexcept {
         return word < _prefix.load() / 64 + kWords;
     }

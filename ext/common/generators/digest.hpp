@@ -30,8 +30,9 @@ class OperationDigester {
   public:
     explicit OperationDigester(const OperationSource& source) : _source(source) {}
 
-    /// Generate `count` operations from number `first` on, and return a hash of their bytes. Each insert is treated as
-    /// successful at once.
+    /// Generate `count` operations from number `first` on, and return a hash of their bytes to check reproducibility.
+    ///
+    /// If `row` is true, values are first encoded as go-ycsb rows. All inserts are assumed to succeed.
     [[nodiscard]] std::uint64_t run(Domain domain, std::uint64_t first, std::uint64_t count, bool row) {
         std::uint64_t digest = 0;
         for (std::uint64_t done = 0; done < count;) {
@@ -57,7 +58,8 @@ class OperationDigester {
     /// and batching lets the CPU execute several chains in parallel.
     static constexpr std::size_t kOperationsPerBatch = 32;
 
-    /// Serialise the operation to `_buffer`, followed by a block of zeros. Returns the size without the zeros.
+    /// Serialise an operation to `_buffer` for hashing, and return its size. Zero padding follows the operation, so
+    /// that the hash can read whole blocks.
     template <bool kRow>
     [[nodiscard]] std::size_t serialise_operation(const Operation& op) {
         reserve(kHeaderBytes + _source.key_buffer_size() + OperationSource::row_size(op) + 8 * op.values.size() +

@@ -33,8 +33,8 @@ class KeyChooser {
 
     /// Choose the record that operation `number` accesses, and return the record's index in insertion order.
     ///
-    /// A record whose insert failed does not exist, so another one is sampled. After `kMaxAttempts` such retries, a
-    /// record from the load phase is used, if any remain.
+    /// Records whose insert failed are avoided by sampling again, up to `kMaxAttempts` times. The last resort is a
+    /// random record from the initial load, unless all of those were deleted.
     [[nodiscard]] std::uint64_t position(SplitMix64& rng, std::uint64_t number, LiveKeys& keys) {
         const LiveKeys::Range live = keys.range();
         if (live.size() == 0) {
@@ -123,10 +123,11 @@ class KeyChooser {
         });
     }
 
-    /// The number of records over which the popular keys are scattered.
+    /// The size of the permutation that maps Zipf popularity ranks to records.
     ///
-    /// With YCSB's Zipf exponent, this includes the records that the run will insert. With a custom exponent, only
-    /// loaded records count, because a steep distribution would be distorted if its hottest key did not exist yet.
+    /// - With YCSB's default exponent, it covers the loaded records and those that the run will insert.
+    /// - With a custom exponent, it covers only the loaded records. A steep distribution would be distorted if its
+    ///   hottest record had not been inserted yet.
     [[nodiscard]] std::uint64_t permutation_size() const noexcept {
         return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.count() : std::max<std::uint64_t>(1, _loaded_count);
     }

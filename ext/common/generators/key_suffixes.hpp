@@ -27,10 +27,11 @@ class KeySuffixes {
         return _max != 0 || has_absent_key_flag(record);
     }
 
-    /// Pad a key of `size` bytes with letters to its configured length, and return the new length.
+    /// Pad a key of `size` bytes with letters to its configured length, and return the new length. The letters depend
+    /// only on the record number, so that a run generates the same keys as the load.
     ///
-    /// If the read is meant to miss, the padding starts with '-', which gives a key that is never written. The letters
-    /// do not depend on the seed, so that every run generates the same keys as the load.
+    /// `record` has `kAbsentKeyFlag` set for a read that should find nothing. The padding then starts with '-', unlike
+    /// that of any stored key.
     [[nodiscard]] std::size_t append(std::uint64_t record, char* key, std::size_t size) const noexcept {
         SplitMix64 rng(mix64(record & ~kAbsentKeyFlag), kGoldenGamma);
         const std::size_t length =

@@ -74,8 +74,9 @@ class LiveKeys {
         return _firstinsert + _insert_numbers.global_number(_inserts.next_insert_number());
     }
 
-    /// Remove the oldest record from the live records, and return its number for a delete operation. If no record is
-    /// left, change nothing and return the next record to be inserted.
+    /// Choose the oldest existing record for a delete operation, mark it as deleted, and return its number.
+    ///
+    /// If all records are already deleted, nothing is marked, and the result is a record that does not exist yet.
     [[nodiscard]] std::uint64_t take_record_to_delete() {
         std::uint64_t front = _front.load(std::memory_order_acquire);
         while (front < limit()) {
@@ -107,8 +108,9 @@ class LiveKeys {
         return _inserts.failed_ranges(start, stop);
     }
 
-    /// Return the record numbers that this load generator's inserts [start, stop) write, as ranges. Its inserts are
-    /// counted from 0, and need not have been issued yet.
+    /// Convert the insert sequence numbers [start, stop) to ranges of the record numbers that they write.
+    ///
+    /// Sequence number 0 is this process's first insert. The conversion also works for future inserts.
     [[nodiscard]] IntegerRanges records_written_by_inserts(std::uint64_t start, std::uint64_t stop) {
         IntegerRanges records;
         while (start < stop) {
@@ -121,8 +123,10 @@ class LiveKeys {
     }
 
   private:
-    /// The first record after a range of missing records. `record` is its record number, and `position` is its index if
-    /// the missing records are not counted. Used to convert a sampled index to a record number.
+    /// The first record after a gap in the record numbers. Key selection uses these entries to skip missing records.
+    ///
+    /// `position` is the record's index among the existing records. For example, if records 0 to 9 exist and 10 to 19
+    /// are missing, `record` is 20 and `position` is 10.
     struct FirstRecordAfterGap {
         std::uint64_t position;
         std::uint64_t record;

@@ -37,10 +37,11 @@ class ZipfianKeySpace {
         return true;
     }
 
-    /// Convert a sampled index (`slot`) to a record's index in insertion order.
+    /// Convert `slot`, an index sampled from the Zipfian distribution, to the index of a record that was not deleted.
     ///
-    /// The two are equal, unless that record was deleted, as all records below `front` were. Then `count()` is added
-    /// until the index reaches `front`, so that a newer record inherits the deleted record's popularity.
+    /// Records are deleted oldest first, and `front` is the oldest remaining one. The result is the first of `slot`,
+    /// `slot + count()`, `slot + 2 * count()`, … that is at least `front`. A newer record thus inherits the popularity
+    /// of a deleted one.
     [[nodiscard]] std::uint64_t record_position_for_slot(std::uint64_t front, std::uint64_t slot) const noexcept {
         if (slot >= front) [[likely]] {
             return slot;
@@ -51,14 +52,19 @@ class ZipfianKeySpace {
   private:
     static constexpr std::uint64_t kMaxSlotsPerRecord = 10;
 
-    /// The number of extra keys needed to match Java YCSB's key space: 1 for `zipfian`, otherwise 0. YCSB samples from
-    /// one more key than it has records, and only the same size makes the same records popular.
+    /// The number of keys to add to the sampled range for compatibility with Java YCSB: 1 for `zipfian`, else 0.
+    ///
+    /// YCSB's Zipfian range is one larger than its record count. The range's size determines which records are hot, so
+    /// ycsbpy must use the same size.
     [[nodiscard]] static std::uint64_t ycsb_key_space_padding(const WorkloadSpec& spec) noexcept {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }
 
-    /// How much to enlarge the sampled key space for records that the run will insert. As in YCSB, this is twice the
-    /// expected number of inserts. It is capped at `kMaxSlotsPerRecord - 1` per loaded record.
+    /// The number of keys to reserve in the Zipfian range for future inserts, so that inserts do not change which
+    /// records are hot.
+    ///
+    /// As in YCSB, this is twice the expected number of inserts. It is capped so that loaded and reserved keys together
+    /// are at most `kMaxSlotsPerRecord` times the loaded keys.
     [[nodiscard]] static std::uint64_t key_count_reserved_for_inserts(const WorkloadSpec& spec) noexcept {
         const double proportion = spec.proportions[static_cast<std::size_t>(OpKind::insert)];
         const double expected = static_cast<double>(spec.operationcount) * proportion * 2;

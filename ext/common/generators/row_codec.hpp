@@ -110,9 +110,10 @@ class Reader {
   private:
     static constexpr std::size_t kFastPathHeaderBytes = 5;
     static constexpr std::size_t kFastPathLengthLimit = 8192;
-    /// The bit mask that tests whether a field can be decoded on the fast path. The field's first four bytes
-    /// (little-endian), masked, must equal `kFastPathPattern`. They do if the type tags are valid, the column number
-    /// fits in one byte, and neither the column nor the length is negative.
+    /// The bit mask for recognising a simple field header, which can be decoded on the fast path.
+    ///
+    /// The test is `(header & kFastPathMask) == kFastPathPattern`, on the first four bytes in little-endian order. A
+    /// simple header has valid type tags, a one-byte column number, and no negative column or length.
     static constexpr std::uint32_t kFastPathMask = 0x01FF81FF;
     static constexpr std::uint32_t kFastPathPattern = kVarintFlag | std::uint32_t{kBytesFlag} << 16;
 

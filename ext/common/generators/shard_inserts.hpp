@@ -48,8 +48,10 @@ class ShardInsertNumbering {
         return block.global_number + (local - block.local);
     }
 
-    /// Count this process's inserts that are known to write consecutive record numbers, starting at its insert number
-    /// `local`. Call `global_number(local)` first, because record numbers are assigned lazily.
+    /// Count how many inserts in a row write consecutive records, starting at this shard's insert number `local`. For
+    /// example, the count is 2 if the inserts write records 7, 8 and 12.
+    ///
+    /// Records are assigned to inserts lazily, and only assigned ones count. Call `global_number(local)` first.
     [[nodiscard]] std::uint64_t count_consecutive_inserts(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};

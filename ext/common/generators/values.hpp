@@ -62,8 +62,11 @@ inline char* fill_deterministic(std::string_view key, std::string_view field, ch
     return end;
 }
 
-/// Whether a field has the value that `dataintegrity` writes for its key. `scratch` is a buffer of the expected length.
-/// With `as_go_ycsb`, Java YCSB's values also pass, because ycsbpy's first release wrote them in that mode.
+/// Whether a field has the value that `dataintegrity` writes for its key.
+///
+/// - `scratch`: a work buffer, whose size must be the expected length of the value.
+/// - `as_go_ycsb`: accept go-ycsb's value as well as Java YCSB's. Both are valid, because ycsbpy's first release wrote
+///   Java YCSB's values even in go-ycsb mode.
 [[nodiscard]] inline bool matches_deterministic_value(std::string_view value, std::string_view key,
                                                       std::string_view field, std::string& scratch,
                                                       bool as_go_ycsb) noexcept {

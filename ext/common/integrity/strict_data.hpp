@@ -18,10 +18,10 @@
 
 namespace ycsbpy::integrity {
 
-/// A record that the data integrity check found to be wrong or ambiguous.
+/// A record that the data integrity check flagged, for one of two reasons:
 ///
-/// For a wrong record, `expected` and `found` describe the mismatch. For an ambiguous record they are empty: its value
-/// is valid, but another write could also have been the last.
+/// - Its value is wrong. `expected` and `found` describe the mismatch.
+/// - Its value is one of several valid ones, for example after concurrent writes. Both strings are then empty.
 struct IntegrityFinding {
     std::string key;
     std::uint64_t region = 0;

@@ -146,8 +146,8 @@ class Schedule {
   private:
     static constexpr std::uint64_t kMaxUnsplitOperations =
         24;  ///< a part of a second with more operations is split in half
-    /// Mixed into the seed, so that arrival times are independent of the operations' random choices. It differs from
-    /// all `Domain` values.
+    /// The id of the random number stream for Poisson arrival times. Operations use streams 1 to 3 (`Domain`), so an
+    /// operation's timing is independent of its content.
     static constexpr std::uint64_t kArrivalsDomain = 4;
 
     /// A time interval, in seconds, during which the target rate changes linearly. `planned` is the number of
@@ -179,8 +179,10 @@ class Schedule {
         return segment.planned + elapsed * (segment.rate + segment.slope * elapsed / 2);
     }
 
-    /// Return how long the target rate takes to reach a total of `planned` operations. If a pause (rate 0) begins at
-    /// exactly that time, the pause is included.
+    /// Return the time at which the schedule reaches a total of `planned` operations, relative to its start. For
+    /// example, 50 operations at 100 per second give half a second.
+    ///
+    /// If the time falls on the start of a pause (a stage with rate 0), return the end of the pause.
     [[nodiscard]] std::int64_t operation_count_to_due_ns(double planned) const noexcept {
         std::size_t i = 0;
         while (i + 1 < _segments.size() && _segments[i + 1].planned <= planned) {
@@ -205,10 +207,11 @@ class Schedule {
 
     // ---- Poisson arrivals
 
-    /// A time slice of at most one second, and the operations that a Poisson schedule starts in it.
+    /// A time slice of a Poisson schedule, and the range of operations that start in it.
     ///
-    /// Each second is halved repeatedly, so that one start time can be computed without generating all others. `id`
-    /// numbers the slices like a binary heap: 1 is the whole second, and a slice's halves are 2 * id and 2 * id + 1.
+    /// The slices form a binary tree: the root is one second, and each slice's children are its two halves. To find one
+    /// operation's start time, the schedule descends the tree instead of generating the whole second. `id` is 1 for the
+    /// root, and 2 * id and 2 * id + 1 for the children.
     struct ArrivalSlice {
         std::uint64_t first;  ///< number of its first operation
         std::uint64_t count;
@@ -327,8 +330,10 @@ class Schedule {
         return due;
     }
 
-    /// Return the time by which the fraction `position` (0 to 1) of the current second's expected operations is due. At
-    /// a constant rate, for example, 0.5 gives the middle of the second.
+    /// Convert a position (0 to 1) within the schedule's current second to a start time.
+    ///
+    /// The position is a fraction of that second's planned operations. So 0.5 gives the middle of the second at a
+    /// constant rate, and a later time if the rate is rising.
     [[nodiscard]] std::int64_t second_fraction_to_due_ns(double position) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
         return std::clamp(operation_count_to_due_ns(_second_begin + position * _second_size), earliest,

@@ -122,9 +122,11 @@ class HdrCounts {
         _max = std::max(_max, other._max);
     }
 
-    /// Merge a histogram that is given as raw bucket counts. Counts above `hdr::kMaxTrackableNs` go into the highest
-    /// bucket. Throws std::invalid_argument and changes nothing unless `min` and `max` lie in the first and last
-    /// non-empty bucket.
+    /// Merge a histogram that is given as raw bucket counts. Latencies above `hdr::kMaxTrackableNs` go into the highest
+    /// bucket.
+    ///
+    /// `min` must lie in the first non-empty bucket of `counts`, and `max` in the last. A mismatch throws
+    /// std::invalid_argument and changes nothing.
     void add(std::span<const std::uint64_t, hdr::kBucketCount> counts, Sum128 sum, std::uint64_t min,
              std::uint64_t max) {
         const auto used = [](std::uint64_t count) { return count != 0; };

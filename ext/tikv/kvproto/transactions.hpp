@@ -72,9 +72,10 @@ void kv_batch_get(http2::Buffer& batch, std::string_view context, std::size_t co
 
 /// Append a KvPrewrite request for `count` keys of one Region.
 ///
-/// `op_at(i)` and `key_at(i)` describe mutation i. For a put, `write_value(i, out)` writes its `value_size(i)` bytes.
-/// An async commit must list the transaction's other keys in the primary lock: `secondaries` is their number, and
-/// `secondary_at(i)` returns each one.
+/// - `op_at(i)`, `key_at(i)`: return the type and the key of mutation i.
+/// - `value_size(i)`, `write_value(i, out)`: measure and write the value, if mutation i is a put.
+/// - `secondaries`, `secondary_at(i)`: the number of the transaction's non-primary keys, and the i-th such key. An
+///   async commit must list these keys in the primary lock.
 template <class OpAt, class KeyAt, class ValueSize, class WriteValue, class SecondaryAt>
 void kv_prewrite(http2::Buffer& batch, std::string_view context, const PrewriteOptions& prewrite, OpAt&& op_at,
                  std::size_t count, KeyAt&& key_at, ValueSize&& value_size, WriteValue&& write_value,
@@ -199,7 +200,8 @@ struct KeyError {
     return reader.good() && lock.good();
 }
 
-/// The result of a successful prewrite. If both timestamps are 0, the transaction needs a normal two-phase commit.
+/// The result of a successful prewrite. A non-zero timestamp means that TiKV accepted an async or a one-phase commit.
+/// If it accepted neither, the transaction needs a normal two-phase commit.
 struct PrewriteResult {
     std::uint64_t min_commit_ts = 0;     ///< async commit
     std::uint64_t one_pc_commit_ts = 0;  ///< already committed

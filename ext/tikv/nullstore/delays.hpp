@@ -29,8 +29,10 @@ class DelaySimulator {
 
     [[nodiscard]] bool is_disabled() const noexcept { return _config.is_zero(); }
 
-    /// Compute when the fake store should respond to a batch of commands. Each command queues for the first free
-    /// simulated worker. The computation uses planned finish times, so that late timers do not add up.
+    /// Compute when the fake store should respond to a batch of commands.
+    ///
+    /// If the number of simulated workers is limited, each command waits for the first free one. A worker is free at
+    /// its computed finish time, even if the real response is sent late. Timer delays therefore do not accumulate.
     [[nodiscard]] std::int64_t response_due_ns(std::int64_t arrived_ns, std::uint64_t commands) noexcept {
         if (_free_ns.empty()) {
             return arrived_ns + sample_delay_ns();

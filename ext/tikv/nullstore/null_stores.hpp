@@ -71,9 +71,10 @@ class NullStores {
         _waker.notify();
     }
 
-    /// Move the fake stores' measured latencies into `recorder`, which must have one operation type and one outcome.
-    /// Each batched command is timed from reading its request to writing its response, but only if a delay is
-    /// simulated.
+    /// Move the fake stores' server-side latencies into `recorder`, which must have one operation type and one outcome.
+    ///
+    /// Latencies are measured only for batched commands with a simulated delay. Each is the time from reading the
+    /// request to writing the response.
     void merge_into(Recorder& recorder) {
         Recorder taken(1, 1, false);
         {

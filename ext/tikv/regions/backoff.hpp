@@ -26,8 +26,11 @@ inline constexpr std::uint64_t kMaxSuggestedBackoffMs =
     return whole / 2 + static_cast<std::int64_t>(random_bits % static_cast<std::uint64_t>(whole / 2 + 1));
 }
 
-/// The backoff before retry `number` after a ServerIsBusy error. It is the store's `suggested_ms` plus up to 50 %
-/// jitter, but at least the normal exponential backoff. Without a suggestion (0), a longer exponential backoff applies.
+/// The backoff before retry `number` after a ServerIsBusy error.
+///
+/// - If the store suggested a delay: `suggested_ms` (capped) plus up to 50 % jitter, but no less than the backoff for
+///   ordinary Region errors.
+/// - If `suggested_ms` is 0: the exponential backoff for busy stores, which is longer than the ordinary one.
 [[nodiscard]] inline std::int64_t busy_backoff_ns(std::uint64_t suggested_ms, std::uint32_t number,
                                                   std::uint64_t random_bits) noexcept {
     if (suggested_ms == 0) {

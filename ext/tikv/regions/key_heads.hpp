@@ -50,9 +50,11 @@ class CommonPrefix {
     std::uint32_t _size = 0;
 };
 
-/// Binary-search sorted `keys`, and return how many are less than or equal to `key`. For speed, the search compares
-/// `heads`: each key's eight bytes after the common prefix `start`. Ties are decided by the complete keys, from
-/// `keys.separator_key(i)`.
+/// Return how many keys in a sorted list are less than or equal to `key`, by binary search.
+///
+/// - `start`: the prefix that all keys in the list share.
+/// - `heads`: the next eight bytes of each key, as an integer. The search compares these integers for speed.
+/// - `keys`: supplies the complete key i as `separator_key(i)`, for when the integers are equal.
 template <class Keys>
 [[nodiscard]] std::size_t count_keys_up_to(std::string_view key, const CommonPrefix& start,
                                            std::span<const std::uint64_t> heads, const Keys& keys) {

@@ -276,7 +276,12 @@ class RegionSnapshot {
 /// The Region cache that all threads share. All methods are thread-safe.
 class RegionMap {
   public:
-    /// Create an empty cache. With API V2 and for transactions, Region boundaries are in memcomparable encoding.
+    /// Create an empty Region cache.
+    ///
+    /// - `max_execution_ms`: the server-side time limit to send with each request.
+    /// - `has_transactions`: whether the data is transactional. Region boundaries then arrive in memcomparable
+    ///   encoding, as they always do with API V2.
+    /// - `keeps_replicas`: whether to cache each Region's followers too, for follower reads.
     RegionMap(std::uint64_t max_execution_ms, std::uint64_t api_version, std::uint64_t keyspace_id = 0,
               bool has_transactions = false, bool keeps_replicas = false)
         : _max_execution_ms(max_execution_ms),
@@ -373,7 +378,8 @@ class RegionMap {
                (region.end.empty() || region.start < region.end);
     }
 
-    /// Whether Region `id` with the epoch `known` is newer than the overlapping Region `other`, which is then stale.
+    /// Whether one Region supersedes an overlapping Region, `other`, according to their epochs. `id` and `known` are
+    /// the first Region's id and epoch.
     [[nodiscard]] static bool is_newer(std::uint64_t id, const kvproto::Epoch& known,
                                        const kvproto::Region& other) noexcept {
         if (known.version != other.epoch.version) {
@@ -440,8 +446,10 @@ class RegionMap {
 
     // ---- the caller must hold `_write_mutex`
 
-    /// Return how many of the sorted `reported` Regions to add to the cache in one update. Both their number and their
-    /// key span are limited, because an update copies all cached Regions in that span while it holds the lock.
+    /// Return how many of the sorted `reported` Regions to merge into the cache in the next step.
+    ///
+    /// A step holds the write lock while it copies all cached Regions in the affected key range. To keep that short,
+    /// both the number of new Regions and the width of the range are limited.
     [[nodiscard]] std::size_t region_count_for_next_update(std::span<const RegionWithLeader> reported) const {
         const auto some = reported.first(std::min(reported.size(), kMaxRegionsPerMerge));
         const std::size_t end_leaf = _latest->leaf_index_for_key(reported.front().region.start) + kMaxLeavesPerMerge;
@@ -508,9 +516,11 @@ class RegionMap {
         return has_changed;
     }
 
-    /// Modify the cached Region that holds a key, by copy-on-write. `change(regions, index)` receives a copy of the
-    /// neighbouring Regions and the index of the one to modify. Does nothing and returns false if the cache entry has
-    /// changed since the caller saw `revision`.
+    /// Modify the cached Region that holds a key, by copy-on-write.
+    ///
+    /// The callback `change(regions, index)` edits or removes `regions[index]`, which is a copy of the cache entry.
+    /// `revision` is the version of the entry that the caller last read. If the entry has changed since then, nothing
+    /// is modified and the result is false.
     template <class Change>
     bool modify_cached_region(std::string_view key, std::uint64_t revision, Change&& change) {
         const std::lock_guard lock(_write_mutex);

@@ -108,9 +108,9 @@ struct ErrorPattern {
 
 /// Decide whether a request that got a Region error may have been applied, and how to retry it.
 ///
-/// Some errors have no field in `errorpb.Error`, and are recognised by their message. Those in `kMessages` occur before
-/// the Raft proposal, so nothing was applied. Others (disk errors, engine errors, a dropped callback) may occur after
-/// it.
+/// Some errors have only a message and no type. A few known messages prove that the request was never proposed to Raft,
+/// and so was not applied. With any other message, such as a disk error, an engine error or a dropped callback, the
+/// request may have been applied.
 [[nodiscard]] inline ClassifiedError region_error(const kvproto::RegionError& error) noexcept {
     static constexpr RetryVerdict kNotProposed{ApplyGuarantee::not_applied, RetryAction::pause};
     static constexpr std::array<detail::ErrorPattern, 3> kMessages{{

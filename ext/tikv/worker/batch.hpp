@@ -20,16 +20,18 @@
 
 namespace ycsbpy::engine {
 
-/// The maximum rows and bytes in one TiKV request. A write is replicated as one Raft entry, so a large one delays
-/// others.
+/// The maximum rows and bytes in one TiKV request. TiKV replicates each write request as a single Raft entry, so a very
+/// large request would delay other writes.
 inline constexpr std::size_t kMaxRequestRows = 512;
 inline constexpr std::size_t kMaxRequestBytes = std::size_t{1} << 20;
 
 /// Return how many of a batch's next rows fit in one request to `region`.
 ///
-/// The rows must lie in the Region, and stay within the row and byte limits. Rows with the same key are never
-/// separated, because their order matters. `part` lists the candidate rows, and `value_size(i)` is the size of row i
-/// without its key.
+/// Counting stops at the Region's end, or at the request's row or byte limit. Rows with the same key always stay in one
+/// request, because their order matters.
+///
+/// - `part`: the indexes of the rows to send, in key order.
+/// - `value_size(i)`: returns the size of row i without its key.
 template <class ValueSize>
 [[nodiscard]] std::size_t count_rows_fitting_request(const Batch& batch, const std::vector<std::uint32_t>& part,
                                                      std::string_view prefix, const tikv::CachedRegion& region,

@@ -69,8 +69,10 @@ class BatchSplitter {
         return number;
     }
 
-    /// Move the rows that do not fit in one request to `region` into a new sub-batch. Returns the index of the internal
-    /// client that will send the moved rows, or `kNoClient` if all rows fit.
+    /// Split a sub-batch if its rows do not all fit in one request to `region`.
+    ///
+    /// Each sub-batch is represented by an internal `Client`. `part` keeps the rows that fit, and a new client gets the
+    /// rest. Returns the new client's index, or `kNoClient` if no split was needed.
     [[nodiscard]] std::uint32_t split_sub_batch(Client& part, const tikv::CachedRegion& region) {
         const Batch& batch = parent_batch_of(part);
         const std::size_t stay =
@@ -119,8 +121,10 @@ class BatchSplitter {
                                   part.stage == RequestType::read ? RequestType::read_for_update : RequestType::write);
     }
 
-    /// Whether this batch get reads rows that will be modified and written back, so that their values must be kept. A
-    /// read-modify-write reads twice in RawKV mode, and only its second read qualifies. In a transaction it reads once.
+    /// Whether the values from this batch get must be kept, because they will be modified and written back.
+    ///
+    /// In a transaction, this holds for any operation other than a plain read. In RawKV mode, it holds only for the
+    /// read that an update makes; the separate first read of a read-modify-write is discarded.
     [[nodiscard]] bool is_read_for_update(const Client& part) {
         return part.stage == RequestType::read_for_update ||
                (self()._plan.transactions.enabled && part.op.kind != OpKind::read);

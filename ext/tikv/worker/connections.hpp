@@ -191,9 +191,10 @@ class ConnectionPools {
         bool is_dirty = false;
     };
 
-    /// How many commands to batch on one connection before moving to the next in the pool. The result is the number of
-    /// clients per connection, which spreads a high load over the whole pool. It is never below
-    /// `kMinCommandsPerMessage`.
+    /// How many commands to put in one gRPC message before switching to the pool's next connection.
+    ///
+    /// Each client has one operation in flight, so `clients / pool_size` spreads a full load over all connections. The
+    /// lower limit is `kMinCommandsPerMessage`.
     [[nodiscard]] static std::size_t commands_per_message(std::uint32_t pool_size, std::uint64_t clients) noexcept {
         return static_cast<std::size_t>(std::max(kMinCommandsPerMessage, clients / pool_size));
     }

@@ -36,9 +36,14 @@ struct Engine::Impl {
     Impl(TikvPhasePlan plan, const OperationSource& drawn)
         : source(drawn), shared(cap_threads_at_client_count(std::move(plan))) {}
 
-    /// Create one worker per thread, and divide the clients and connections among them. The Region cache must be filled
-    /// first, because the sizes depend on the number of stores. Fewer threads are used if each would have too few
-    /// clients per store. Fewer connections are used if the open-file limit requires it.
+    /// Create one worker per thread, and divide the clients and connections among the workers.
+    ///
+    /// The configured numbers are reduced where necessary:
+    ///
+    /// - threads, so that each thread has `clients_per_store` clients for every store;
+    /// - threads and connections, so that the sockets fit within the open-file limit.
+    ///
+    /// Fill the Region cache first, because it supplies the number of stores.
     void make_workers() {
         TikvPhasePlan& p = shared.plan;
         const std::uint64_t stores =

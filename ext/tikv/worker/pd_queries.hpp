@@ -52,7 +52,8 @@ class PdQueryQueue {
         _pd_leader.enqueue(loop::now_ns());
         _not_empty.notify_one();
     }
-    /// Stop querying PD about a store, because the store sent data at `received_ns`.
+    /// Called when a store has sent data. If the store was thought to be down, stop polling PD for new leaders of its
+    /// Regions.
     void on_store_responded(std::uint64_t store_id, std::int64_t received_ns) {
         const std::lock_guard lock(_mutex);
         const auto found = _stores.find(store_id);

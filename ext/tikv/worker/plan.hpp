@@ -45,9 +45,10 @@ struct TikvPhasePlan : PhasePlan {
     ReplicaRead replica_read = ReplicaRead::leader;
     integrity::IntegrityChecker* strict = nullptr;  ///< for `dataintegrity=strict`; null: off
     loop::TlsFiles tls;
-    /// The queue of key-value calls from Python clients, or null. If set, the engine generates no operations, and
-    /// serves these calls on one thread until stopped. `key_prefix` must then be empty, because the calls have full
-    /// keys.
+    /// The queue of key-value calls from clients that run in Python; null if the engine runs the clients itself.
+    ///
+    /// With a queue, the engine only serves these calls, on one thread, until it is stopped. The calls have complete
+    /// keys, so `key_prefix` must be empty.
     std::shared_ptr<CallQueue> calls;
 };
 

@@ -60,10 +60,10 @@ class PythonCallHandler {
         self().queue_request(index);
     }
 
-    /// Limit a scan's next request to the bounds of `region`, and return whether the request can be sent there.
+    /// Limit the key range of a scan's next request to `region`, and return true.
     ///
-    /// A reverse scan may have to start in a later Region. In that case, set `client.key` to the next Region's start
-    /// and return false, so that the caller repeats the Region lookup.
+    /// Return false if a reverse scan was routed to the wrong Region, one that ends before the scan's upper bound. The
+    /// routing key, `client.key`, is then advanced to the next Region, and the caller must route the request again.
     [[nodiscard]] static bool clamp_scan_to_region(Client& client, const tikv::CachedRegion& region) {
         KeyValueCall& call = *client.call;
         const bool ends_early = !region.end().empty() && region.end() < call.end;
@@ -160,7 +160,8 @@ class PythonCallHandler {
         }
     }
 
-    /// The kind of YCSB operation that sends the same requests as this call.
+    /// Map a key-value call from Python to the YCSB operation type that sends the same TiKV requests. For example, a
+    /// get maps to a read, and a put to an insert.
     [[nodiscard]] static OpKind equivalent_ycsb_operation(const KeyValueCall& call) noexcept {
         if (call.kind == CallKind::get || call.kind == CallKind::scan) {
             return call.kind == CallKind::get ? OpKind::read : OpKind::scan;
@@ -209,8 +210,9 @@ class PythonCallHandler {
 
     /// Queue the request for a scan's next page.
     ///
-    /// A reverse scan continues at the last key before its end key. That key is unknown, so the request is routed by a
-    /// key slightly below the end key. `clamp_scan_to_region` corrects the route if this guess is in the wrong Region.
+    /// A forward scan is routed to the Region of its start key. A reverse scan starts just below its exclusive upper
+    /// bound, so it is routed by a made-up key slightly below that bound. If a Region boundary lies between the made-up
+    /// key and the bound, `clamp_scan_to_region` corrects the route.
     void continue_scan(Client& client, std::uint32_t index) {
         const KeyValueCall& call = *client.call;
         client.key = call.is_reverse ? call.end : call.start;

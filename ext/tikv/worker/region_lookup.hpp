@@ -87,9 +87,10 @@ class RegionLookup {
         self().on_attempt_failed(client, index, name, error.message, verdict, now, error.backoff_ms);
     }
 
-    /// Update the Region cache with the new leader or Regions that a Region error reports. Returns whether to retry
-    /// without backoff: the key's route must have changed, and the request must have had fewer than
-    /// `kMaxImmediateAttempts` attempts.
+    /// Update the Region cache with the new leader or Regions that a Region error reports.
+    ///
+    /// Returns true if the request can be retried without backoff, because the cache now has a new route for its key.
+    /// After `kMaxImmediateAttempts` attempts, the result is always false.
     bool update_regions(const Client& client, kvproto::RegionError& error) {
         const std::string_view key = self().prefixed_key(client);
         if (error.kind == kvproto::RegionErrorKind::not_leader && error.leader.id != 0) {

@@ -60,12 +60,13 @@ class ServerStream {
     [[nodiscard]] bool wants_write() const noexcept { return _wants_write; }
     /// When data was last received; 0 if never.
     [[nodiscard]] std::int64_t received_ns() const noexcept { return _received_ns; }
-    /// The time since which the server has sent nothing despite requests in flight; 0 if there is no such wait. Updated
-    /// by `check_for_stalls`.
+    /// When the current stall began, or 0 if there is none. In a stall, requests are in flight but the server sends
+    /// nothing. `check_for_stalls` updates this time.
     [[nodiscard]] std::int64_t stalled_since_ns() const noexcept { return _stalled_since_ns; }
 
-    /// Whether the connection is stalled: requests have been in flight for a second without any data received. An
-    /// established connection gets another half second to respond to a PING.
+    /// Whether the server has been silent for too long while requests are in flight.
+    ///
+    /// The limit is 1 s while connecting. It is 1.5 s on an established connection, which allows time for a PING.
     [[nodiscard]] bool has_stalled(std::int64_t now) const noexcept {
         return _stalled_since_ns != 0 && now - _stalled_since_ns >= (_is_ready ? kStallNs : kBusyPingAfterNs);
     }
@@ -189,8 +190,9 @@ class ServerStream {
     void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) noexcept { _is_draining = true; }
 
   protected:
-    /// Create the stream without connecting; see `dial`. Uses TLS if `tls` is not null, which must then outlive the
-    /// stream.
+    /// Create a gRPC stream that is not connected until `dial` is called.
+    ///
+    /// `tls` is null for a plaintext connection. A TLS context must outlive the stream.
     ServerStream(const std::string& address, const loop::TlsContext* tls, std::string_view path)
         : _http2(http2::Role::client, config(), *this), _address(address), _tls(tls) {
         _call.start(grpc::CallKind::streaming);

@@ -44,8 +44,10 @@ struct PdQueryResult {
     std::shared_ptr<const tikv::RegionSnapshot> result;  ///< the Region cache after PD's response
     std::vector<tikv::KeyRange> invalidated;             ///< Regions that clients invalidated during the query; sorted
 
-    /// Whether PD was asked for this key's Region and returned no leader. This uses the snapshot from the time of PD's
-    /// response, because a client may since have evicted the Region from the live cache.
+    /// Whether this PD lookup covered `key`, but found no leader to route it to.
+    ///
+    /// The check uses a snapshot of the Region cache from when PD responded. In the live cache, a Region that was
+    /// evicted later would look like one without a leader.
     [[nodiscard]] bool has_no_leader_for(std::string_view key) const {
         return tikv::contains(ranges, key) && !result->can_route(key) && !tikv::contains(invalidated, key);
     }

@@ -30,8 +30,9 @@ namespace ycsbpy::engine {
 template <class Owner>
 class StoreConnection final : public ServerStream {
   public:
-    /// Create the stream without connecting; see `dial`. Uses TLS if `tls` is not null, which must then outlive the
-    /// stream.
+    /// Create a connection to a store, which is not opened until `dial` is called.
+    ///
+    /// `tls` is null for a plaintext connection. A TLS context must outlive the connection.
     StoreConnection(Owner& owner, std::uint64_t store_id, const std::string& address, const loop::TlsContext* tls)
         : ServerStream(address, tls, "/tikvpb.Tikv/BatchCommands"), _owner(owner), _store_id(store_id) {}
 
@@ -53,8 +54,10 @@ class StoreConnection final : public ServerStream {
         return _open_batch != nullptr && !_open_batch->is_swap && _open_batch->ids.size() < fill;
     }
 
-    /// Add a client's command to the BatchCommands message being built, and return the buffer to encode it into. Starts
-    /// a new message after `limit` commands. `slot` receives the command's index in the table of commands in flight.
+    /// Add a client's command to the BatchCommands message being built, and return the buffer to encode it into.
+    ///
+    /// - `slot`: receives a handle for the command, which `abandon_command` accepts.
+    /// - `limit`: the maximum commands per message. A new message is started if the current one is full.
     [[nodiscard]] http2::Buffer& reserve_command(std::uint32_t client, std::uint32_t& slot, std::uint32_t limit) {
         if (_open_batch == nullptr) {
             begin_batch();
@@ -92,8 +95,10 @@ class StoreConnection final : public ServerStream {
         return is_ready();
     }
 
-    /// After the connection was lost: call `on_lost(client, unsent)` for each command in flight that was not abandoned.
-    /// `unsent` is true if the store cannot have received the command.
+    /// Report the pending commands of a lost connection, so that they can be retried or failed.
+    ///
+    /// Calls `on_lost(client, unsent)` for each client that still waits for a response. `unsent` is true if the store
+    /// cannot have received the client's command.
     template <class OnLost>
     void drain_in_flight_commands(OnLost&& on_lost) {
         if (_open_batch != nullptr) {
@@ -225,8 +230,9 @@ class StoreConnection final : public ServerStream {
         }
     }
 
-    /// Discard the batches that were buffered while connecting, so that commands that have timed out meanwhile are
-    /// never sent. Commands that a client still waits for are queued again.
+    /// Discard the messages that were buffered while connecting, and queue their pending commands again.
+    ///
+    /// This filters out the commands that timed out while connecting, which must not reach the store.
     void discard_unsent_batches() {
         for (const Batch* const batch : std::exchange(_held_batches, {})) {
             on_buffer_released(batch->entry, http2::Sent::nothing);

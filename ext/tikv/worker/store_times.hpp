@@ -20,7 +20,8 @@ class StoreRequestStats {
     void on_response(std::uint64_t store_id, std::int64_t service_ns) {
         stats_for_store(store_id).service.record(static_cast<std::uint64_t>(std::max<std::int64_t>(service_ns, 0)));
     }
-    /// Count a failed request. `waited_ns`, the wait without a response, is recorded as a lower bound of its latency.
+    /// Count a failed request to a store. If no response arrived, pass the time spent waiting as `waited_ns`. That time
+    /// is recorded as the request's latency, although it is only a lower bound.
     void failed(std::uint64_t store_id, std::int64_t waited_ns = 0) {
         ++stats_for_store(store_id).failed;
         if (waited_ns > 0) {

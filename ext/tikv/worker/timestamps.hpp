@@ -38,8 +38,10 @@ class Timestamps {
           _connections(*this, reactor, shared.resolver, 1, 1, shared.tls.get(), kFirstEventId),
           _rng(SplitMix64{kGoldenGamma, kGoldenGamma}) {}
 
-    /// Queue a client's request for a timestamp. `turn` is a counter that changes whenever the client stops waiting,
-    /// for example after a timeout. It is passed back with the timestamp, so that a stale result can be ignored.
+    /// Queue a client's request for a timestamp from PD.
+    ///
+    /// `turn` identifies the client's current wait, and is delivered with the timestamp. The client uses it to ignore a
+    /// timestamp that arrives too late, for example after a timeout.
     void enqueue(std::uint32_t client, std::uint64_t turn) { _waiting.push_back({client, turn}); }
 
     /// Connect to PD before the first timestamp is needed.

@@ -166,13 +166,15 @@ class TransactionWriter {
         return value;
     }
 
-    /// Build the parameters of a prewrite. `age_ns` is the time since the operation began. `has_all_keys` means that
-    /// the request has all keys of the transaction.
+    /// Build the parameters of a prewrite request, including the commit protocols that TiKV may use.
     ///
-    /// Other TiKV clients fetch a second timestamp here, to order the commit after all earlier transactions. ycsbpy
-    /// does not need to, because it requests `start_ts` after the operation begins. A transaction that ended before the
-    /// operation began has commit_ts <= `start_ts`, and so is ordered first. Any other transaction is concurrent with
-    /// the operation, and may be ordered either way.
+    /// - `age_ns`: the time since the operation began, which is added to the lock TTL.
+    /// - `has_all_keys`: whether the request has all keys of the transaction, as a one-phase commit requires.
+    /// - `is_small`: whether the transaction is small enough for an async commit.
+    ///
+    /// Other TiKV clients fetch a second timestamp before the prewrite, for linearizability. ycsbpy needs none, because
+    /// it fetches `start_ts` after the operation begins. All transactions that ended before the operation therefore
+    /// have commit_ts <= `start_ts`. Transactions that overlap the operation may be ordered either way.
     [[nodiscard]] kvproto::PrewriteOptions make_prewrite_options(Transaction& txn, const kvproto::PrefixedKey& primary,
                                                                  std::int64_t age_ns, std::size_t count,
                                                                  bool has_all_keys, bool is_small) const noexcept {

@@ -89,8 +89,11 @@ class TransactionRunner {
 
     // ---- requests and responses
 
-    /// Fetch a lower bound for the commit timestamp from PD, if needed. Returns true if the prewrite must wait for it.
-    /// The bound is needed once per one-phase or async commit, when the property `txn.timestamps` is 2.
+    /// Request a second timestamp from PD before a prewrite, as a lower bound for the commit timestamp. Used only with
+    /// the setting `txn.timestamps=2`.
+    ///
+    /// Returns true if the client must now wait for PD. Returns false if no timestamp is needed: the request is not a
+    /// prewrite, the transaction already has the timestamp, or one-phase and async commit are both disabled.
     [[nodiscard]] bool wait_for_min_commit_ts(Client& client, std::uint32_t index) {
         const bool is_prewrite = client.stage == RequestType::write || client.stage == RequestType::remove;
         if (!is_prewrite || transaction_of(client).latest_ts != 0 || !(options().one_pc || options().async_commit)) {
@@ -114,8 +117,9 @@ class TransactionRunner {
         }
     }
 
-    /// Limit a commit request to the keys that fit in one request to this Region. The remaining keys are committed in
-    /// the background, after the primary.
+    /// Trim a commit request to the keys that lie in `region` and fit within the request size limit.
+    ///
+    /// The removed keys are committed in the background, once the transaction's primary key is committed.
     void split_commit_keys(const Client& client, const tikv::CachedRegion& region) {
         if (client.stage != RequestType::commit) {
             return;
@@ -232,8 +236,13 @@ class TransactionRunner {
         return true;
     }
 
-    /// Send a request for a transaction's `keys` in the background. It is a heartbeat if `txn.heartbeat_ttl_ms` is set,
-    /// a commit if `txn.commit_ts` is set, and otherwise a rollback.
+    /// Send a heartbeat, commit or rollback for a transaction's `keys`, without waiting for the response.
+    ///
+    /// The first matching rule selects the request:
+    ///
+    /// - `txn.heartbeat_ttl_ms` is set: a heartbeat, which keeps the locks alive.
+    /// - `txn.commit_ts` is set: a commit.
+    /// - Neither is set: a rollback.
     void send_background_txn_request(const Transaction& txn, std::vector<std::string> keys) {
         if (self()._is_force_stopping) {
             return;  // the next client that encounters the locks removes them
@@ -380,8 +389,10 @@ class TransactionRunner {
 
     using KeyIterator = std::vector<std::string>::iterator;
 
-    /// Return an iterator past the last key that fits in one commit or rollback request. The size is limited because
-    /// the Raft entry is much larger than the request: it has each key several times, and values of up to 255 bytes.
+    /// Return an iterator past the last key that fits in one commit or rollback request.
+    ///
+    /// The request size is limited to keep the resulting Raft entry small. TiKV writes each key into that entry several
+    /// times, and also copies values of up to 255 bytes into it.
     [[nodiscard]] static KeyIterator end_of_keys_fitting_request(KeyIterator first, KeyIterator last) noexcept {
         std::size_t bytes = 0;
         for (std::size_t count = 0; first != last && count < kMaxRequestRows && bytes < kMaxRequestBytes; ++count) {
@@ -563,8 +574,8 @@ class TransactionRunner {
 
     /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed.
     ///
-    /// The operation gets a new, full timeout for this lookup. A shorter one would break the list of running
-    /// operations, which is appended to and must stay sorted by deadline.
+    /// The operation's timeout restarts in full for this lookup. The operation then has the latest deadline, so
+    /// appending it keeps the list of running operations sorted by deadline.
     void resolve_commit_status(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
                                std::int64_t now) {
         Transaction& txn = *client.transaction;

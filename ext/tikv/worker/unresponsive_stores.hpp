@@ -120,8 +120,10 @@ class UnresponsiveStores {
         self()._shared.pd_queries.on_store_responded(store_id, at);
     }
 
-    /// Query PD for the current leaders of overdue requests, and redirect the requests whose leader has moved. A store
-    /// can stall some requests while it responds to PINGs and other requests, for example if its disk hangs.
+    /// Redirect overdue requests whose Region has a new leader, and query PD for further leader changes.
+    ///
+    /// Requests on healthy connections are checked too. A store with a hung disk, for example, still responds to PINGs
+    /// while some of its requests never finish.
     void redirect_to_new_leaders(std::int64_t now) {
         for (std::uint32_t index = 0; index < self()._clients.size(); ++index) {
             Client& client = self()._clients[index];

@@ -72,9 +72,12 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         }
     }
 
-    /// Connect to all stores that lead Regions, so that the first operations do not have to wait. Returns by the time
-    /// `until`; unfinished connections are completed during the phase. Until the phase starts, call this every few
-    /// seconds to respond to PINGs and replace lost connections.
+    /// Connect to all stores that lead Regions, so that the first operations do not have to wait.
+    ///
+    /// Blocks no longer than the deadline `until`. Slower connections finish connecting during the phase.
+    ///
+    /// While waiting for the phase to start, repeat the call every few seconds. Each call responds to the stores' PINGs
+    /// and replaces lost connections.
     void connect(std::int64_t until) override {
         for (auto events = _reactor.wait(0); !events.empty(); events = _reactor.wait(0)) {
             handle_events(events);
