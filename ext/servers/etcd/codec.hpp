@@ -74,8 +74,10 @@ class Session final : public servers::Session {
         }
     }
 
-    /// Copy pending HTTP/2 frames to the output buffer. The frames point into their streams' request buffers, so only
-    /// after this copy can those buffers be reused safely, even if a stream is reset.
+    /// Copy pending HTTP/2 frames to the output buffer.
+    ///
+    /// A pending frame only points into the buffer of its request. Copying the frame makes that buffer safe to reuse,
+    /// even if the request's stream is reset.
     void flush_to_output_buffer() override {
         std::array<iovec, 64> places;
         while (const std::size_t count = _http.gather(places)) {

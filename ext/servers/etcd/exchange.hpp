@@ -146,8 +146,8 @@ class CallRequestSequence {
             bodies.clear();
             items.clear();
         }
-        /// Add the request just appended to `bodies` to this list. `row_index` is the batch row that the request reads
-        /// or writes.
+        /// Add a request to this list. The caller must first append the encoded request to `bodies`. `row_index`
+        /// identifies the record of the batch that the request reads or writes.
         void register_request(std::uint32_t row_index) { items.push_back({row_index, bodies.size()}); }
         [[nodiscard]] std::size_t size() const noexcept { return items.size(); }
         [[nodiscard]] std::string_view body(std::size_t at) const noexcept {
@@ -167,8 +167,10 @@ class CallRequestSequence {
         return _call->verb == Verb::remove ? Method::delete_range : Method::range;
     }
 
-    /// Return the indexes of all batch rows that share one etcd request with this row. Writes to one key are merged,
-    /// because an etcd transaction may put a key only once. The result may point to `row_index`, which must outlive it.
+    /// Return the indexes of all batch rows that are sent in the same etcd request as the row `row_index`.
+    ///
+    /// Inserts or updates of the same key share one request, because an etcd transaction may put a key only once. Any
+    /// other row has its own request. The span then points at the argument itself, so do not pass a temporary.
     [[nodiscard]] std::span<const std::uint32_t> rows_sharing_request(const std::uint32_t& row_index) const {
         if (_call->rows.size() > 1 && (_call->verb == Verb::insert || _call->verb == Verb::update)) {
             return _call->rows_with_key(_call->rows[row_index].key);

@@ -76,8 +76,8 @@ class Session final : public servers::Session {
         _call = nullptr;
     }
 
-    /// Call `work(row)` for each batch row that still lacks an outcome and has the key of one of `records`. A batch can
-    /// contain a key several times.
+    /// Call `work(row)` for each of these records that has no final outcome yet. If a record's key occurs in several
+    /// rows of the batch, `work` is called for each such row.
     template <class Work>
     void for_each_unfinished_row(RowIndexes records, Work work) {
         for (const std::uint32_t record : records) {
@@ -97,8 +97,10 @@ class Session final : public servers::Session {
         for_each_unfinished_row(records, [this](Row& row) { _call->mark_not_found(row); });
     }
 
-    /// Set the outcome of these records from a MongoDB error. The Python driver (`native.py`) classifies the error by
-    /// the text "KIND CODE NAME", where `kind` is "error", or "concern" for a write concern error.
+    /// Set the outcome of these records from a MongoDB error.
+    ///
+    /// `kind` is "concern" for a write concern error, and "error" for any other. The Python driver (`native.py`)
+    /// decides the outcome from a string of the form "KIND CODE NAME".
     void on_error(RowIndexes records, std::string_view kind, const Error& error) {
         const std::string code = std::string(kind) + ' ' + std::to_string(error.code) + ' ' + std::string(error.name);
         for_each_unfinished_row(records, [&](Row& row) { _call->on_error({&row, 1}, code, error.message); });

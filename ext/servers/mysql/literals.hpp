@@ -27,12 +27,13 @@ inline void write_quoted(servers::Output& out, std::string_view text) {
     out.byte('\'');
 }
 
-/// Write a string literal that means the same in every SQL mode.
+/// Write a string as an SQL expression that has the same value under every `sql_mode`.
 ///
-/// The mode decides whether a backslash is an escape. So the text is split at backslashes, and the server rejoins the
-/// pieces with CONCAT_WS. The separator LEFT('\\',1) is one backslash in every mode. An empty piece is written as
-/// SPACE(0), because '' is NULL with EMPTY_STRING_IS_NULL. A hexadecimal literal would be simpler, but has another
-/// collation.
+/// Text without backslashes is simply quoted. A backslash is an escape character only in some modes, so the text a\b is
+/// written as CONCAT_WS(LEFT('\\',1),'a','b'). LEFT('\\',1) yields one backslash in every mode.
+///
+/// An empty argument of CONCAT_WS is written as SPACE(0), because the mode EMPTY_STRING_IS_NULL turns '' into NULL. A
+/// hexadecimal literal would be simpler, but has a different collation.
 inline void write_string(servers::Output& out, std::string_view text) {
     if (text.find('\\') == text.npos) {
         return write_quoted(out, text);

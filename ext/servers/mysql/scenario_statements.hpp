@@ -75,9 +75,11 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     // ---- requests
 
-    /// Find the cached prepared statement that matches the current parameter types; NULL matches any type. A statement
-    /// is prepared once per combination of types, because after a parameter has been bound to a number, MySQL converts
-    /// all its later values to numbers.
+    /// Find the cached prepared statement for the current SQL text and parameter types. A NULL parameter matches any
+    /// type.
+    ///
+    /// The same SQL text is prepared separately for each combination of types. This is needed because once a
+    /// placeholder has received a number, MySQL converts all later values for that placeholder to numbers.
     [[nodiscard]] const sql::PreparedStatements::Entry* find_prepared_by_types() {
         static constexpr char kNull = static_cast<char>(sql::Type::null);
         sql::PreparedStatements::Entry* const first = _prepared.find(_key);

@@ -17,8 +17,10 @@ using servers::Reader;
 
 inline constexpr std::uint64_t kNullSize = 0xFFFFFFFF;
 
-/// Call `use(type, reader)` for each whole message at the front of `bytes`, and return their size. A message must have
-/// one of the `types`, and at most `max_size` bytes.
+/// Call `use(type, reader)` for each complete PostgreSQL message in `bytes`, and return the bytes consumed.
+///
+/// `types` lists the allowed message types, one character each. Throws `BadReply` for any other type, or for a message
+/// longer than `max_size` bytes.
 template <class Use>
 [[nodiscard]] std::size_t for_each_message(std::string_view bytes, std::string_view types, std::uint64_t max_size,
                                            Use&& use) {

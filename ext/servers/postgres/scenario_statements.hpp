@@ -28,8 +28,11 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     ScenarioStatementCodec(std::string prefix, std::size_t max_prepared)
         : _prefix(std::move(prefix)), _prepared(max_prepared) {}
 
-    /// Write the messages that execute a statement. `id` identifies the SQL text in the prepared statement cache. With
-    /// `id` 0, the simple query protocol is used; a single parameter is then the data for COPY FROM STDIN.
+    /// Write the PostgreSQL messages that execute the SQL `text`.
+    ///
+    /// - A nonzero `id` identifies the text in the prepared statement cache.
+    /// - An `id` of 0 selects the simple query protocol, which has no bind parameters. If `parameters` holds one value,
+    ///   that value is the input data for COPY FROM STDIN.
     void send(std::uint64_t id, std::string_view text) override {
         begin_statement();
         if (id == 0) {
@@ -428,7 +431,8 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _expected_message = ExpectedMessage::ready;
     }
 
-    /// Handle ReadyForQuery, which completes the statement. The commit can still fail after CommandComplete.
+    /// Handle ReadyForQuery, and mark the statement's reply as complete. The earlier CommandComplete message is not
+    /// enough for that, because the commit can still fail after it.
     void ready(std::string_view status) {
         expect(status == "I" || status == "T" || status == "E", "the state of the transaction is unknown");
         reply.is_in_transaction = status != "I";

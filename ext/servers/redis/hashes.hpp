@@ -16,8 +16,10 @@
 
 namespace ycsbpy::redis {
 
-/// Predicts from one thread's recent writes whether records already exist in Redis. If they probably do, an insert also
-/// looks for old fields to delete (HKEYS). If some are missing, an update first checks that its record exists (HLEN).
+/// Predicts from one thread's recent writes whether records already exist in Redis. The prediction decides which extra
+/// commands a write sends:
+/// - If records are expected to exist, an insert also sends HKEYS, to find old fields that it must delete.
+/// - If records were recently missing, an update first sends HLEN, to check that its record exists.
 struct RecordExistenceHints {
     bool expects_existing = true;
     bool has_partial_records = false;
@@ -228,8 +230,8 @@ class HashSession final : public Session {
 
     /// Whether an earlier update of the same key and field in this batch is still in progress.
     ///
-    /// The caller infers that a record exists when HSET reports an overwritten field. That inference is unsafe in this
-    /// case, because the earlier update may have just created the field.
+    /// Normally, an HSET that overwrites a field proves that the record existed. After such an earlier update it proves
+    /// nothing, because that update's HSET may have just created the field.
     [[nodiscard]] static bool has_earlier_pending_update(Call& call, const Row& row) {
         if (call.rows.data() + call.finished_row_count() >= &row) {
             return false;

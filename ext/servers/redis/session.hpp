@@ -108,8 +108,8 @@ class Session : public servers::Session {
     }
 
   protected:
-    /// Choose the first Redis command of an operation on one record. Returns `none` if another row of the batch has the
-    /// same key, and its command serves both.
+    /// Choose the first Redis command to send for one record of a batch. Returns `none` if the record needs no command,
+    /// because the command for another occurrence of its key covers it.
     [[nodiscard]] virtual RecordCommand first_command_for(Call& call, const Row& row) = 0;
     /// Send the Redis command that `sent` describes. An operation on one record can need several commands in sequence.
     virtual void send(PendingCommand sent) = 0;

@@ -204,15 +204,17 @@ class StatementCodec {
   public:
     virtual ~StatementCodec() = default;
 
-    /// Encode a request that executes the SQL `text` with the current `parameters`, and append it to `out`. `text` must
-    /// stay valid until the reply.
+    /// Append to `out` a request that executes the SQL `text` with the current `parameters`.
     ///
-    /// `id` identifies the text in the prepared statement cache. Pass 0 to run a statement without parameters
-    /// unprepared.
+    /// - `id`: identifies the text in the prepared statement cache. 0 runs the text without preparing it, which
+    ///   requires that it has no placeholders.
+    /// - `text`: must stay valid until the reply arrives.
     virtual void send(std::uint64_t id, std::string_view text) = 0;
 
-    /// Ask the server for a statement's placeholder and column types, without executing it. The type OIDs of the
-    /// current `parameters` are sent along. The reply has one row: the placeholder types, then the column types.
+    /// Ask the server for the types of a statement's placeholders and result columns, without executing the statement.
+    ///
+    /// The request declares the types of the current `parameters`. The result arrives in `reply` as a single row, which
+    /// lists the placeholder types and then the column types.
     virtual void describe(std::string_view /*text*/) { throw std::logic_error("this server describes no types"); }
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. May write further requests. Throws
@@ -225,8 +227,8 @@ class StatementCodec {
     std::vector<Parameter> parameters;
     servers::Output out;
     Reply reply;
-    /// Whether `send` prepares the statement without executing it. If it is prepared already, or the cache is full,
-    /// nothing is written and the reply is complete at once.
+    /// If true, `send` only prepares its statement and does not execute it. No request is sent if the statement is
+    /// already prepared or the statement cache is full; `reply` is then marked complete at once.
     bool only_prepares = false;
     bool is_uncached = false;            ///< whether to use PostgreSQL's unnamed statement
     std::size_t statements_evicted = 0;  ///< the number of statements evicted from the cache

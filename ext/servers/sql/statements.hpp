@@ -72,8 +72,8 @@ class SqlTextCache {
         return _to_prepare;
     }
 
-    /// Set `fields` to the columns that the SELECT or UPDATE for these records must name; empty means all. For an
-    /// update, `rows` must have one element.
+    /// Set `fields` to the columns that a SELECT of these rows reads, or that an UPDATE writes. An empty list stands
+    /// for all configured columns. An UPDATE must be for exactly one row.
     void choose_statement_fields(Verb verb, std::span<const servers::Row> rows,
                                  std::vector<std::uint32_t>& fields) const {
         fields.clear();
@@ -86,10 +86,11 @@ class SqlTextCache {
         }
     }
 
-    /// Set `fields` to the columns that an INSERT of these rows must name.
+    /// Set `fields` to the columns that an INSERT of these rows must name. An empty list stands for all configured
+    /// columns, which is the usual case.
     ///
-    /// Usually `fields` is left empty, which stands for all configured fields. If a custom workload writes extra
-    /// fields, it lists the configured fields and then the extra ones, because an insert replaces the whole record.
+    /// A custom workload may write extra columns. The list then has all configured columns, because an insert replaces
+    /// the whole record, followed by the extra ones.
     void choose_insert_fields(std::span<const servers::Row* const> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (!rows.front()->op->is_external) {

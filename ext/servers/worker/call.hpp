@@ -121,8 +121,10 @@ class Call {
         set_final_outcome(row, Outcome::not_found);
     }
 
-    /// Set the outcome of these records from a server error, as classified by `Context::classify_server_error`. The
-    /// outcome "unknown" (possibly applied) is only given to writes that were already sent.
+    /// Set the outcome of these records after a server error. `Context::classify_server_error` maps the error to an
+    /// outcome.
+    ///
+    /// The outcome "unknown" means that a write may have been applied. Reads and unsent writes get "failed" instead.
     void on_error(Rows some, std::string_view code, std::string_view message) {
         const ErrorClass& classify_server_error = _context->classify_server_error(code, message);
         _after = std::max(_after, classify_server_error.connection_action);

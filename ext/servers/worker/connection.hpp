@@ -35,8 +35,10 @@ class Connection {
         _can_prefetch = _wire.is_plain() && loop::allow_blocking_reads(fd(), timeout_us);
     }
 
-    /// Wait for a response with a blocking read, which saves the system call for polling. Returns true if the read has
-    /// a result; the caller must then pass the same buffer to `receive`.
+    /// Wait for a response with a blocking read into `buffer`, which saves the system call for polling.
+    ///
+    /// Returns true if data arrived or the connection was lost. The caller must then call `receive` with the same
+    /// buffer, to process that result. After false, the caller must poll as usual.
     [[nodiscard]] bool try_blocking_read(std::span<std::byte> buffer) noexcept {
         if (_can_prefetch && calls != 0 && !is_blocked) {
             _prefetched = loop::read_blocking(fd(), buffer);

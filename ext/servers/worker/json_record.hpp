@@ -69,8 +69,9 @@ class JsonRecord {
         return _plain;
     }
 
-    /// Apply the row's new field values to the record last parsed, and return the JSON. The result points into an
-    /// internal buffer, so copy it before parsing it for another update.
+    /// Apply the row's new field values to the most recently parsed record, and return the updated JSON.
+    ///
+    /// The result points into an internal buffer. To apply a further update, pass a copy of the result to `parse`.
     [[nodiscard]] std::string_view encode_updated_record(const Call& call, const Row& row) {
         const bool was_empty = _members.empty();
         for (const FieldValueSpec& plan : row.op->values) {

@@ -79,11 +79,11 @@ class ServerEngine final : public engine::PhaseEngine {
     /// A descriptor that becomes readable when a connection is lost.
     [[nodiscard]] int lost_connection_event_fd() const noexcept;
     [[nodiscard]] std::vector<std::uint64_t> take_lost_connections();
-    /// Return the connections that were closed with a request in flight, so that Python can cancel the requests on the
-    /// server. This includes connections closed by a forced stop of the run.
+    /// Return the connections that were closed with a request in flight, for example by a forced stop of the run.
+    /// Python then cancels those requests on the server.
     ///
-    /// Each item is a connection ID and a socket (or -1), which the caller must close. A connection appears here before
-    /// it appears in `take_lost_connections`.
+    /// Each item has the connection's `slot_id` and a duplicate of its socket, or -1 if duplicating failed. The caller
+    /// must close the duplicate. `take_lost_connections` never reports a connection before it is available here.
     [[nodiscard]] std::vector<std::pair<std::uint64_t, int>> take_interrupted_connections();
 
     /// Record why Python cannot connect to a pool's server. Operations that time out waiting for a connection report

@@ -36,8 +36,11 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _reactor.add(_shared.mailboxes[_number].fd(), loop::kReadable, kMailboxEventId);
     }
 
-    /// Take over the connections that Python has opened, and wait until they are ready for operations, or until the
-    /// time `until`. While the start of the benchmark is delayed, call this again every few seconds.
+    /// Take over the connections that Python has opened, and wait until they are ready for operations. `until` is the
+    /// deadline.
+    ///
+    /// Nothing else services the connections before the benchmark starts. If the start is delayed, call this method
+    /// again every few seconds.
     void connect(std::int64_t until) override {
         const auto is_opening = [](const auto& connection) { return connection != nullptr && !connection->is_free; };
         for (std::int64_t wait_until = 0;; wait_until = std::min(until, _next_tick_ns)) {
@@ -96,9 +99,11 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     /// Wait for socket events until the time `until`.
     ///
-    /// A thread with one client and one connection blocks in `recv` instead of polling, which saves one of the three
-    /// system calls per operation. It polls as usual if the response is slow or a deadline is near. Timeouts therefore
-    /// stay exact, and a stop request is noticed within `kMaxBlockedNs`.
+    /// As an optimization, a thread with one client and one connection first tries a blocking `recv` instead of
+    /// polling. This saves one of the three system calls per operation.
+    ///
+    /// The `recv` gives up within `kMaxBlockedNs`, so that a stop request is noticed. It is skipped if `until` is
+    /// nearer than that, so that timeouts stay exact.
     [[nodiscard]] std::span<const loop::Event> wait_for_events(std::int64_t until) {
         static constexpr std::array<loop::Event, 1> kFirstIsReadable{{{loop::kReadable, {.u64 = 0}}}};
         const bool may_block = has_single_connection() && !_shared.mailboxes[_number].has_messages() &&
@@ -325,8 +330,11 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
-    /// Replace the connections that still lead to the old server after a failover, as shown by an error such as "read
-    /// only". `ycsbpy/databases/common/reconnects.py` selects the connections.
+    /// Replace the connections that still lead to the old server after a failover.
+    ///
+    /// Called when the connection `origin` gets an error `message` that suggests a failover, such as "read only".
+    /// Python (`ycsbpy/databases/common/reconnects.py`) decides which connections are affected. Each is closed once it
+    /// is idle.
     void replace_outdated_connections(const Connection& origin, const std::string& message, std::int64_t now) {
         Pool& pool = _pools[origin.pool];
         if (origin.is_closed || origin.is_outdated || now < pool.next_query_ns) {
