@@ -141,10 +141,13 @@ class KeyValueCalls(Protocol):
 class Transaction(KeyValueCalls, Protocol):
     """A key-value transaction, which must be committed or rolled back.
 
-    Reads see a snapshot from the first call, plus the transaction's own writes. An optimistic transaction conflicts if
-    another transaction has changed a key that it writes. A pessimistic transaction waits for locks instead, so only
-    keys read with ``to_write`` are certain to be unchanged. If a lock is lost, the commit fails with a conflict, even
-    without writes.
+    Reads see a snapshot taken at the transaction's first call, plus the transaction's own writes.
+
+    An optimistic transaction fails with a conflict if it writes a key that another transaction has changed.
+
+    A pessimistic transaction waits for locks instead of failing. To prevent others from changing a key that you read,
+    pass ``to_write``, which locks the key. If the transaction loses a lock, its commit fails with a conflict, even if
+    it wrote nothing.
     """
 
     @abstractmethod

@@ -69,8 +69,8 @@ class DriverBase(ABC):
     has_server: ClassVar[bool] = False
     """Whether the database is a separate server rather than embedded in this process.
 
-    With a separate server, the report names Python as the bottleneck if a client thread is fully busy. With an embedded
-    database, that CPU time could be the database's.
+    The report uses this flag to interpret a client thread at full CPU usage. It names Python as the bottleneck only if
+    the flag is true, because an embedded database could be using that CPU time itself.
     """
 
     keeps_data: ClassVar[bool] = True
@@ -176,8 +176,10 @@ class Driver(DriverBase):
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
         """Return the key-value API for a table, which scenarios need. The driver must be open.
 
-        ``atomic`` selects TiKV's atomic mode for raw writes, which compare-and-swap requires. Without
-        ``read_timestamps``, a ``get`` outside a transaction may read the newest value without fetching a timestamp.
+        ``atomic`` selects TiKV's atomic mode for raw writes, which compare-and-swap requires.
+
+        If ``read_timestamps`` is false, a ``get`` outside a transaction may simply read the newest value. On TiKV, this
+        saves the request to PD for a snapshot timestamp.
         """
         raise NotSupportedError(f"the driver {self.name} has no key-value API, which scenarios need")
 

@@ -45,8 +45,11 @@ _DRIVER_FLAG_TYPES = {
     "any_loop": int,
     "data_limits": DataLimits,
 }
-"""The flags that a driver can declare as class attributes, each with its required type. An attribute of another type is
-ignored. ``object`` accepts any value, for compatibility with early plugins."""
+"""Maps each flag that a driver can declare as a class attribute to its required type.
+
+A flag with a value of the wrong type is ignored. Flags that map to ``object`` accept any value, for compatibility with
+early plugins.
+"""
 
 _TIKV_CATALOG_IMPORT_PATH = "ycsbpy.databases.tikv.catalog:TikvCatalog"
 _TIKV_DATABASE_IMPORT_PATH = "ycsbpy.databases.tikv.database:TikvDatabase"
@@ -62,8 +65,8 @@ class JobIntent:
     config: Config
     table: str
     operations: frozenset[str]
-    """The operation types that the job uses, such as ``READ``; batched operations have the same names. If the workload
-    does not declare its operations, all types are included."""
+    """The operation types that the job uses, such as ``READ``. A batched read is also listed as ``READ``. If the
+    workload does not declare its operations, all types are included."""
     loads_records: bool
     writes_data: bool
     drops_table: bool
@@ -86,8 +89,11 @@ class JobIntent:
     database: str = ""
     """The database name as the user wrote it, such as ``cockroach``."""
     is_dry_run: bool = False
-    """Whether this is a dry run. The server is then not contacted, so the job is compared with a default server's
-    limits, and only warned about."""
+    """Whether this is a dry run, which does not contact the server.
+
+    Checks then assume default server settings. Exceeding a default limit causes only a warning, because the real server
+    may allow more.
+    """
 
 
 class Watcher(Protocol):
@@ -214,7 +220,8 @@ def catalog_of(
 ) -> Catalog | None:
     """Return the ``Catalog`` that manages an open driver's tables and metadata, or ``None``.
 
-    If the catalog cannot list a table's metadata entries, it calls ``known_metadata_names`` for the names to look up.
+    ``known_metadata_names`` returns the names of the metadata entries that a table may have. If TiKV's catalog cannot
+    list a table's entries, it looks up these names instead.
     """
     if overrides_method(driver, Driver, "catalog") and hasattr(own := driver.catalog(), "write_note"):
         return own

@@ -27,8 +27,11 @@ class Selection(Protocol):
     all_keys: bool
     """Whether to delete the whole table, even data that no benchmark wrote (``--all-keys``)."""
     start: bytes
-    """The prefix of the keys that ``Catalog.drop`` must scan. It is normally empty, which means the whole table. It is
-    set only if the ``keyprefix`` property contains a colon."""
+    """The prefix of the keys that ``Catalog.drop`` must scan. It is normally empty, which means the whole table.
+
+    If the ``keyprefix`` property contains a colon, this is its text up to the last colon. For example,
+    ``keyprefix=b:user`` limits the drop to keys that begin with ``b:``.
+    """
 
     async def choose(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
@@ -110,9 +113,17 @@ class Catalog(ABC):
 
     @abstractmethod
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        """Delete the data that a benchmark wrote. Return messages for the user about what remains, such as disk space.
+        """Delete the data that a benchmark wrote. Return messages for the user, for example about disk space that is
+        not freed yet.
 
-        If a table is a key prefix, pass all its keys to ``selection.choose`` in pages, and delete the chosen keys. If a
-        table is a database object, pass its columns to ``selection.check_fields`` or all its keys to
-        ``selection.check_records``; then drop it and call ``selection.dropped_whole``.
+        An implementation must use ``selection`` to protect application data.
+
+        If the database stores a table as a key prefix, scan the keys in pages. Pass each page to ``selection.choose``,
+        and delete the keys that it returns.
+
+        If the database has real tables:
+
+        1. Pass the column names to ``selection.check_fields``, or all keys to ``selection.check_records``.
+        2. Drop the table.
+        3. Call ``selection.dropped_whole``.
         """

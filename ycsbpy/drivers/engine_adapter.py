@@ -40,8 +40,10 @@ class NeedsPythonError(NotSupportedError):
 
 @dataclass(frozen=True, slots=True)
 class EngineRequirements:
-    """The features that a phase needs from the native engine. ``operations`` has operation types such as ``READ``;
-    batched operations have the same names."""
+    """The features that a phase needs from the native engine.
+
+    ``operations`` lists the operation types, such as ``READ``. A batched read is also listed as ``READ``.
+    """
 
     operations: frozenset[str]
     batch_size: int = 1
@@ -56,8 +58,11 @@ class RecordConstraints:
     fields: Sequence[str]
     """The workload's configured field names."""
     is_supported_field_name: Callable[[str], object] = lambda _: True
-    """Returns whether the native engine can send a field with this name. It is called only for printable names that the
-    workload has not configured."""
+    """Returns whether the native engine can send a field with this name.
+
+    It is called when an operation uses an extra field, that is, one not listed in ``fields``. The name is always
+    printable.
+    """
     stores_field_names: bool = False
     """Whether the encoded record includes the names of extra fields, as on TiKV. Extra fields are those other than the
     configured ``field0``, ``field1`` and so on."""

@@ -124,10 +124,15 @@ def choose_driver(database: str, config: Config) -> DriverChoice:
 
 
 def driver_properties(database: str, tikv_driver: str | None = None) -> list[Property]:
-    """Return the driver-specific properties of ``database``, for ``load_config(extra=…)``. No configuration is needed.
+    """Return the definitions of the properties that a database's driver adds, for ``load_config(extra=…)``. This works
+    before any configuration is loaded.
 
-    For ``tikv``, they include ``tikv.driver`` itself, with third-party drivers as further choices; ``tikv_driver`` is
-    the value that the user set, if any. Raises the same errors as ``driver_class``.
+    For ``tikv``, the result is empty unless driver plugins are installed. It then contains:
+
+    - the property ``tikv.driver``, with the plugins' names added to its choices;
+    - the properties of the plugin that ``tikv_driver`` names, if any.
+
+    Raises the same errors as ``driver_class``.
     """
     if database != DATABASE_TIKV:
         return [*driver_specific_properties(driver_class(database)), *_list_unsupported_properties(database)]

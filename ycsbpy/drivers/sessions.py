@@ -71,8 +71,8 @@ class StatementError(AccessError):
 class StatementCountersByText(dict[str, StatementCounter]):
     """Per-statement statistics for one operation kind, keyed by statement text.
 
-    After 200 distinct statements, all further ones are counted together. Statements that differ only in a table's
-    number, such as ``sbtest1`` and ``sbtest2``, count once towards this limit.
+    To limit its size, the dictionary tracks 200 distinct statements, and all further statements share one counter. The
+    same statement on numbered tables, such as ``sbtest1`` and ``sbtest2``, uses up only one of the 200.
     """
 
     def __init__(self) -> None:
@@ -169,8 +169,8 @@ class SessionFactory(ABC):
     has_scenario_tables = False
     """Whether the scenario declares its own tables with ``tables=``.
 
-    On an SQL server this disables the key-value API. That API needs a table too, and ycsbpy's metadata cannot track
-    both kinds of table for one scenario.
+    On an SQL server, such a scenario cannot use key-value calls such as ``db.get``. These calls store their data in a
+    separate table, which ycsbpy's metadata cannot track in addition to the declared tables.
     """
     only_counts_rows = False
     """Whether the operations ignore the values in SQL results, so that rows may be returned as empty tuples."""

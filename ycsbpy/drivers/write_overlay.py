@@ -139,10 +139,11 @@ class WriteOverlay:
         return found
 
     def tighten_scan_end(self, start: bytes, end: bytes, count: int) -> bytes:
-        """Return a tighter end key for a forward scan of ``count`` pairs.
+        """Return an end key that narrows a forward scan without changing its first ``count`` results.
 
-        If the transaction has written more than ``count`` keys in the range, the scan cannot get past them, so the
-        range is cut there. This speeds up client libraries that visit every buffered write in the range.
+        A scan also returns the transaction's own writes. So if the range contains more than ``count`` written keys, the
+        scan can end at written key number ``count + 1``. The narrower range is faster with client libraries that visit
+        every buffered write in it.
         """
         keys = _ScanRange(start, end or None, reverse=False).keys_in_range(
             self._present_and_deleted_keys().written_keys

@@ -62,9 +62,11 @@ async def take_connection(connections: ConnectionSource[C], seconds: float) -> C
 class CallRunner:
     """Runs one driver's calls with a timeout, on one event loop.
 
-    The constructor's callback classifies a library exception. If the connection is still usable, as after an error
-    response, it returns the result for a write: ``FAILED``, or ``UNKNOWN`` if the server itself is unsure. Otherwise it
-    returns ``None``.
+    The callback ``classify_error`` takes an exception from the client library, and returns:
+
+    - a ``FAILED`` result if the server rejected the call;
+    - an ``UNKNOWN`` result if the server reported an error after which a write may have been applied;
+    - ``None`` if the connection is no longer usable.
 
     All calls have the same timeout, so they expire in starting order, and one timer for the oldest call is enough.
     """
@@ -83,10 +85,11 @@ class CallRunner:
         work: Callable[..., Awaitable[T]],
         *arguments: Any,
     ) -> T | Result:
-        """Run one database call, ``work(connection, *arguments)``, with the timeout.
+        """Run one database call, ``work(connection, *arguments)``, with the timeout. Return the call's value, or a
+        ``Result`` if the call fails.
 
-        Return the call's value, or a ``Result`` if the call fails. ``outcome_if_lost`` is ``LOST_READ_OUTCOME`` or
-        ``LOST_WRITE_OUTCOME``. ``work`` must not call ``run``.
+        ``outcome_if_lost`` is the outcome to report if the response never arrives: ``FAILED`` for a read, or
+        ``UNKNOWN`` for a write. Calls cannot be nested, so ``work`` must not call ``run``.
         """
         task = asyncio.current_task()
         assert task is not None
@@ -125,8 +128,11 @@ class CallRunner:
     ) -> T:
         """Run an administrative call, such as a catalog query, and raise ``ClusterError`` if it fails.
 
-        Unlike ``run``, this tries only once to connect. ``seconds`` overrides the timeout. ``work`` may raise ycsbpy's
-        own errors. After a rejection such as "read only", the call is retried once on a new connection.
+        The call is ``work(connection, *arguments)``, which may raise ycsbpy's own errors. ``seconds`` overrides the
+        timeout.
+
+        A failure to connect is not retried. An error that indicates a failover, such as "read only", is retried once on
+        a new connection.
         """
         try:
             return await self._run_admin_once(connections, work, arguments, seconds or self.timeout_s)

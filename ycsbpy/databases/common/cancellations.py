@@ -26,10 +26,11 @@ __all__ = ["AbandonedCall", "CallCanceller", "CannotCancelError", "duplicate_soc
 _MAX_CONCURRENT_CANCELS = 8
 """The maximum number of concurrent cancel attempts per server."""
 _MAX_CANCEL_ATTEMPTS = 20
-"""The maximum number of attempts to cancel a statement on the server.
+"""The maximum number of cancel requests for one statement. Only requests that reach a server count.
 
-Several are needed, because a load balancer sends some to the wrong server. Only attempts that reach a server count. The
-count restarts whenever another statement ends, because a pooler may then have started this one.
+One request is not enough, because a load balancer may send it to the wrong server. Also, a statement cannot be
+cancelled while it waits in a connection pooler's queue. So the count is reset whenever that queue may have advanced,
+which is when another abandoned statement ends.
 """
 _ATTEMPT_TIMEOUT_S = 5.0
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
@@ -55,14 +56,19 @@ class AbandonedCall(ABC):
     async def cancel(self) -> bool:
         """Try once to cancel the call, and return whether it is known to have ended.
 
-        This must never affect other clients, even if the address now leads to another server. Raises
-        ``CannotCancelError``, ``ConnectionRefusedError`` if the server is gone, or any other exception if the server
-        was not reached.
+        An implementation must never affect other clients, even if the address now leads to another server. It raises:
+
+        - ``CannotCancelError`` if further attempts are pointless;
+        - ``ConnectionRefusedError`` if the server is gone;
+        - any other exception if the server was not reached, so that the caller tries again.
         """
 
     async def wait_for_end(self) -> None:
-        """Wait for the server to signal that the abandoned statement has ended. The default waits forever; the next
-        cancel attempt interrupts the wait."""
+        """Wait for the server to signal that the abandoned statement has ended.
+
+        This is called with a timeout between cancel attempts. The default implementation never returns, which suits
+        servers that send no such signal.
+        """
         await asyncio.Event().wait()
 
     def close(self) -> None:  # noqa: B027  optional
@@ -144,10 +150,10 @@ class CallCanceller:
             self._record_failure(call)
 
     def _expedite_oldest_cancels(self) -> None:
-        """Bring forward the next cancel attempt for the oldest calls, after another call has ended.
+        """Shorten the retry delay of the oldest pending cancellations. Called when an abandoned statement has ended.
 
-        A statement queued in a connection pooler can be cancelled only once it runs, and the pooler may just have
-        started the next one.
+        This helps behind a connection pooler, where queued statements cannot be cancelled. When one statement ends, the
+        pooler starts the next in its queue, so a retry can now succeed.
         """
         soon = asyncio.get_running_loop().time() + _EXPEDITED_CANCEL_DELAY_S
         for call in itertools.islice(self._pending, _MAX_CONCURRENT_CANCELS):
@@ -181,8 +187,8 @@ class CallCanceller:
     async def _cancel_when_reachable(self, call: AbandonedCall) -> bool:
         """Retry until one cancel request reaches the server, and return whether the statement has ended.
 
-        A semaphore limits the concurrent requests per server. It stays held during the backoff, so that retries do not
-        flood a full or frozen server.
+        A semaphore limits the concurrent requests per server. A failed request keeps the semaphore while it sleeps
+        before its retry, so that other requests do not flood an overloaded or unresponsive server.
         """
         call.cancel_failure_reason = "it does not respond"
         while call in self._pending:  # a library can swallow the cancellation of this task

@@ -212,8 +212,8 @@ class EngineConnections(NativeEngine):
     async def _reconnect_with_backoff(self, slot: _ConnectionSlot) -> None:
         """Reopen a lost connection, retrying with backoff until it succeeds or its pool is removed.
 
-        The semaphore that limits concurrent logins is held during the backoff, so that thousands of clients do not all
-        retry twice a second.
+        A failed attempt keeps the login semaphore while it sleeps. This limits the total retry rate when thousands of
+        connections are lost at once.
         """
         pause, server_before = _MIN_BACKOFF_S, slot.server_label
         while not slot.is_open and slot.pool_id in self._pools:

@@ -33,9 +33,10 @@ class _ReconnectRound(NamedTuple):
 class ReconnectTracker:
     """Decides which connections must be reopened after a suspected failover.
 
-    All of a driver's connections share one instance, so internal connections are reopened together with the clients'. A
-    ``server`` is a label such as ``redis at 127.0.0.1:6379``. ``failover_errors`` are the error names or whole messages
-    that indicate a failover.
+    A failover is suspected when a server returns one of ``failover_errors``, which are error names or whole messages.
+    Servers are identified by labels such as ``redis at 127.0.0.1:6379``.
+
+    A driver has one tracker, so its metadata connections are reopened together with the workload's connections.
     """
 
     def __init__(self, failover_errors: Iterable[str] = (), clock: Callable[[], float] = monotonic) -> None:
@@ -73,8 +74,8 @@ class ReconnectTracker:
     def needs_reconnect(self, server: str, round_at_connect: int) -> bool:
         """Return whether a connection must be reopened, because it predates the last suspected failover of its server.
 
-        ``round_at_connect`` is the number of suspected failovers (``rounds``) at the time when the connection was
-        opened.
+        The attribute ``rounds`` counts suspected failovers. Save its value when opening a connection, and pass that
+        value as ``round_at_connect``.
         """
         last = self._last_rounds.get(server)
         return last is not None and last.sequence_number > round_at_connect

@@ -60,13 +60,16 @@ class ServerAdapter(EngineAdapter):
     """The timeout of a call."""
     connect_timeout_s = 10.0
     ready_timeout_s = 0.0
-    """The time that connections are always allowed for becoming ready, even if the connect timeout is shorter.
-    Subclasses increase it if each connection first prepares many statements."""
+    """A lower bound on the timeout for the native engine's connections to become ready before a phase.
+
+    Normally the connect timeout applies. Subclasses set this to allow more time if each connection first prepares many
+    statements.
+    """
     reconnects = ReconnectTracker()
     """The failover state, shared with the Python driver's connections."""
     dedicated_threads_per_core = 0
-    """The maximum number of clients per CPU core for running one engine thread per client. Above this number, clients
-    share threads, which is then faster."""
+    """The threshold, in clients per CPU core, up to which each client gets its own engine thread. With more clients,
+    sharing threads is faster. 0 disables dedicated threads."""
 
     # -- set before the engine's first query
     table: str
@@ -84,9 +87,14 @@ class ServerAdapter(EngineAdapter):
     def default_thread_count(self, clients: int, *, is_closed_loop_run: bool) -> int:
         """Choose the number of engine threads if the user has not set ``native.threads``.
 
-        Clients normally share threads. But a few clients on the same cores as an SQL server get a thread each, so that
-        the kernel can run each client on the core of its server thread. This is not done on separate cores or at a
-        target rate, where it would only cost CPU time.
+        Clients normally share threads. Each client gets its own thread only if:
+
+        - there are few clients,
+        - ycsbpy uses the same CPU cores as an SQL server, and
+        - the phase is a run without a target rate.
+
+        The kernel can then keep each client on the same core as the server thread that serves it. In other cases, the
+        extra threads would only cost CPU time.
         """
         max_dedicated = min(self.dedicated_threads_per_core * max_engine_threads(), _MAX_DEDICATED_THREADS)
         if is_closed_loop_run and clients <= max_dedicated and can_use_all_cores():
@@ -112,9 +120,10 @@ class ServerAdapter(EngineAdapter):
 
     @abstractmethod
     def classify_error(self, code: str, message: str) -> Result | None:
-        """Convert a server error to a result, or return ``None`` if the connection must be closed.
+        """Convert a server error to a ``Result``, or return ``None`` if the connection must be closed.
 
-        The engine caches the result by ``code``. The outcome ``NOT_FOUND`` means that the table does not exist.
+        For a missing table, return the outcome ``NOT_FOUND``. The native engine reuses the result for later errors with
+        the same ``code``.
         """
 
     @abstractmethod

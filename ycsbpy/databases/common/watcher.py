@@ -114,12 +114,13 @@ class ServerStatsSnapshot:
 
     - ``samples``: each server's counters, by address.
     - ``missing_data_reason``: which data could not be read, and why.
-    - ``requests_per_record``: the request count of each operation that needs more than one.
-    - ``confirm_durability``: a function that drops the durability guarantees that the counter deltas do not confirm.
+    - ``requests_per_record``: the maximum number of requests that an operation sends, such as ``{"INSERT": 2}``.
+    - ``confirm_durability``: a function that checks the configured durability against the phase's counters.
     - ``sampler``: polls session activity during the phase.
-    - ``collectors``: gather further statistics during the phase; the keys name them in warnings.
+    - ``collectors``: gather further statistics during the phase. Each key is a label for warnings.
 
-    Only the first snapshot's sampler and collectors run. ``ServerCounters`` documents the other fields.
+    ``sampler`` and ``collectors`` are ignored in the snapshot after the phase. ``ServerCounters`` documents the other
+    fields.
     """
 
     samples: Mapping[str, CounterSample] = field(default_factory=dict)
@@ -133,8 +134,8 @@ class ServerStatsSnapshot:
     collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
     is_tidb: bool = False
     unresponsive_server: str = ""
-    """The address of a server that did not respond, if ``missing_data_reason`` already names it. This prevents a second
-    warning about the same server."""
+    """The address of the server that ``missing_data_reason`` reports as unresponsive, or an empty string. It is used to
+    avoid a second warning about the same server."""
 
 
 def translate_counters(mapping: CounterMapping, values: Mapping[str, object]) -> dict[str, float]:
@@ -277,11 +278,12 @@ class ServerWatcher:
 def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
     """Return the server counter deltas that can help to diagnose a bottleneck.
 
-    - Scans of small tables, and commands that took no time, are dropped.
-    - Scans of unrelated tables are summed into one unnamed counter.
+    The counters of commands that took no time are dropped. The full scan counters of each table are:
 
-    A table is unrelated if no benchmark statement names it and it was rarely scanned. Frequent scans could come from
-    the benchmark's foreign keys or triggers.
+    - dropped, if the table is small;
+    - kept, if a benchmark statement names the table;
+    - kept, if the table was scanned often, because the benchmark's foreign keys or triggers may be the cause;
+    - added to a total for all other tables, in the remaining cases.
     """
     min_scans = max(
         _MIN_FULL_SCANS_TO_NAME_TABLE, min((ended.done for ended in summary.by_kind.values()), default=0) / 2
