@@ -132,11 +132,10 @@ def _max_statement_executions(server: ServerMetrics, call: CallProfile, fingerpr
 
 
 def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Add each statement's running and waiting times to ``times_by_call``, estimated from samples of the server's
-    sessions.
+    """Update each statement's running and waiting times in ``times_by_call`` from samples of the server's sessions.
 
-    ``times_by_call`` may already have times from the server's statement statistics. Only the sampled time in excess of
-    those is added.
+    ``times_by_call`` may already have times from the server's statement statistics, which count some waits as running
+    time. If the samples show a longer wait, the difference is moved from the running time to that wait.
     """
     sampled: ActivityTimesByCall = {call: defaultdict(float) for call in times_by_call}
     waits = [wait for wait in server.sampled_waits.waits if wait.activity in LATENCY_COMPONENT_BY_ACTIVITY]
