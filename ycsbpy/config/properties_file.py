@@ -5,7 +5,7 @@ The syntax follows the documentation of ``java.util.Properties.load``:
 - A line has a name, a separator (``=``, ``:`` or white space) and a value. Only LF, CR or CR LF ends a line.
 - A line that starts with ``#`` or ``!`` is a comment.
 - A line that ends with a backslash continues on the next line, whose leading white space is dropped.
-- The escapes are ``\\t \\n \\r \\f \\uXXXX``. A backslash before any other character is dropped.
+- The escapes are ``\t \n \r \f \uXXXX``. A backslash before any other character is dropped.
 
 Files are read as UTF-8, as in go-ycsb, or as UTF-16 if they have its byte order mark. Java's encoding, Latin-1, is the
 fallback.
