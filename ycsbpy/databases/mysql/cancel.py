@@ -30,8 +30,11 @@ __all__ = [
 ]
 
 SESSION_IDENTITY_SQL = "CONCAT_WS(' ', CONNECTION_ID(), RIGHT(UUID(), 17), @@port, LEFT(@@hostname, 100))"
-"""An SQL expression that identifies the session and the server process. A UUID ends with the machine's address and a
-random number chosen at server start."""
+"""An SQL expression that identifies the session and the server process.
+
+The last 17 characters of ``UUID()`` identify the process: they hold the machine's address and a random number chosen at
+server start.
+"""
 SESSION_IDENTITY_QUERY = f"SELECT {SESSION_IDENTITY_SQL} LIMIT 1"
 
 KILL_POLL_DELAYS_S = (0.005, 0.02, 0.1)
@@ -54,10 +57,11 @@ class SessionIdentity(NamedTuple):
 
 
 def parse_session_identity(response: str, greeting_id: int) -> SessionIdentity | None:
-    """Parse the result of ``SESSION_IDENTITY_QUERY``, or return ``None`` behind a proxy.
+    """Parse the result of ``SESSION_IDENTITY_QUERY``, which identifies a session for a later ``KILL``.
 
-    ``greeting_id`` is the connection id from the server's greeting. A proxy makes up its own id, and may later give the
-    server session to other clients.
+    Return ``None`` if the connection goes through a proxy. ``KILL`` is unsafe there, because the proxy may give the
+    session to another client. A proxy is detected by its handshake: the connection id sent there (``greeting_id``)
+    differs from the id in the query result.
     """
     own, _, in_cluster = response.partition("\n")
     parts = own.split(" ", 2)
@@ -104,8 +108,11 @@ class MysqlAbandonedCall(AbandonedCall):
     async def end_session(
         self, connection: SqlConnection, session: SessionIdentity, current_session: SessionIdentity
     ) -> bool:
-        """Try to kill ``session``, and return whether it has ended. ``current_session`` identifies the session of
-        ``connection`` itself."""
+        """Try to kill ``session`` by sending ``KILL`` on ``connection``, and return whether the session has ended.
+
+        ``current_session`` shows which server process ``connection`` has reached. ``KILL`` is sent only if ``session``
+        belongs to that same process.
+        """
         if current_session.port_and_host != session.port_and_host:
             return False
         if current_session.server_uuid_suffix != session.server_uuid_suffix:  # the server has restarted

@@ -195,8 +195,11 @@ class _MysqlDialect(Dialect):
         return connection
 
     async def identify_session(self, connection: SqlConnection) -> None:
-        """Fetch the session id and server identity that are needed to ``KILL`` this connection. If the server supports
-        the query, all later connections run it at login."""
+        """Query the session id and server identity that are needed to ``KILL`` this connection.
+
+        This also tests whether the server supports the identity query. If it does, each later connection runs the query
+        at login.
+        """
         assert isinstance(connection, MysqlConnection)
         for identity_query in (
             (SESSION_IDENTITY_QUERY, CLUSTER_SESSION_IDENTITY_QUERY) if self.is_tidb else (SESSION_IDENTITY_QUERY,)
@@ -415,10 +418,11 @@ class _MysqlDialect(Dialect):
         return not self._page_bytes or count * (field_bytes + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
 
     async def check_wide_table_privilege(self, connection: SqlConnection, count: int, length: int) -> None:
-        """Raise ``NotSupportedError`` if the table is too wide for ``innodb_strict_mode``, and the user may not disable
-        that mode.
+        """Raise ``NotSupportedError`` if the user lacks the privilege to create a table with ``count`` fields of
+        ``length`` bytes.
 
-        In strict mode, MySQL assumes that up to 40 bytes of each value stay in the row.
+        ``innodb_strict_mode`` rejects a table whose rows might be too large, counting up to 40 bytes per field.
+        Creating such a wide table requires the privilege to disable that mode.
         """
         in_row = min(length * self._character_bytes, _INNODB_ALWAYS_INLINE_BYTES) + 1
         if self._is_strict and not self._fits_in_row(count, in_row):

@@ -1,8 +1,11 @@
 """Determines how durable a write is when MySQL or MariaDB acknowledges it.
 
-The binary log and semi-synchronous replication settings do not prove that they apply to a write. Filters are hidden
-from most users, and a source falls back to asynchronous replication after a timeout. So the phase's counters must
-confirm these settings.
+The server's settings alone can be misleading:
+
+- The binary log may be enabled, but skip the write because of a filter that most users cannot see.
+- Semi-synchronous replication may be enabled, but have fallen back to asynchronous after a timeout.
+
+So these two features count only if the server's counters show that they were used during the phase.
 """
 
 from __future__ import annotations

@@ -1,14 +1,17 @@
-"""Lists and drops MySQL schema objects, and distinguishes each from a later object with the same name.
+"""Lists and drops MySQL schema objects, and detects whether an object was replaced by another with the same name.
 
-MySQL has no table id that is both permanent and never copied. So a table's identity has three parts:
+MySQL has no table id that is both permanent and unique. So ycsbpy records three values for each table:
 
-| Part                           | Changes with                     | In a copy by ``CREATE TABLE … LIKE``  |
-| a random marker in the comment | nothing                          | the same                              |
-| the engine's table id          | ``TRUNCATE``, a rebuilding ALTER | differs; reading it requires PROCESS  |
-| the creation time in seconds   | each ``ALTER``, an index         | differs, unless in the same second    |
+- A random marker in the table's comment. It never changes, but ``CREATE TABLE … LIKE`` copies it.
+- The storage engine's table id. ``TRUNCATE`` and a rebuilding ``ALTER`` change it, and reading it requires the
+  ``PROCESS`` privilege.
+- The creation time in seconds. Each ``ALTER`` or new index changes it, and a copy made in the same second shares it.
 
-A table is the same if the marker and one other part match. A view is the same if its query matches. A routine, trigger
-or event must also have the same creation time.
+An object is still the recorded one if these values match:
+
+- for a table: the marker, and either the id or the creation time;
+- for a view: its query;
+- for a routine, trigger or event: its definition and its creation time.
 """
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
@@ -187,10 +190,11 @@ class MysqlObjects(SchemaObjects):
         return first.lower() == second.lower()
 
     async def table_ids(self) -> set[str]:
-        """Return the storage engine's ids of all tables, which are used to tell a renamed table from a new one.
+        """Return the storage engine's ids of all tables. They reveal whether a stored routine has created a new table
+        or only renamed an existing one.
 
-        On TiDB the result is empty, because the id query accepts no schema wildcard. That is harmless: TiDB has no
-        stored routines, which could rename a table unnoticed.
+        On TiDB the result is empty, because its id query reads only one named schema. TiDB has no stored routines, so
+        the ids are not needed there.
         """
         return set((await self._fetch_table_ids("%")).values())
 

@@ -57,8 +57,11 @@ def session_fix_statements(select_limit: object, completion_type: object, sql_mo
 async def set_up_session(command: Callable[[str], Awaitable[int]], statements: Iterable[str]) -> None:
     """Run the session setup statements after login, and commit any transaction left open.
 
-    ``command`` runs one statement and returns the server's status flags, or 0 if the statement is rejected. A rejection
-    is tolerated: if autocommit stays off, later responses reveal the open transaction.
+    The callback ``command`` runs one statement. It returns the server's status flags, or 0 if the server rejects the
+    statement.
+
+    Rejected statements are ignored. If autocommit stays off as a result, the driver detects that later from the status
+    flags of the workload's statements.
     """
     status = 0
     for sql in statements:

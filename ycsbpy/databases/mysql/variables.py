@@ -1,7 +1,9 @@
 """The session variables that the user sets on MySQL, MariaDB and TiDB.
 
-They come from ``mysql.session.NAME=VALUE``, or from ``mysql.db=test?NAME=VALUE&…``. The second form is go-ycsb's: it
-pastes ``mysql.db`` into the address for go-sql-driver, which sets each name that is not one of its own options.
+The usual form is ``mysql.session.NAME=VALUE``.
+
+``mysql.db=test?NAME=VALUE&…`` is also accepted, because it works in go-ycsb. Its client library, go-sql-driver, treats
+every unknown option after the database name as a session variable.
 """
 
 from __future__ import annotations
@@ -50,14 +52,18 @@ _RUN_ONLY_VARIABLE_PATTERN = re.compile(
     "tidb_(read_staleness|read_consistency|low_resolution_tso|enable_external_ts_read|isolation_read_engines)"
     "|max_(execution|statement)_time|max_join_size|sql_big_selects|sql_safe_updates"
 )
-"""Matches the session variables that apply only to the clients of ``ycsbpy run``. They would break loads and metadata
-queries, by causing stale reads or rejecting valid statements.
+"""Matches the session variables that are set only on the workload's connections in ``ycsbpy run``. These variables
+would break loads and metadata queries, by causing stale reads or rejecting valid statements.
 
-Read-only mode applies to all commands, because a user may rely on it to prevent a load or a drop.
+The variables for read-only mode are deliberately not matched, because a user may rely on them to prevent a load or a
+drop.
 """
 _MAX_STALENESS_WAIT_S = 30
-"""The maximum time that a run with ``tidb_read_staleness`` waits for freshly loaded rows to become visible. This is
-enough because TiDB reads the newest data that all replicas are known to have, which TiKV determines every 20 s."""
+"""The maximum time that a run with ``tidb_read_staleness`` waits for freshly loaded rows to become visible.
+
+A larger staleness setting needs no longer wait. A stale read uses the newest timestamp that is safe on all replicas,
+and TiKV advances that timestamp every 20 s.
+"""
 
 
 class SessionVariable(NamedTuple):
@@ -122,8 +128,11 @@ def _validate_variable(variable: SessionVariable) -> SessionVariable:
 
 
 async def set_and_verify_variable(connection: SqlConnection, variable: SessionVariable, *, is_tidb: bool) -> str:
-    """Set a variable, and return ``name=value`` for reports, with the server's own value and its warnings. Raises
-    ``PropertyError`` if the server refuses the variable, or takes another value instead."""
+    """Set a session variable, read it back, and return ``name=value`` for the report. Any server warnings are appended
+    in parentheses.
+
+    Raises ``PropertyError`` if the server rejects the variable or adjusts the value, for example to fit a range.
+    """
     remarks = await _check_tidb_variable(connection, variable) if is_tidb else []
     try:
         await connection.execute_unprepared(f"SET {variable.assignment_sql}")

@@ -1,12 +1,15 @@
-"""Samples the activity of the benchmark's sessions in MySQL and MariaDB. Users need no privilege to see their own
-sessions.
+"""Samples the activity of the benchmark's sessions in MySQL and MariaDB, from the process list. Users need no privilege
+to see their own sessions.
 
-These servers show no session names, and workers do not know each other's sessions. So each benchmark session holds a
-named lock (``TAG_SESSION_SQL``). That lock is missing behind a proxy and on Galera, so a session with the same user and
-database also counts once it executes a prepared statement, which shells and most scripts never do.
+The process list has no application names, and a worker does not have the session ids of other workers. So a benchmark
+session is recognised in one of two ways:
 
-The process list shows a row lock wait as running. InnoDB reports these waits and their blockers, but only with the
-``PROCESS`` privilege. Without it, the counter ``lock_s`` still has the total wait time.
+- It holds the named lock that ycsbpy takes at login (``TAG_SESSION_SQL``).
+- It has the benchmark's user and database, and executes a prepared statement, which shells and most scripts never do.
+  This rule is for proxies and Galera, where the named lock is missing.
+
+Row lock waits need a separate InnoDB query, because the process list shows them as running. That query requires the
+``PROCESS`` privilege. Without the privilege, only the total wait time is known (the counter ``lock_s``).
 """
 
 from __future__ import annotations

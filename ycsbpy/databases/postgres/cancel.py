@@ -1,9 +1,11 @@
 """Cancels a statement on PostgreSQL with the protocol's CancelRequest.
 
-The request carries the session's secret key, so it cannot affect another session. But it gets no response, and a server
-ignores it if the statement has not started or the key belongs to another server. So the statement's socket stays open,
-and the request is repeated until the session ends. PgBouncer needs this too: it accepts a key only while its client is
-connected, and runs a queued statement even after the client has left.
+The request carries the session's secret key, so it cannot affect another session. But it is never acknowledged, and it
+has no effect if it arrives too early or at the wrong server. So ycsbpy keeps the statement's socket open, and repeats
+the request until the server closes that socket.
+
+PgBouncer is a second reason to keep the socket open. After a client disconnects, PgBouncer still runs the client's
+queued statement, but no longer accepts requests to cancel it.
 """
 
 from __future__ import annotations
@@ -83,8 +85,9 @@ class PostgresAbandonedCall(AbandonedCall):
 def _drain_socket_until_closed(call_socket: socket.socket, has_ended: asyncio.Event) -> None:
     """Discard data from an abandoned statement's socket, and set ``has_ended`` when the server closes the connection.
 
-    Only the close proves that the statement has ended: incoming bytes may be encrypted, or only a notice. To cause the
-    close, the write side is shut down after the first bytes. The server detects this once the statement ends.
+    Incoming data does not prove that the statement has ended: it may be just a notice, and with TLS it cannot be
+    inspected. So when data arrives, this function shuts down the socket's write side. The server reacts by closing the
+    connection, but only after the statement has ended.
     """
     try:
         if call_socket.recv(1 << 16):

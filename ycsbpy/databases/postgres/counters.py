@@ -63,8 +63,10 @@ tup_updated + tup_deleted AS changed_rows
 FROM pg_catalog.pg_stat_database WHERE datname = current_database()"""
 _BACKGROUND_PIDS_QUERY = """SELECT array_agg(pid) AS helpers FROM pg_catalog.pg_stat_activity
 WHERE usesysid IS NULL AND datid IS NULL"""
-"""The query for the pids of background processes such as the checkpointer, which any user may see. Crash recovery
-replaces them all."""
+"""The query for the pids of background processes such as the checkpointer. It needs no privilege.
+
+The pids are used to detect a server crash, because crash recovery replaces all of these processes.
+"""
 _PARTITIONS_CTE = """WITH RECURSIVE tree AS (SELECT to_regclass($1)::oid AS oid
 UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.oid)"""
 """A CTE that lists a table and its partitions without waiting for locks."""

@@ -203,8 +203,11 @@ class PostgresDialect(Dialect):
         return connection
 
     def session_settings(self) -> PostgresSettings:
-        """Return the settings for a new connection. Timeouts in ``pg.options`` are disabled, except for the clients of
-        ``ycsbpy run``."""
+        """Return the settings for a new connection.
+
+        Timeouts that the user has set in ``pg.options`` apply only to the workload's connections in ``ycsbpy run``.
+        Loads and metadata queries get these timeouts set to 0.
+        """
         startup = self.settings.startup_parameters
         if "options" not in startup or (self.is_run_command and not must_read_leader()):
             return self.settings
@@ -328,9 +331,11 @@ class PostgresDialect(Dialect):
 
 
 async def _does_proxy_forward_login(connection: SqlConnection, name: str) -> bool:
-    """Return whether the server session got ``name`` as its ``application_name`` at login.
+    """Return whether the proxy passed this client's login on to the server, which means that the client has its own
+    session.
 
-    This is false behind a pooler, which logs in itself and then sets each client's name with ``SET``.
+    The test is whether the session's ``application_name`` at login was ``name``. A connection pooler fails the test,
+    because it logs in by itself and applies the client's name later with ``SET``.
     """
     try:
         rows = await connection.fetch_rows(_LOGIN_APPLICATION_NAME_QUERY, [])
@@ -342,8 +347,9 @@ async def _does_proxy_forward_login(connection: SqlConnection, name: str) -> boo
 async def _is_pgpool(connection: SqlConnection) -> bool:
     """Return whether the connection goes through Pgpool-II.
 
-    Pgpool-II looks like a connection pooler, because the pid that it reports at login may be another backend's. But
-    each client keeps its server sessions, so no pooler workarounds are needed.
+    The driver detects connection poolers by a mismatch between the pid reported at login and the backend's real pid.
+    Pgpool-II can show this mismatch too. But it gives each client dedicated sessions, so it must not be treated as a
+    pooler.
     """
     try:
         await connection.execute_unprepared("SHOW pool_version")
@@ -355,8 +361,9 @@ async def _is_pgpool(connection: SqlConnection) -> bool:
 def _route_to_primary(sql: str) -> str:
     """Rewrite a query so that Pgpool-II sends it to the primary.
 
-    With ``allow_sql_comments``, Pgpool-II ignores the leading comment, but it never balances a query that names a
-    system catalog. The server does not evaluate the added CTE.
+    A ``SELECT`` or ``EXPLAIN`` gets the comment ``/*NO LOAD BALANCE*/``. Pgpool-II ignores this comment if
+    ``allow_sql_comments`` is on. So a ``SELECT`` also gets an unused CTE on a system catalog, because catalog queries
+    always go to the primary. The server does not evaluate the CTE.
     """
     if sql.startswith("SELECT"):
         return ROUTE_TO_PRIMARY_HINT + _FORCE_PRIMARY_CTE + sql
@@ -389,8 +396,9 @@ class PostgresAdapter(SqlAdapter):
     def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Return the settings or SQL text that the native engine requests.
 
-        Reads that verify data get a CTE that makes Pgpool-II send them to the primary. The CTE is put in a subquery,
-        because the engine requires reads to begin with SELECT.
+        Reads that verify data must go to the primary. Pgpool-II routes catalog queries there, so these reads get an
+        unused ``WITH`` clause on a system catalog. They are then wrapped in ``SELECT * FROM (…)``, because the engine
+        requires a read to begin with ``SELECT``.
         """
         response = super().handle_engine_request(topic, args)
         if self._must_read_leader and topic in ("read", "read_many"):

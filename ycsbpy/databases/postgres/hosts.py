@@ -80,8 +80,12 @@ class HostSelector:
         raise ConnectionError("; ".join(f"{server}: {reason}" for server, reason in reasons.items()))
 
     def _acceptable_roles(self) -> tuple[str, ...]:
-        """Return the acceptable server roles, in order of preference. With load balancing, internal checks prefer the
-        primary, because a standby may lag."""
+        """Return the server roles that a new connection accepts, such as ``primary`` or ``any``, in order of
+        preference.
+
+        If the workload is balanced over all hosts, ycsbpy's own verification queries still prefer the primary, because
+        a standby may lag.
+        """
         if self._settings.balances_load and self._roles == ("any",) and must_read_leader():
             return "primary", "any"
         return self._roles

@@ -1,13 +1,14 @@
 """Fills in unset ``pg.*`` properties as libpq does: from a service file, then from environment variables such as
 ``PGOPTIONS``.
 
-The values become properties, so reports show them and workers on other machines receive them.
+The values become properties, so reports show them and workers on other machines receive them. The exceptions are
+``PGPASSWORD`` and the variables that name files, which each machine reads from its own environment.
 
-A variable must not redirect a command away from the database that the command names. So the server and database
-variables apply only to a URL without a host, and ``PGUSER`` only to a URL. Otherwise they cause a warning.
+The environment must not redirect a command to a database that the user did not name. So some variables are ignored,
+with a warning:
 
-``PGPASSWORD`` and the variables that name files are machine-specific. The driver reads them on the machine that
-connects.
+- ``PGHOST`` and the others that select a server or database, unless the database argument is a URL without a host;
+- ``PGUSER``, unless the database argument is a URL.
 """
 
 from __future__ import annotations
@@ -109,8 +110,11 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
 
 
 def _why_env_var_is_ignored(variable: str, *, is_url: bool, has_host: bool) -> str:
-    """Explain why a libpq environment variable is ignored: return what it requires, such as ``a URL without a host``.
-    Return an empty string if the variable applies."""
+    """Return why a libpq environment variable is ignored, or an empty string if it is used.
+
+    Some variables are used only with a certain form of the command's database argument. The result names that form,
+    such as ``a URL without a host`` for ``PGHOST``.
+    """
     if variable in _TARGET_ENV_VARIABLES and (has_host or not is_url):
         return "a URL without a host"
     return "a URL" if variable == "PGUSER" and not is_url else ""

@@ -72,10 +72,10 @@ _DEPENDENTS_QUERY = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM 
     UNION SELECT 'partition ' || inhrelid::regclass, true FROM pg_inherits JOIN pg_class ON oid = inhrelid
     WHERE inhparent IN (SELECT number FROM parts) AND relispartition AND relkind IN ('r', 'p') AND inhrelid < inhparent
         AND inhrelid NOT IN (SELECT name::oid FROM {UNNEST_NAMES_SQL}) ORDER BY 1"""  # noqa: S608  constants
-"""The query for objects that depend on the given OIDs.
+"""The query for the objects that depend on the given OIDs, such as views on a table.
 
-A table's partitions are normally not listed. A partition that is older than its parent is listed, because it was a
-separate table before it was attached.
+A partition normally counts as part of its table, not as a dependent object. The exception is a partition that is older
+than its parent: it was created as a separate table and attached later.
 """
 _HAS_DEPENDENTS_ERROR = "dependent_objects_still_exist"
 

@@ -41,8 +41,8 @@ class PostgresTables(SqlScenarioTableManager):
     async def are_empty(self, names: Sequence[str]) -> bool:
         """Return whether all tables are certainly empty.
 
-        A table with row security may hide its rows. An unpopulated materialized view, as created by a dump, cannot be
-        read and counts as empty.
+        The result is false if row-level security may be hiding rows. A materialized view created ``WITH NO DATA``, as
+        in a dump, cannot be queried and counts as empty.
         """
         named = f"FROM {UNNEST_NAMES_SQL} JOIN pg_class ON oid = to_regclass(name)"
         hiding = f"SELECT 1 {named} WHERE row_security_active(oid) AND (relhassubclass OR pg_relation_size(oid) > 0)"

@@ -264,7 +264,8 @@ def _load_revocation_lists(context: TlsContext, config: Config) -> None:
 def _with_default_tls_files(config: Config) -> Config:
     """Fill in unset TLS file properties from environment variables or ``~/.postgresql``.
 
-    go-ycsb has no properties for these files, and its library finds them in this way, like libpq.
+    libpq and go-ycsb look for certificates and keys in the same locations. go-ycsb has no properties for these files,
+    so its users rely on this lookup.
     """
     for name, file in _DEFAULT_TLS_FILES.items():
         variable, usual = name.replace(".", "").upper(), Path(os.environ.get("HOME", "/"), ".postgresql", file)

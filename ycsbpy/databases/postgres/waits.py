@@ -35,9 +35,11 @@ UNION ALL (SELECT state, wait_event_type, wait_event, pid::text, 0 FROM queue LE
 WHERE depth > 0 AND pid IS NOT NULL ORDER BY depth DESC LIMIT 1)"""  # noqa: S608  our own name
 """The query that counts the benchmark's sessions by state, wait event and statement.
 
-A last row, with a pid and the count 0, is the root blocker of the oldest lock wait. Looking up all blockers would stall
-the lock manager once per waiting session. The view ``pg_stat_activity`` is avoided, because its joins take longer to
-plan.
+If sessions are waiting for locks, the query also follows the chain of blockers from the oldest waiter. It returns the
+session at the head of that chain as an extra row, with the count 0 and the pid in place of the statement. Only one
+chain is followed, because each blocker lookup stalls the lock manager.
+
+The query avoids the view ``pg_stat_activity``, whose joins take longer to plan.
 """
 
 _ACTIVITY_BY_WAIT_EVENT = {

@@ -1,8 +1,10 @@
-"""Cancels a statement on TiDB, where one address usually leads to several nodes.
+"""Cancels a statement on TiDB, where one address usually leads to several nodes. No global privilege is needed.
 
-TiDB's ``KILL`` never reports whether it found the session, and with ``enable-sem`` all nodes have the same host name.
-So a session is identified by its connection id and client address together. It is killed only where it is listed, and
-has ended when its cluster no longer lists it. No global privilege is needed.
+Connection ids can repeat across nodes, and with ``enable-sem`` all nodes report the same host name. So a session is
+identified by its connection id together with its client address.
+
+TiDB's ``KILL`` never reports whether it found the session. So the process list is read before ``KILL`` to locate the
+session, and afterwards to confirm that the session has ended.
 """
 # ruff: noqa: S608  the values are numbers
 
@@ -33,8 +35,11 @@ do not run it: cancelling must work while PD is down."""
 
 _NODE_PROCESSLIST, _CLUSTER_PROCESSLIST = "processlist", "cluster_processlist"
 _NODE_ID_SHIFT = 21
-"""The bit offset of the node id within a connection id, with ``enable-global-kill``. Without that setting, each node
-counts from 1, and ``KILL`` acts on the node that receives it."""
+"""The number of bits by which to shift a TiDB connection id right to get the id of its node.
+
+Connection ids contain a node id only if ``enable-global-kill`` is on. If it is off, each node numbers its connections
+from 1, and ``KILL`` acts only on the node that receives it.
+"""
 _PROCESSLIST_TIMEOUT_MS = 1500
 _PROCESSLIST_TIMEOUT_CODES = (1105, 3024, 9001)
 """The error codes for a process list query that timed out waiting for a node or PD. A retry on another node may
@@ -99,10 +104,10 @@ async def _fetch_client_addresses_on_node(connection: SqlConnection, session: Se
 
 
 async def _is_in_processlist(connection: SqlConnection, session: SessionIdentity, table: str) -> bool:
-    """Return whether the process list ``table`` contains the session.
+    """Return whether the session appears in ``table``, which is ``processlist`` or ``cluster_processlist``.
 
-    The query has a timeout, because TiDB can wait 40 s for a node that has just died, unless it finds the session on
-    another node.
+    The query has a timeout, because a cluster-wide search that finds nothing can wait 40 s for a node that has just
+    died.
     """
     is_ours = f"id = {session.connection_id}"
     if table == _CLUSTER_PROCESSLIST:

@@ -34,11 +34,11 @@ class KeyClustering:
         return _CLUSTERED_CLAUSE if self.wants_clustered else ""
 
     def add_to_table_features(self, design: TableFeatures, definition: str) -> TableFeatures:
-        """Return the table's features (``design``), adding a clustered primary key if its ``CREATE TABLE`` text has
-        one.
+        """Return a copy of the table features ``design``, with information about the primary key added:
 
-        If the key may contradict the user's ``tidb.cluster_index``, also set ``recreate_reason``. A load with
-        ``dropdata`` then recreates the table instead of truncating it.
+        - ``default_features`` lists a clustered key, if the ``CREATE TABLE`` text ``definition`` declares one.
+        - ``recreate_reason`` is set if the key may not be of the type that the user chose with ``tidb.cluster_index``.
+          A load with ``dropdata`` then recreates the table instead of truncating it.
         """
         if _CLUSTERED_CLAUSE in definition:
             design = replace(design, default_features=(_CLUSTERED_KEY_LABEL,))

@@ -50,8 +50,10 @@ async def read_tidb_stats(
 ) -> ServerStatsSnapshot:
     """Read TiDB's settings and uptime, and set up the collection of statement times, lock waits and DDL jobs.
 
-    The responding node is not recorded, because all nodes behind an address serve the same data. If the server rejects
-    a query, ``query`` returns no rows, and ``strict_query`` raises ``ClusterError``.
+    The callbacks ``query`` and ``strict_query`` both run SQL. If the server rejects the SQL, ``query`` returns no rows,
+    whereas ``strict_query`` raises ``ClusterError``.
+
+    All TiDB nodes behind ``address`` count as one server, because they serve the same data.
     """
     status = await fetch_variables(query, "GLOBAL STATUS", ["Uptime"])
     settings = select_settings(_REPORTED_SETTINGS, await fetch_variables(query, "VARIABLES", _REPORTED_SETTINGS))

@@ -19,10 +19,12 @@ _NOT_APPLIED_ERROR_NAMES = {
     9004: "resolve_lock_timeout",
     9005: "region_unavailable",
 }
-"""Maps error codes to names, for the errors that prove a write was not applied if they come from TiDB.
+"""Maps the TiDB error codes that prove a write was not applied to error names.
 
-TiDB never sends an error for a commit with an unknown outcome; it closes the connection. The codes prove nothing on
-other servers: ProxySQL uses some for writes that may have been applied.
+Even the timeouts prove this: if a commit's outcome is unknown, TiDB closes the connection instead of sending an error.
+
+Use this mapping only if the server is known to be TiDB. ProxySQL uses some of the same codes for writes that may have
+been applied.
 """
 _DROPPED_TABLE_MESSAGE = "Schema change caused error: [schema:1146]"
 """The message prefix of error 8113 if the table was dropped after the statement was prepared."""

@@ -1,7 +1,10 @@
-"""Splits the YCSB table in TiDB into Regions, at the same keys as on TiKV, and lets PD scatter them.
+"""Splits tables in TiDB into Regions before a load, and lets PD scatter the Regions.
 
-A table with a NONCLUSTERED primary key has two key ranges: the index, ordered by key, and the rows, ordered by a hidden
-row id. Each gets the requested number of Regions, as does each table in a scenario's ``key_ranges`` trait.
+The YCSB table is split at the same keys as on TiKV. If its primary key is NONCLUSTERED, the index and the rows (ordered
+by a hidden row id) are stored separately, and each gets the requested number of Regions.
+
+A scenario lists the tables to split in its ``key_ranges`` trait. Each of these tables gets the requested number of
+Regions.
 """
 
 from __future__ import annotations
@@ -106,8 +109,11 @@ async def _split_scenario_tables(job: Job, driver: MysqlDriver, key_ranges: Mapp
 
 
 def _nth_primary_key_sql(index: int, limits: Sequence[int]) -> str:
-    """Return the ``index``-th composite primary key in key order, as an SQL tuple. Each key column ranges from 1 to its
-    value in ``limits``."""
+    """Return the composite primary key at position ``index`` in key order, as an SQL tuple.
+
+    ``limits`` has the maximum value of each key column; the minimum is 1. For example, with the limits ``(5, 10)``,
+    index 0 gives ``(1, 1)`` and index 10 gives ``(2, 1)``.
+    """
     values: list[str] = []
     for limit in reversed(limits):
         index, value = divmod(index, limit)
@@ -118,8 +124,11 @@ def _nth_primary_key_sql(index: int, limits: Sequence[int]) -> str:
 async def _run_split_statements(
     driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str]], planned_regions: int
 ) -> str:
-    """Run the ``SPLIT TABLE`` statements, and return a one-line summary. Only the last table's statements wait for PD
-    to scatter the Regions, so all tables are scattered concurrently."""
+    """Run the ``SPLIT TABLE`` statements, and return a one-line summary.
+
+    After a split, PD scatters the new Regions over the stores. This function waits for the scattering only at the last
+    table, so that PD can work on all tables concurrently.
+    """
     tables, statements = list(splits_by_table), []
     what = "the table" if len(tables) == 1 else f"the {len(tables)} tables"
     for table, splits in splits_by_table.items():

@@ -1,9 +1,11 @@
-"""Converts TiDB's statement summary into wait time counters for the workload's statements. Reading it needs no
+"""Converts TiDB's statement summary into wait time counters for the workload's statements. Reading the summary needs no
 privilege.
 
-The summary has a row per node, half-hour window, statement and plan. Most columns are means, so they are multiplied by
-the execution count. But TiDB averages commit times over the commit count, which it does not show. This overestimates
-statements that only sometimes write, so each row's times are capped at its latency.
+The summary has a row per node, half-hour window, statement and plan. Most columns are means, which are multiplied by
+the execution count to get totals.
+
+For commit times, this total can be too high. TiDB averages them over only the executions that committed a write, and
+does not show how many did. To limit the error, a row's wait times are capped at its total latency.
 """
 
 from __future__ import annotations
@@ -127,8 +129,11 @@ def plans_query(seconds: float, digests: str) -> str:
 
 
 def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:
-    """Parse the rows of TiDB's statement summary, with keys for matching them between two readings. A statement gets a
-    new key if TiDB evicts it or restarts, because its counts then begin again."""
+    """Parse the rows of TiDB's statement summary into a dictionary.
+
+    A row has the same key before and after a phase, so that its counts can be subtracted. If an eviction or a restart
+    resets the counts, the row gets a new key.
+    """
     rows: dict[str, SummaryRow] = {}
     for key, digest, plan, text, tables, is_ours, backoffs, *cells, reason in response:
         sums = dict(
@@ -174,8 +179,9 @@ def compute_workload_counters(
 ) -> dict[str, float]:
     """Convert TiDB's statement summary into counters for the diagnosis, such as executions and wait times.
 
-    The workload is recognised by the scenario's ``statements``, or else by YCSB statements on ``table``. ``plans`` has
-    the execution plans by statement digest and plan digest.
+    - ``statements``: the SQL texts that identify a scenario's rows in the summary.
+    - ``table``: the table that identifies a YCSB workload's rows, if there are no ``statements``.
+    - ``plans``: the execution plans, keyed by (statement digest, plan digest). They reveal full table scans.
     """
     counters: defaultdict[str, float] = defaultdict(float)
     for row in rows:
@@ -241,11 +247,11 @@ def _select_workload_rows(
 
 
 def _match_workload_statement(text: str, known: Collection[str], truncated: Collection[str]) -> str:
-    """Find the workload's statement for an SQL text from TiDB's statement summary, and return it normalised. If there
-    is none, return ``text`` normalised.
+    """Normalise an SQL text from TiDB's statement summary, so that it equals the matching workload statement, if any.
 
-    Either text may be truncated, even within a word. A common prefix then counts as a match, if it fits only one
-    statement.
+    ``known`` has the workload's normalised statements, and ``truncated`` has those that were cut short. TiDB may have
+    cut ``text`` short too, even within a word. Truncated texts are matched by prefix, but only if exactly one statement
+    fits.
     """
     words = normalize_statement(_TRUNCATION_SUFFIX_PATTERN.sub("", text))
     fitting = {ours for ours in truncated if " " in ours and words.startswith(ours.rpartition(" ")[0])}
@@ -282,8 +288,9 @@ def _add_row_to_counters(counters: defaultdict[str, float], statement_key: str, 
 def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Activity, float]:
     """Divide a statement's total latency into activities, such as lock waits and TiKV reads, in nanoseconds.
 
-    ``commit_ns`` is the workload's mean commit time, which is used to infer unreported lock waits. It is ``None`` if
-    there were too few commits.
+    TiDB does not report every lock wait. So if a statement that takes locks has much more unexplained time than a
+    typical commit takes, the excess counts as a lock wait. ``commit_ns`` is the workload's mean commit time, or
+    ``None`` if there were too few commits for this estimate.
     """
     sums = row.metric_totals
     met_locks = "txnLock" in row.backoff_types
