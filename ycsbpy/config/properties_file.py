@@ -48,7 +48,7 @@ class PropertyEntry(NamedTuple):
 def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
     r"""Read a properties file. `display_name` is its name in error messages (default: the path).
 
-    Raises ``UsageError`` if the file cannot be read or contains a malformed ``\\uXXXX``.
+    Raises ``UsageError`` if the file cannot be read or contains a malformed ``\uXXXX`` escape.
     """
     display_name = display_name or str(path)
     pipe = _pipe_cache_key(path)
@@ -84,7 +84,7 @@ def _read_pipe_cached(path: Path, display_name: str, _identity: object) -> str:
 def parse_properties(text: str, display_name: str = "") -> list[PropertyEntry]:
     r"""Parse a properties file's text into entries, in order. A name can occur more than once; the last value wins.
 
-    Raises ``UsageError`` for a malformed ``\\uXXXX``; `display_name` is the file's name in that message.
+    Raises ``UsageError`` for a malformed ``\uXXXX`` escape; `display_name` is the file's name in that message.
     """
     entries: list[PropertyEntry] = []
     for line, logical in _logical_lines(text):
