@@ -235,8 +235,11 @@ class SqlCatalog(Catalog):
             statements.set_layout(table, replace(statements.layout(table), can_upsert=False))
 
     async def may_create_table(self, table: str) -> bool:
-        """Return whether the user has the privilege to create the table. Raises ``NotSupportedError`` if the rows are
-        so wide that a further privilege is needed, which the user lacks."""
+        """Return whether the user has the privilege to create the table.
+
+        On MySQL, a very wide table also needs the privilege to disable ``innodb_strict_mode``. Raises
+        ``NotSupportedError`` if that second privilege is missing.
+        """
         width = partial(
             self._dialect.check_wide_table_privilege, count=len(self._statements.fields), length=self._value_length
         )

@@ -51,7 +51,8 @@ _MYSQL_SCRIPT_ERROR_CODES = ("1210/", "1295/", "1364/", "1366/")
 _UNKNOWN_OUTCOME_SQLSTATE = "40003"
 """The SQLSTATE for a statement that may or may not have committed (``statement_completion_unknown``).
 
-This includes a SELECT, which can write through a function. After any other error, a SELECT has changed nothing.
+A rejected SELECT normally counts as ``FAILED``. With this SQLSTATE it can count as ``UNKNOWN``, because it may have
+called a function that writes.
 """
 _BAD_PROCEDURE_CALL_PATTERN = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
 _TYPE_INFERENCE_ERRORS = ("invalid input syntax for type interval", "could not determine data type of parameter")
@@ -183,11 +184,13 @@ class SqlChannelConnector(Connector[SqlChannel]):
     def on_partial_failure(
         self, error: StatementError, statement: bytes, was_in_transaction: bool, /
     ) -> StatementError:
-        """Build the exception for a failed statement that may have been partly committed, such as a procedure call or
-        DDL.
+        """Return the error of a failed statement, with the outcome ``UNKNOWN`` if some work may have been committed
+        anyway.
 
-        A procedure may have committed part of its work, except inside a PostgreSQL transaction. MySQL also commits
-        implicitly before DDL.
+        There are two such cases:
+
+        - A procedure can commit before it fails, unless it was called inside a PostgreSQL transaction.
+        - MySQL commits the open transaction before it runs DDL.
         """
         text, syntax = statement.decode(), self._dialect.syntax
         wrong_call = _BAD_PROCEDURE_CALL_PATTERN.search(error.result.detail)

@@ -192,16 +192,20 @@ class Dialect(Connector[SqlConnection]):
         return max(clients, len(self.addresses)) if self.shard.is_unsharded else clients
 
     def address_for_connection(self, number: int, skipped: int = 0) -> tuple[str, int]:
-        """Return the address of the server that this process's connection ``number`` should use.
+        """Return the server address for a connection, spreading the connections of all processes round-robin.
 
-        The connections of all processes are spread round-robin over the servers. After failed attempts, ``skipped``
-        moves on by that many servers.
+        ``number`` is the connection's index within this process. ``skipped`` is the number of failed attempts so far,
+        so that each retry goes to the next server.
         """
         return self.addresses[(self.shard.index + number * self.shard.count + skipped) % len(self.addresses)]
 
     def assign_servers_to_connections(self, numbers: range) -> None:
-        """Choose the server for each of the next ``connect`` calls, so that connections are spread evenly. ``numbers``
-        are the indexes of the connections about to be opened. Later calls go round-robin."""
+        """Plan which servers the next ``connect`` calls use, so that the connections of all processes are spread
+        evenly.
+
+        ``numbers`` are the indexes of the connections that this process is about to open. Any further connections, such
+        as replacements, use the servers in rotation.
+        """
         later = (self.address_for_connection(0, skipped) for skipped in itertools.count())
         self._next_addresses = itertools.chain(map(self.address_for_connection, numbers), later)
 

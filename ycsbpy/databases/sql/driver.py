@@ -222,11 +222,10 @@ class SqlDriver(Driver):
         return reading
 
     async def _fetch_workload_table_layout(self) -> TableLayout:
-        """Return the definition of the table that the workload writes to. The report derives the durability of writes
-        from it.
+        """Return the definition of the table that the workload writes to, for reporting the durability of writes.
 
-        If a scenario has several tables with the same storage engine or persistence, return the first. If they differ,
-        return a dummy table, so that the durability is reported as unknown.
+        A scenario can have several tables. If all have the same storage engine or persistence, the first table
+        represents them. If not, the result is a dummy table, whose durability is reported as unknown.
         """
         usual = self.statements.layout(self._table)
         if usual.exists and not self._scenario_table_names:
@@ -298,10 +297,10 @@ class SqlDriver(Driver):
         return _OK_RESULT if inserted >= len(records) else self.partial_insert_result(table)
 
     def partial_insert_result(self, table: str) -> Result:
-        """Return the result for an INSERT that stored fewer rows than were sent.
+        """Return the result for an INSERT whose affected row count is lower than the number of rows sent.
 
-        The outcome is ``UNKNOWN``, because the server does not report which rows are missing. It is ``OK`` for a table
-        whose row counts are unreliable.
+        The outcome is normally ``UNKNOWN``, because the server does not report which rows are missing. It is ``OK`` if
+        triggers may route rows to child tables, because such rows are stored without being counted.
         """
         return _NOT_STORED_RESULT if self.statements.layout(table).features.has_reliable_insert_count else _OK_RESULT
 
@@ -344,10 +343,10 @@ class SqlDriver(Driver):
         return [await self.update(table, row.key, row.values or {}) for row in rows]
 
     async def _delete_chunk(self, table: str, keys: Sequence[bytes]) -> list[Result]:
-        """Delete records in one statement.
+        """Delete records in one statement, and return one result per key.
 
-        The server reports only a count. The missing records are assumed to be the first keys, because workloads delete
-        the oldest records first.
+        The server reports how many rows it deleted, but not which. If N keys did not exist, the first N get
+        ``NOT_FOUND``. They are the most likely to be gone, because workloads delete the oldest records first.
         """
         deleted = await self._calls.run(
             self._pool, LOST_WRITE_OUTCOME, _delete, self.statements.delete(table, len(keys)), keys

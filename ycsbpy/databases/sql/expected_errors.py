@@ -66,8 +66,8 @@ class RecoverableTransaction(SqlTransaction):
     async def _recover_from_expected_error(self) -> None:
         """Make the transaction usable again after an error that the scenario expects.
 
-        This is deferred until the next statement or the commit. If the scenario does not catch the error, a
-        ``ROLLBACK`` is enough.
+        This runs before the next statement or the commit, not directly after the error. The delay saves a round trip if
+        the scenario does not catch the error, because the whole transaction is then rolled back anyway.
         """
         if self._must_recover and not self.has_ended:
             assert self.guard is not None

@@ -27,8 +27,8 @@ _UPDATE_OPERATIONS = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
 _ALL_OPERATIONS = _READ_OPERATIONS | _UPDATE_OPERATIONS | {"INSERT", "DELETE"}
 """All YCSB operation types.
 
-This set also stands for "unknown" when a workload does not declare its operations, so no per-operation checks are made
-for it.
+A workload that does not declare its operations is listed with all of these types. Its real operations are unknown, so
+the checks for individual types are skipped.
 """
 _DATABASES_WITHOUT_WIDTH_LIMIT = ("cockroach", "cdb")
 """The databases that use PostgreSQL's protocol, but do not have its table width limits."""
@@ -47,10 +47,10 @@ class SqlJobChecks:
     """Whether the driver has connected and fetched the server's limits."""
 
     def check_records(self) -> None:
-        """Reject records that are too large.
+        """Reject the job if its records are too large or its table is too wide.
 
-        Before the driver is open, only the hard limits that no server setting can raise are checked, including the
-        table width.
+        This can be called before connecting. The server's settings are then unknown, so the job is rejected only if it
+        exceeds a limit that no setting can raise.
         """
         if self.intent.is_scenario:
             return

@@ -1,13 +1,18 @@
-"""The key-value API for scenarios on an SQL server, with the same isolation as on TiKV.
+"""The key-value API for scenarios on an SQL server, with the same snapshot isolation as on TiKV.
 
-No SQL isolation level provides that by itself. At ``REPEATABLE READ``, InnoDB overwrites changes committed since the
-snapshot, and PostgreSQL lets an upsert restore a row deleted since then. Neither locks an absent key exclusively. So:
+No SQL isolation level is enough by itself. At ``REPEATABLE READ``, InnoDB overwrites changes committed since the
+snapshot, and PostgreSQL lets an upsert restore a row deleted since then. Neither locks an absent key exclusively.
 
-- An optimistic transaction reads at ``REPEATABLE READ``. Its commit locks the rows that it writes, and compares their
-  versions with those of the snapshot. It inserts the keys that were absent, which fails if they exist by now.
-- A pessimistic transaction locks and writes at ``READ COMMITTED``, where it waits for others and then sees their
-  values. It locks an absent key by inserting it. Reads without a lock need a snapshot, which takes a second
-  connection.
+An optimistic transaction reads at ``REPEATABLE READ``, and detects conflicts at its commit:
+
+- To write an existing key, it locks the row and checks that the row's version still matches the snapshot.
+- To write a new key, it uses ``INSERT``, which fails if another transaction has created the key.
+
+A pessimistic transaction uses up to two connections:
+
+- One locks and writes at ``READ COMMITTED``, so it sees the newest value after a lock wait. It locks an absent key by
+  inserting a row.
+- The other holds the snapshot for reads without a lock.
 """
 
 from __future__ import annotations
@@ -180,8 +185,8 @@ class _PessimisticTransaction(_SnapshotTransaction):
     async def _commit(self) -> None:
         """Apply the buffered writes and commit.
 
-        DELETE takes no lock on a key that does not exist. So a key that is to be deleted and is not locked yet first
-        gets a row with a NULL value.
+        Every deleted key must be locked, but DELETE takes no lock if the row does not exist. So deleted keys that are
+        not locked yet are first upserted with a NULL value, which locks them.
         """
         table, transaction = self._table, self._locking
         writes = sorted(self._writes.items())

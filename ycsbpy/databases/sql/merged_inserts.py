@@ -1,14 +1,17 @@
 """The transaction that loads a batch of records, merging single-row inserts into multi-row statements.
 
-A record is one unit of a scenario's load, and can insert several rows. Rows with the same SQL text are buffered in an
-``InsertBatch``, and the buffers are sent in the order in which they were started. Merging can therefore reorder rows.
+A record is one unit of a scenario's load, such as an order with its items. Rows with the same SQL text are buffered in
+an ``InsertBatch``, and the oldest buffer is sent first. So a row that joins an old buffer overtakes the rows in newer
+buffers. This is allowed only if it cannot change the result:
 
-A row may be sent before earlier rows of its record only if that is unobservable: the tables differ, have no triggers,
-and no foreign key needs the earlier row. It is never sent before another record's row for a table with triggers, or
-with defaults that read data. A row that may not move starts a new buffer.
+- A row may overtake a row of the same record if their tables differ, neither table has triggers, and no foreign key
+  requires the original order.
+- A row may not overtake a row of another record whose table has triggers, or column defaults that read data.
 
-Before any other statement, the current record's inserts are sent one by one, so that ``LAST_INSERT_ID()`` and
-``lastval()`` refer to this record.
+A row that may not overtake starts a new buffer.
+
+If a record also runs a statement that cannot be merged, its buffered inserts are first sent one by one.
+``LAST_INSERT_ID()`` and ``lastval()`` then refer to that record.
 """
 
 from __future__ import annotations
@@ -88,8 +91,8 @@ class LoadBatchTransaction(SqlTransaction):
         """Buffer a single-row INSERT for merging. For any other statement, send the buffered rows and then the
         statement.
 
-        Native code buffers most rows without this method. It passes on only new SQL texts, uncommon value types, rows
-        that fill the buffer, and other statements.
+        This is the slow path: native code buffers most rows directly. An INSERT reaches this method only if its SQL
+        text is new, a value has an uncommon type, or the row fills the buffer.
         """
         sessions = self.sessions
         insert = sessions.mergeable_inserts.get(text)

@@ -1,11 +1,14 @@
 """Recognises the inserts that a load can merge, and builds multi-row statements from them.
 
 A mergeable ``INSERT`` has one row and no further clauses. The row contains only placeholders, constants, and calls of
-functions that do not depend on earlier statements. So its result is known in advance: it changes one row, or the
-transaction fails.
+functions that do not depend on earlier statements. Such an insert can be delayed, because its result is known in
+advance: it adds one row, or the transaction fails.
 
-MySQL gets the merged rows as one text with literals. PostgreSQL gets a ``COPY``, which takes a third of the time, if
-that stores exactly the same data, and otherwise an unnamed statement. So no server keeps large prepared statements.
+The merged rows are sent in forms that leave no large prepared statement on the server:
+
+- MySQL gets one ``INSERT`` with the values as literals.
+- PostgreSQL gets a ``COPY``, which is three times as fast as an ``INSERT``. If ``COPY`` might store different data, it
+  gets an ``INSERT`` as an unnamed statement.
 """
 
 from __future__ import annotations

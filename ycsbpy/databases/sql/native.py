@@ -21,8 +21,10 @@ if TYPE_CHECKING:
 __all__ = ["SqlAdapter"]
 
 _DEDICATED_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
-"""The maximum number of clients per CPU core for which each client gets its own engine thread, by protocol. It applies
-only if the server is on this machine (``docs/performance.md``)."""
+"""The threshold for each protocol, in clients per CPU core, up to which each client gets its own engine thread.
+
+Clients share threads above this threshold, or if the server is on another machine (``docs/performance.md``).
+"""
 
 
 class SqlAdapter(ServerAdapter):

@@ -79,8 +79,8 @@ class StatementAdapter(ServerAdapter):
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         """Log in, and return the values that the native engine needs to take over the connection.
 
-        The last value is whether to prepare all statements in advance. It is false after a reconnect, because a client
-        is then waiting.
+        The last value is a flag that makes the engine prepare all statements before it uses the connection. The flag is
+        false for a reconnect during the run, where preparing them all would delay a waiting operation.
         """
         login = await self._record_adapter.log_in(wire, pool, number)
         prepares_ahead = number not in self._connected and self._channels.statement_cache_size() > 0
@@ -156,8 +156,11 @@ class StatementAdapter(ServerAdapter):
 
 
 def _discover_sql_texts(operation: SingleStatementOperation) -> list[str]:
-    """Return the distinct SQL texts that an operation sends, so that they can be prepared before the run. Sample calls
-    are generated until a new text is unlikely."""
+    """Return the distinct SQL texts that an operation sends, so that they can be prepared before the run.
+
+    The text can vary, for example with a random table name. So this function generates sample statements without
+    sending them, until it has ``_SAMPLES_PER_STATEMENT`` samples per distinct text on average.
+    """
     texts: dict[str, None] = {}
     number = 0
     while number <= _SAMPLES_PER_STATEMENT * len(texts):

@@ -22,9 +22,11 @@ _VERY_LONG_TIMEOUT_S = 3600.0
 class SamplerConnection:
     """Provides the connection for the queries that sample session activity.
 
-    It prefers the driver's metadata connection, because the clients may need all others that the server allows. If the
-    metadata connection is busy, for example waiting for a replica, an extra connection is opened. Behind a pooler none
-    is opened, because it would only wait in the pooler's queue.
+    Sampling normally borrows the driver's metadata connection, because the workload may have reached the server's
+    connection limit. If the metadata connection is busy, for example waiting for a replica:
+
+    - Without a connection pooler, sampling opens an extra connection.
+    - Behind a pooler, sampling waits, because an extra connection would only queue in the pooler.
     """
 
     def __init__(self, calls: CallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool = False) -> None:

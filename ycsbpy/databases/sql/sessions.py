@@ -210,10 +210,10 @@ class SqlSessionFactory(SessionFactory):
                 session.release()
 
     def statement(self, text: str, *, report_label: str = "", is_key_value: bool = False) -> SqlStatement:
-        """Parse and cache a new SQL text.
+        """Parse and cache a new SQL text. ``report_label``, if given, replaces the text in the report.
 
-        ``is_key_value`` marks SQL that ycsbpy generates for the key-value API. Its queries certainly write nothing, so
-        a lost response counts as a failure rather than an unknown outcome.
+        Pass ``is_key_value`` for SQL that ycsbpy generates for the key-value API. Unlike a user's SELECT, a generated
+        SELECT is known to write nothing. So if its response is lost, the outcome is ``FAILED`` rather than ``UNKNOWN``.
         """
         if not isinstance(text, str):
             raise TypeError(f"a statement must be a str, not {type(text).__name__}")

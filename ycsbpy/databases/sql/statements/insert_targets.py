@@ -56,11 +56,13 @@ class InsertTarget(NamedTuple):
 
 
 async def inspect_postgres_table(query: Query, name: str) -> InsertTarget | None:
-    """Fetch a PostgreSQL table's columns and foreign keys, which a load needs to merge inserts. Return ``None`` if
-    inserts may have side effects, such as triggers.
+    """Fetch a PostgreSQL table's columns and foreign keys, which a load needs to reorder inserts and use ``COPY``.
 
-    Also return ``None`` on servers such as CockroachDB. Their catalogs differ, and a failed query would abort the
-    transaction.
+    Return ``None`` in two cases:
+
+    - Inserts into the table may have side effects, such as triggers.
+    - The server is only compatible with PostgreSQL, like CockroachDB. The catalog queries might fail there, which would
+      abort the load's transaction.
     """
     [(version,)] = await query("SELECT version()")
     if not re.match(r"PostgreSQL \d\d(?!.*-YB-)", version):
@@ -76,7 +78,8 @@ async def inspect_mysql_table(query: Query, name: str) -> InsertTarget | None:
     """Fetch a MySQL table's foreign keys, which a load needs to reorder inserts. Return ``None`` if inserts may have
     side effects, such as triggers.
 
-    To be safe, tables whose names differ only in case or database count as the same table.
+    Table names in the result are in lower case and have no database prefix. Two tables may therefore be mistaken for
+    one, which at worst prevents a reordering.
     """
     *given_schema, table = (part.strip('"`') for part in name.split("."))
     [(usual_schema,)] = await query("SELECT DATABASE()")

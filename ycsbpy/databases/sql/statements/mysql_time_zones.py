@@ -1,7 +1,8 @@
-"""Finds the placeholders that belong to a MySQL column without a time zone, such as ``DATETIME``.
+"""Decides in which time zone to send each timezone-aware ``datetime`` parameter to MySQL.
 
-Such a column gets an aware datetime in UTC, whereas a ``TIMESTAMP`` needs it in the session's zone. MySQL does not
-report parameter types, so they are inferred from the columns of the tables in the statement.
+A value for a ``TIMESTAMP`` column must be in the session's time zone. A value for a ``DATETIME`` or ``DATE`` column is
+sent in UTC. MySQL does not report parameter types, so this module infers each placeholder's column from the SQL text
+and the table definitions.
 """
 
 from __future__ import annotations
@@ -33,9 +34,11 @@ class _Column(NamedTuple):
 
 
 def find_utc_placeholders(text: str) -> Generator[TypeLookupRequest, Sequence[tuple[Any, ...]], set[int]]:
-    """Return the text offsets of the placeholders whose datetimes must stay in UTC.
+    """Return the offsets in ``text`` of the placeholders for ``DATETIME`` and ``DATE`` columns. These columns have no
+    time zone, so their values are sent in UTC.
 
-    This generator yields a catalog query, and the connection sends back its rows.
+    This generator does no I/O. It yields a query for the column types, which the caller runs. The caller passes the
+    rows back with ``send``.
     """
     pieces = list(iter_tokens(text, MYSQL))
     written = [piece[0].strip('`"') for piece in pieces]
@@ -72,9 +75,12 @@ def _inserted_columns(words: Sequence[str], columns: Sequence[_Column]) -> Itera
 
 
 def _nearest_temporal_columns(words: Sequence[str], index: int, columns: Sequence[_Column]) -> list[_Column]:
-    """Guess which date or time column a placeholder belongs to, and return all columns of that name.
+    """Guess which date or time column the placeholder at ``words[index]`` belongs to.
 
-    The guess is the nearest such column before the placeholder, or after it in a comparison such as ``$1 < created``.
+    The guess is the nearest date or time column to the left, as in ``created > $1``. If the placeholder starts a
+    comparison, as in ``$1 < created``, the right side is searched first.
+
+    The result is a list, because several of the statement's tables may have a column of that name.
     """
     before, after = words[:index][::-1], words[index + 1 :]
     is_left_side = bool(after) and after[0] in (*COMPARISON_OPERATORS, "between")

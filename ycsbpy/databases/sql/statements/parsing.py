@@ -61,8 +61,8 @@ class ParsedStatement(NamedTuple):
     """A parsed SQL statement, from which the native ``SqlStatement`` is built.
 
     - ``id``: identifies the prepared statement; 0 if it is not prepared.
-    - ``order``: the parameter indexes, in the order in which the values are sent.
-    - ``returns_changed``: whether any result rows are the changed rows, as with ``RETURNING``.
+    - ``order``: the indexes of the values to send. On MySQL, ``$2, $1`` becomes ``?, ?`` with the order ``(1, 0)``.
+    - ``returns_changed``: whether each returned row stands for a changed row, as with ``UPDATE … RETURNING``.
     """
 
     text: bytes

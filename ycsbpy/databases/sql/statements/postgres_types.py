@@ -75,8 +75,11 @@ _SAVEPOINT_NAME = b"ycsbpy_types"
 
 
 class TypeLookupRequest(NamedTuple):
-    """A statement to send to the server to find out parameter or column types. With ``types``, the server only
-    describes the statement; otherwise it executes it."""
+    """A request to the server that helps to determine parameter or column types.
+
+    - If ``types`` is ``None``, ``text`` is a query to execute, such as a catalog lookup.
+    - If ``types`` has parameter type OIDs, the server describes ``text`` with these types, without executing it.
+    """
 
     text: bytes
     types: Sequence[int] | None = None
@@ -144,11 +147,11 @@ class ParameterTypes:
         return None
 
     def _next_untyped_value_kinds(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
-        """Return the input for the next type lookup on the server: one ``ValueKind`` (integer, text, …) per parameter.
-        Return ``None`` if all ``values`` already have a PostgreSQL type.
+        """Select the kinds of Python value (integer, text, …) whose PostgreSQL types are looked up next, one kind per
+        parameter. Return ``None`` if no lookup is needed.
 
-        Several lookups may be needed, because one parameter can stand for mixed values, as in an IN list or a multi-row
-        insert.
+        ``values`` are pairs of parameter index and ``ValueKind``. In an IN list or a multi-row insert, a parameter can
+        have several kinds, as with ``[1, 2.5]``. Each kind then needs its own lookup.
         """
         kinds = [ValueKind.NULL] * self.parameter_count
         is_missing = False
@@ -273,10 +276,11 @@ class _TypeResolver:
     def _try_type_changes(
         self, start: _DescribeResult, changes: dict[int, int], *, keeps_columns: bool = False
     ) -> LookupGenerator[_DescribeResult]:
-        """Try new type OIDs for some parameters, and return the server's description of the statement with the accepted
-        types.
+        """Apply those parameter type changes that the server accepts, and return its new description of the statement.
 
-        ``changes`` maps parameter indexes to OIDs. If the server rejects them together, each half is tried recursively.
+        ``start`` is the current description, and ``changes`` maps parameter indexes to new type OIDs. If the server
+        rejects the whole set, the acceptable changes are found by bisection. With ``keeps_columns``, a change must also
+        leave the types of the result columns as they are.
         """
         pairs = [(index, new_type) for index, new_type in changes.items() if new_type != start.requested_types[index]]
         if not pairs:

@@ -62,11 +62,12 @@ class StatementRewriter:
     """Rewrites one SQL statement to fit its parameter values, such as ``IN ($1)`` to ``IN ($1, $2)`` for a list of two.
     The rewritten statements are cached.
 
-    The callback ``make(text, short, origins)`` builds each statement from:
+    The callback ``make(text, short, origins)`` builds a statement from the rewritten SQL ``text``. Its other arguments
+    let lists of all lengths share one lookup of parameter types:
 
-    - ``text``: the rewritten SQL.
-    - ``short``: the same statement with one item per list. Longer lists reuse its parameter types.
-    - ``origins``: the matching placeholder in ``short`` for each placeholder in ``text``.
+    - ``short``: the statement for one-item lists, whose types are reused; ``None`` when building that statement.
+    - ``origins``: for each placeholder in ``text``, the index of the placeholder in ``short`` that supplies its type.
+      In the example above, this is ``[0, 0]``.
     """
 
     def __init__(self, text: str, placeholders: Sequence[Placeholder], syntax: Syntax, make: MakeStatement) -> None:

@@ -183,11 +183,13 @@ def _check_psql_command(text: str, line: int) -> None:
 
 
 def _last_segment_index(segments: Sequence[_StatementFragment], first: int, *, is_mysql: bool) -> int:
-    """Find where a statement ends in a script that was split at semicolons. Return the index of its last segment, which
-    differs from ``first`` only if the statement has a routine body.
+    """Return the index of the last segment of the statement that begins at ``segments[first]``.
 
-    In MySQL, the body is assumed to extend to the last ``END`` before the next routine. Pairing ``BEGIN`` and ``END``
-    would need a grammar, because both are also valid column names.
+    ``segments`` is an SQL script split at semicolons. Most statements are one segment, but the body of a stored routine
+    can span several.
+
+    In MySQL, a body is assumed to extend to the last ``END`` before the next routine. Matching each ``BEGIN`` with its
+    ``END`` would need a full parser, because both words are also valid column names.
     """
     words = segments[first].words
     if is_mysql:
