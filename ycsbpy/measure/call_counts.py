@@ -126,8 +126,10 @@ class CallCounts:
 def reads_rows(counts: CallCounts) -> bool:
     """Whether an operation reads with SQL or MongoDB queries, rather than by key.
 
-    If so, ``keys_found`` counts returned rows and ``keys_absent`` counts empty results, so their ratio is not a hit
-    ratio. The result is inferred from the statement texts, so that it also works for stored reports.
+    Such an operation has no meaningful hit ratio: its ``keys_found`` counts rows, but its ``keys_absent`` counts
+    queries that returned nothing.
+
+    The check uses the recorded statement texts, so that it also works for stored reports.
     """
     return not counts.key_calls and not all(map(_REDIS_COMMAND_PATTERN.fullmatch, counts.statements))
 
@@ -138,13 +140,12 @@ def first_attempts(counts: CallCounts) -> int:
 
 
 def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
-    """Return the count and latency of each statement or key-value call that an operation made.
+    """Return the count and latency of an operation's database calls, without counting any time twice.
 
-    Two rules keep time from being counted twice:
-
-    - If there are key-value calls, statements are omitted. On an SQL server, each such call is also recorded as
-      statements.
-    - ``BEGIN`` and similar statements are omitted. They may be sent and timed together with the next statement.
+    - If the operation made key-value calls such as ``db.get``, return only those. On an SQL server, their time is
+      recorded a second time under the SQL statements that implement them.
+    - If it made none, return its statements. ``BEGIN`` and its equivalents are omitted, because they may be timed
+      together with the next statement.
     """
     named = counts.key_calls or counts.statements
     return {text: each for text, each in named.items() if each.count and not text.startswith(BEGINNINGS)}

@@ -58,8 +58,8 @@ class Capacity:
     - ``points``: the measurements at each tested rate, in ascending order.
     - ``kind``: the operation type whose latencies are in ``points``.
     - ``held``: whether the final, longer confirmation test met the SLOs.
-    - ``stalls``: normally 0. If occasional stalls limited the rate, the number of seconds with a stall. The interval is
-      then unreliable.
+    - ``stalls``: the number of seconds in which the server stalled. It is set only if occasional stalls limited the
+      rate, which makes the confidence interval unreliable.
     - ``client_rate``: the rate that the client reached, if the client was the bottleneck.
     """
 

@@ -151,10 +151,10 @@ class Collector:
         return window
 
     def _drain_read_modify_write_recorder(self, waited: HistogramsByKey) -> HistogramsByKey:
-        """Collect the new latencies of the reads and updates inside read-modify-writes.
+        """Collect the new latencies of the two halves of each read-modify-write: its read and its update.
 
-        ``waited`` has the wait times of operations that were scheduled but never started. If a read-modify-write never
-        started, its wait is recorded twice: once for its read, and once for its update.
+        ``waited`` has the queueing times of operations that were scheduled but never started. A read-modify-write that
+        never started delayed both halves, so its queueing time is added to the response times of both.
         """
         fresh: HistogramsByKey = {}
         if self._inner is None:
@@ -263,10 +263,10 @@ def _merge_histograms(into: HistogramsByKey, fresh: Mapping[HistogramKey, Latenc
 def _distribute_waits_of_dropped_operations(
     waits: Iterable[tuple[int, int]], counted: Iterable[HistogramsByKey]
 ) -> HistogramsByKey:
-    """Record the waits of operations that were scheduled but never started as response times.
+    """Build response time histograms for dropped operations, which were scheduled but never started.
 
-    ``waits`` does not say which operation types they had. Each type, such as ``READ``, therefore gets waits in
-    proportion to its number of successful operations.
+    ``waits`` has their waiting times as (nanoseconds, count) pairs. Their operation types are unknown, so the mix of
+    successful operations in ``counted`` is assumed. For example, with 95 % reads, ``READ`` gets 95 % of the waits.
     """
     done: dict[int, int] = {}
     for counts in counted:

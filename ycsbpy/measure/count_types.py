@@ -19,9 +19,11 @@ __all__ = ["Accounting", "Attempts", "ClientLoad", "ErrorCount", "LoadGenerator"
 class Accounting:
     """Counts what happened to each planned operation.
 
-    ``planned = ok + not_found + failed + unknown + dropped + not_started`` holds for each phase, also if it was
-    interrupted. *dropped* operations were due before the end of the phase, but no client was free. *not_started*
-    operations were not due yet.
+    - ``ok``, ``not_found``, ``failed``, ``unknown``: the operation ran, and had this outcome.
+    - ``dropped``: its start time came, but no client was free before the phase ended.
+    - ``not_started``: the phase ended before its start time.
+
+    These six counts add up to ``planned``, even if the phase was interrupted.
     """
 
     planned: int = 0
@@ -72,10 +74,12 @@ HIGH_CPU_WAIT_FRACTION = 0.2
 
 @dataclass(frozen=True, slots=True)
 class ClientLoad:
-    """The utilisation of the client's busiest thread, as fractions of its lifetime.
+    """The CPU utilisation of the load generator's busiest thread.
 
-    ``cpu`` is the time on a CPU. ``waiting`` is the time in which the thread was runnable, but had no CPU. For the
-    rest, it waited for the database or for the next operation to be due.
+    - ``cpu``: the fraction of time in which the thread ran on a CPU.
+    - ``waiting``: the fraction of time in which it was runnable, but no CPU was free.
+
+    For the remaining time, the thread waited for the database or for the next operation's start time.
     """
 
     threads: int

@@ -1,7 +1,9 @@
 """Converts a report's dataclasses to JSON and back, guided by their field types. Field names are the JSON keys.
 
-Unknown fields are ignored, because a later version may have written the report. Fields with a default may be missing,
-because an earlier version may have. A class with a custom JSON format defines ``to_json`` and ``from_json``.
+To read reports of other ycsbpy versions, the parser ignores unknown keys, and uses a field's default if its key is
+missing.
+
+A class can define ``to_json`` and ``from_json`` to use a custom JSON format.
 """
 
 from __future__ import annotations

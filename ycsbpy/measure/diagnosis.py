@@ -65,8 +65,8 @@ SERVER_WAIT_COMPONENTS = ("lock_waits", "log", "replicas", "disk", "queues", "sl
 UNEXPLAINED_LATENCY_COMPONENTS = ("unexplained", "server")
 """The keys in ``Breakdown.parts_ns`` for latency whose cause is unknown.
 
-If the server reports its execution time, the remainder is under ``unexplained``. Otherwise, the server's time and the
-remainder are together under ``server``.
+- ``unexplained``: the latency that is left after subtracting all measured components.
+- ``server``: used instead if the server's execution time could not be measured, and so includes that time.
 """
 
 PARTS = {
@@ -152,8 +152,10 @@ class Breakdown:
 class Finding:
     """A diagnosed bottleneck, with evidence and advice.
 
-    ``rule`` is a stable name for programs. ``explains_ns`` estimates the bottleneck's contribution to the mean latency
-    of all operations; it is 0 if only the throughput is limited. ``stores`` has the ids of the affected stores.
+    - ``rule``: a stable identifier that programs can test, such as ``few_clients``.
+    - ``explains_ns``: an estimate of how much the bottleneck adds to the mean latency of all operations. It is 0 for a
+      bottleneck that limits only the throughput.
+    - ``stores``: the ids of the affected TiKV stores.
     """
 
     rule: str

@@ -79,10 +79,10 @@ class RecordDeltaCounter:
 
 
 def mean_planned_batch_size(series: Mapping[str, LatencySeries], steps: Sequence[LoadStepSize], batch: int) -> float:
-    """Return the average configured size of the batches that a data load has written.
+    """Return the mean configured batch size of a data load, for converting between records and batches.
 
-    Each step of the load has its own batch size, and ``series`` has each step's number of successful batches. If no
-    batch succeeded, return ``batch``.
+    Each of the load's ``steps`` has its own batch size. The mean is weighted by each step's number of successful
+    batches, taken from ``series``. Until a batch has succeeded, the default size ``batch`` is returned.
     """
     sizes = {step.name: step.batch_size for step in steps}
     batches = {name: series[name].service.total for name in sizes if name in series}

@@ -69,10 +69,10 @@ def merge_fields(left: _DataclassT, right: _DataclassT) -> _DataclassT:
 
 
 def counter_delta(now: Any, earlier: Any) -> Any:
-    """Return ``now - earlier`` for two snapshots of integer counters, which may be nested in mappings and dataclasses.
+    """Return how much each integer counter grew between two snapshots, recursing into mappings and dataclasses.
 
-    Non-integer values and ``max_ns`` fields are copied from ``now``. Mapping entries with a difference of 0 are
-    omitted.
+    Counters in a mapping are omitted if they did not change. Values that are not counters (``max_ns`` fields and
+    non-integers) are copied from ``now``.
     """
     if isinstance(now, Mapping):
         gains = {key: counter_delta(value, earlier.get(key)) if earlier else value for key, value in now.items()}

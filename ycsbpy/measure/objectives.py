@@ -157,9 +157,9 @@ class Objective:
 
     @property
     def allowed(self) -> float | None:
-        """The fraction of operations that may exceed the limit, for example 0.01 for a p99.
+        """The fraction of operations that may violate the SLO, for example 0.01 for an SLO on the p99.
 
-        ``None`` for the mean and the rate, which cannot be evaluated from counts.
+        It is ``None`` for an SLO on the mean latency or the throughput, which no single operation can violate.
         """
         if self.figure == "errors":
             return self.limit / 100
@@ -170,9 +170,12 @@ class Objective:
     def late(self, series: Mapping[str, LatencySeries], *, with_failed: bool = True) -> SloMissCount:
         """Return the number of operations that violated the SLO, and the total number of operations.
 
-        For an error SLO, failed operations and unknown outcomes are violations. For a latency SLO, slow operations are
-        violations, and ``with_failed`` adds the failed and unknown ones. Raises ``ValueError`` for an SLO on the mean
-        or the rate.
+        An operation violates an error SLO if it failed or has an unknown outcome.
+
+        An operation violates a latency SLO if it was slower than the limit. If ``with_failed`` is true, failed
+        operations and unknown outcomes count as too slow.
+
+        Raises ``ValueError`` for an SLO on the mean latency or the throughput.
         """
         if self.allowed is None:
             raise ValueError(f"{self}: cannot be evaluated from counts of operations")

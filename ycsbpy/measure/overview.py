@@ -58,8 +58,10 @@ class Glance:
     ) -> Glance:
         """Compute the throughput, latencies and error counts of the operation ``name``.
 
-        ``ended`` maps names such as ``READ`` and ``READ-FAILED`` to operation counts; entries for other operations are
-        ignored. For a load in batches, ``block_sizes`` has the records per batch of each load step.
+        ``ended`` has the numbers of finished operations, such as ``{"READ": 990, "READ-FAILED": 10}``. Only the entries
+        for ``name`` are used.
+
+        To count records instead of batches in a data load, pass each operation's batch size in ``block_sizes``.
         """
         kinds = {key: operation_name_of(key) for key in ended if key != TOTAL}
         ended = {key: ended[key] for key, kind in kinds.items() if name in (TOTAL, kind)}

@@ -53,10 +53,11 @@ def _merge_engine_names(left: str, right: str) -> str:
 
 
 def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
-    """Limit each statement's maximum latency to the maximum latency of the operation that sent it.
+    """Cap each statement's maximum latency after the warm-up has been subtracted from a phase's counters.
 
-    This is needed when the beginning of a phase is removed from its statistics. Counts can be subtracted, but a maximum
-    cannot, so it may stem from the removed period. ``series`` has the operation's latencies without that period.
+    A maximum cannot be subtracted, so it may still come from the warm-up. But a statement cannot take longer than the
+    operation that sent it. The cap is therefore the highest latency of the operation ``kind`` in ``series``, which
+    excludes the warm-up.
     """
     max_ns = max((one.service.max_ns for name, one in series.items() if operation_name_of(name) == kind), default=0)
     statements, key_calls = (
@@ -117,9 +118,10 @@ class PhaseCounts:
     def delta_since(
         self, earlier: PhaseCounts, series: Mapping[str, Series], inner: Mapping[str, Series]
     ) -> PhaseCounts:
-        """Return the counts since an ``earlier`` snapshot of the same phase.
+        """Subtract an ``earlier`` snapshot of the same phase from these counters, for example to exclude a warm-up.
 
-        Histograms cannot be subtracted, so the caller supplies ``series`` and ``inner`` for that period.
+        Latency histograms cannot be subtracted, so the caller passes those recorded since the snapshot: ``series`` for
+        whole operations, and ``inner`` for the reads and updates inside read-modify-writes.
         """
         start_ns = earlier.elapsed_ns
         part: PhaseCounts = counter_delta(self, earlier)
@@ -143,7 +145,8 @@ class PhaseCounts:
     def finalize_aborted(self, *, planned: int | None, due: int) -> PhaseCounts:
         """Return the final counts of an aborted phase. Operations in flight get an unknown outcome.
 
-        ``planned`` is the total number of operations (``None`` for no limit), of which ``due`` should have started.
+        - ``planned``: the number of operations that the complete phase would have run; ``None`` for no limit.
+        - ``due``: the number of operations that were scheduled to start before the abort.
         """
         ended = self.accounting
         begun = max(self.begun, ended.done)

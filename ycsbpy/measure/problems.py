@@ -134,9 +134,10 @@ class ProblemKind(StrEnum):
 
 
 class ProblemCause(StrEnum):
-    """The cause of a missed target rate, or ``MISTAKE`` for operations that failed with a script error.
+    """The values of ``Problem.cause``, as stored in reports.
 
-    Reports store these values.
+    ``MISTAKE`` means that operations failed because of a bug in the user's scenario. All other members are reasons why
+    a run missed its target rate.
     """
 
     LOAD_GENERATOR = auto()
@@ -172,12 +173,14 @@ _ERRORS_BY_SEVERITY = (DataIntegrityError, Interrupted, ClusterError, RunError, 
 class Problem:
     """An error or warning about a run, shown at the top of its result.
 
-    ``title`` has two or three words. ``text`` is one line with the likely reason and what to do. ``exit_code`` is the
-    exit code that the problem causes; 0 means that it is only a warning.
+    - ``title``: a heading of two or three words.
+    - ``text``: one line with the likely reason and what to do.
+    - ``exit_code``: the exit code that the problem causes; 0 for a warning.
+    - ``kind``: a stable identifier, such as ``target_missed``. By default, it is derived from the title.
+    - ``cause``: the reason, for some kinds. Examples are ``few_clients`` for a missed target rate, and ``mistake`` for
+      failures caused by a bug in the scenario.
 
-    Programs should test ``kind``, such as ``target_missed``, because titles and texts can be reworded. A missed target
-    also has a ``cause``, such as ``few_clients``. Failed operations have the cause ``mistake`` if the scenario has a
-    bug. By default, ``kind`` is derived from the title.
+    Programs should test ``kind``, because titles and texts can be reworded.
     """
 
     title: str

@@ -40,15 +40,14 @@ _MAX_THROUGHPUT_DROP_DELAY_NS = 5 * NS_PER_SECOND
 class Recovery:
     """The impact of a fault on a phase, and the time to recover. Rates are successful operations per second.
 
-    - ``first_error_ns``: the time from the start of the phase to the first error.
-    - ``back_ns``: the time from the first error until the rate returned to 95 % of ``rate_before``.
-    - ``replicas_ns``: the time from the first error until all replicas were restored.
+    - ``first_error_ns``: when the first error occurred, relative to the start of the phase.
+    - ``back_ns``: the time from the first error until the rate returned to 95 % of ``rate_before``; ``None`` if it
+      never did.
+    - ``replicas_ns``: the time from the first error until all replicas were restored; ``None`` if not observed.
     - ``replicas_missing``: whether PD still reported missing replicas at the end.
     - ``worst_rate``: the lowest rate of the whole phase.
-    - ``worst_ns``: the time from the start of the phase to ``worst_rate``; ``None`` if that rate occurred between the
-      first error and the recovery.
-
-    ``back_ns`` and ``replicas_ns`` are ``None`` if the recovery was not observed during the phase.
+    - ``worst_ns``: when ``worst_rate`` occurred, relative to the start of the phase. It is set only if that was before
+      the first error or after the recovery.
     """
 
     first_error_ns: int
@@ -100,15 +99,13 @@ def measure_recovery(
 ) -> Recovery | None:
     """Measure how the throughput recovered from a phase's first fault. Return ``None`` if no fault is found.
 
-    A fault shows as a failed operation or an unreachable store.
+    A fault is detected by an unreachable store in ``events``, or by a failed operation in the time series ``windows``.
+    Events after the end of the phase are ignored.
 
-    - ``started_wall_ns``: the start of the phase.
-    - ``events``: the cluster events. Those after the end of the phase are ignored.
-    - ``conflicts``: the number of operations that failed through transaction conflicts or bugs in the scenario.
-      ``windows`` cannot distinguish these from faults, so if there are any, only an unreachable store counts as a
-      fault.
-    - ``is_steady``: whether the target rate is constant. If not, later drops in throughput may be intended, and are
-      ignored.
+    ``conflicts`` counts the failures that are not faults: transaction conflicts and bugs in the scenario. The time
+    series does not record why an operation failed. So if ``conflicts`` is not 0, only ``events`` is used for detection.
+
+    Pass ``is_steady=False`` if the target rate varies, so that a planned slowdown is not reported as the worst rate.
     """
     if not windows:
         return None
@@ -151,9 +148,11 @@ def _start_of_fault(windows: Sequence[Window], index: WindowIndex, noticed_ns: i
 
 
 def _measure_replica_recovery(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
-    """Return when all replicas were restored after the fault, and whether some were known to be missing at the end.
+    """Measure how long the cluster took to restore its replicas after a fault. Return a pair:
 
-    The final state is unknown if PD stopped responding, or had too many Regions to read.
+    - The nanoseconds from the fault until all replicas were restored; ``None`` if that was not observed.
+    - Whether replicas were still missing at the end. This is false if it is unknown, because PD stopped responding or
+      had too many Regions to read.
     """
     changed_ns, state, is_known = -1, REPLICAS_COMPLETE_TEXT, True
     for at_ns, kind, text in events:

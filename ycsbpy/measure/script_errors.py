@@ -1,8 +1,8 @@
 """Distinguishes script errors (bugs in a scenario) from other failures, so that a command can stop early and show them.
 
-Detection uses only the error counts, so it works for every database and for merged results of several workers.
-``scenario/step_executor.py`` returns a ``ScriptErrorResult``, which is counted as an ``ErrorCount`` with
-``is_mistake``.
+When an operation hits such a bug, ``scenario/step_executor.py`` returns a ``ScriptErrorResult``. The failure is then
+counted in an ``ErrorCount`` whose ``is_mistake`` is true. Detection needs only these counts, so it works for every
+database and for the merged results of several workers.
 """
 
 from __future__ import annotations
@@ -83,9 +83,10 @@ class _ScriptErrorDetails(NamedTuple):
 
 
 class ScriptError(RunError):
-    """An error that shows a scenario's bugs as a compiler does: location and message, with the statement below.
+    """The exception that reports bugs in the user's scenario.
 
-    Source lines are looked up in ``files``, the job's input files.
+    Each bug is formatted like a compiler error: ``file:line: message``, followed by the source line or the failed
+    statement. ``files`` has the paths from which source lines are read.
     """
 
     def __init__(self, problems: Iterable[Problem], files: Sequence[str] = ()) -> None:
@@ -99,9 +100,10 @@ def always_failing_operations(
 ) -> list[str]:
     """Return the names of the operations that keep failing because of a bug in the user's scenario.
 
-    An operation qualifies if it never succeeded, and a bug caused over half of its failures. Except in a data load,
-    rare failures are tolerated: the list is empty if these operations make up less than ``SCRIPT_ERROR_ABORT_FRACTION``
-    of the run.
+    An operation qualifies if it never succeeded, and a bug caused over half of its failures.
+
+    Bugs in rare operations should not abort a run. So the list is empty if the qualifying operations make up less than
+    ``SCRIPT_ERROR_ABORT_FRACTION`` of the run. This threshold does not apply to a data load (``is_load``).
     """
     error_counts: Counter[str] = Counter()
     for error in errors:
@@ -155,10 +157,12 @@ def _auto_increment_hint(errors: Iterable[ErrorCount], *, is_load: bool) -> str:
 
 
 def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> list[str]:
-    """Return the statements that may have caused an error, the one with the most failures first.
+    """Return the statements that may have caused ``error``, the one with the most failures first.
 
-    Statements sent from the source line in the error's message are preferred. For a Python exception, the list is
-    empty.
+    The candidates are the operation's failed statements. If the error's message names a source line that sent some of
+    them, only those are returned.
+
+    The list is empty if the error is a Python exception rather than a database error.
     """
     if error.kind not in calls or is_exception_error_name(error.error):
         return []
@@ -177,9 +181,10 @@ def _source_location(message: str) -> str:
 
 
 def _format_with_source_line(bug: _ScriptErrorDetails, files: Sequence[str]) -> str:
-    """Format a script error's message, with the scenario's source line below it.
+    """Format a bug in the user's scenario as two lines: the error message, and the code that caused it.
 
-    If a statement failed and its text is not in that source line, the statement is shown instead.
+    The code is normally the scenario's source line. If that line does not show the failed statement, as in
+    ``db.sql(query)``, the statement's text is used instead.
     """
     message, statement = bug
     file, _, line = _source_location(message).rpartition(":")

@@ -99,19 +99,23 @@ class PoorlyCachedStatement:
 class ServerCounters:
     """Server-side statistics for one benchmark phase. The counters include the work of other clients.
 
-    - ``seconds``, ``servers``: the duration and the number of servers that the counters cover.
-    - ``growth``: the increase of each counter that the database has, named as in ``databases/common/watcher.py``.
-    - ``lag_s``: how many seconds of earlier work the counters may include.
-    - ``requests_per_record``: the maximum number of requests that the driver sends for a read, an update and so on.
+    - ``growth``: how much each of the server's counters increased. ``databases/common/watcher.py`` defines their names.
+    - ``seconds``, ``servers``: the duration and the number of servers that ``growth`` covers.
+    - ``lag_s``: how many seconds before the phase ``growth`` may also cover, as when a server updates its counters
+      late.
+    - ``requests_per_record``: for each operation type, the maximum number of requests needed for one record.
     - ``cache_setting``: the name of the server's cache size setting.
     - ``probes``: the liveness checks sent during stalls.
-    - ``replaced``: the addresses where a different server responded at the end, as after an election.
+    - ``replaced``: the addresses that another server took over during the phase, as in a failover.
     - ``waits``: the sampled activity of the benchmark's sessions, if the database provides it.
     - ``round_trip_s``: the latency of a trivial query; 0 if not measured.
     - ``record_bytes``: the record size of a built-in workload.
-    - ``regions``: TiDB's Region counts per store, if the user gave PD's address.
-    - ``why_uncacheable``: TiDB's reasons for not caching plans, by normalised statement.
-    - ``low_plan_cache``: the statements that often miss TiDB's plan cache, derived from ``why_uncacheable`` and
+
+    Only for TiDB:
+
+    - ``regions``: the Region counts per store, if the user gave PD's address.
+    - ``why_uncacheable``: for each normalised statement, why its plan cannot be cached.
+    - ``low_plan_cache``: the statements that often miss the plan cache, derived from ``why_uncacheable`` and
       ``growth``.
     """
 

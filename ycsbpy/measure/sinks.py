@@ -43,9 +43,10 @@ class Sinks:
     windows: tuple[WindowSink, ...] = ()
     samples_inner: bool = False
     stores_all_windows: bool = False
-    """Whether one of the sinks stores the complete time series.
+    """Whether one of the sinks stores the phase's complete time series.
 
-    If so, the phase's ``Summary`` needs no second copy, and keeps only the first and last time windows, for warnings.
+    If so, the phase's ``Summary`` does not store a second copy. It keeps only the start and the end of the series,
+    which are needed to compute warnings.
     """
 
     def begin(self, started_wall_ns: int, origin_ns: int, *, paced: bool) -> None:

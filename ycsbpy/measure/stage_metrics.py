@@ -21,10 +21,13 @@ __all__ = ["StageFigures", "compute_stage_metrics", "mean_target_rate"]
 
 @dataclass(frozen=True, slots=True)
 class StageFigures:
-    """The metrics of one stage of a changing target rate, in total and for each kind of operation.
+    """The throughput and latencies during one stage of a target rate schedule, such as a ramp.
 
-    Operations belong to the stage in which they ended, to the nearest second. ``target`` is the stage's mean target
-    rate. All rates count operations, not the records in batches.
+    - ``target``: the stage's mean target rate.
+    - ``total``, ``kinds``: the metrics of all operations together, and of each operation type.
+
+    An operation belongs to the stage in which it ended, to the nearest second. In all rates, a batch counts as one
+    operation.
     """
 
     number: int

@@ -34,8 +34,11 @@ Measurements are collected once a second. A gap this long between two collection
 reported as a server stall.
 """
 _MIN_STALL_TO_LATENCY_RATIO = 10
-"""A period without responses is a stall only if it lasts this many times the minimum latency of the waiting operations.
-A shorter period can be normal latency."""
+"""The minimum length of a stall, as a multiple of the affected operations' lowest latency.
+
+This keeps slow operations from being mistaken for stalls. If each takes at least 2 s, a period without responses is a
+stall only after 20 s.
+"""
 _NO_RESPONSE_ERRORS = ("timeout", "no_connection")
 _PROBE_TIMEOUT_NS = 0.9 * NS_PER_SECOND
 """How long a liveness probe must have gone without a response for the server to count as unresponsive."""
@@ -79,7 +82,8 @@ def stall_warning(summary: Summary) -> Problem | None:
 def _describe_stall_cause(summary: Summary) -> str:
     """Describe why operations probably stalled although the server responded to liveness checks.
 
-    A failover is one possible cause: the checks may have reached the new leader, or a router whose shard had no leader.
+    Successful checks do not rule out a failover. They may have reached the new leader, or a router that stayed up while
+    one of its shards had no leader.
     """
     counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     if counters is not None and counters.replaced:
@@ -195,8 +199,9 @@ def _has_slow_scenario_code(summary: Summary, operation: str) -> bool:
 def _find_periods_without_responses(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
     """Yield (period, total latency, maximum latency) for each period in which no operation got a response.
 
-    The latencies are those of the operations that ended in the period, or in the time window after it. High latencies
-    indicate a stall. Low ones mean that the clients were idle, or that operations failed immediately.
+    The latencies let the caller decide whether the period was a stall. They are high if clients were waiting for the
+    server, and low if clients were idle or failed immediately. They cover the operations that ended during the period
+    or in the next time window.
     """
     start_ns, end_ns, waited_ns, max_wait_ns = None, 0, 0, 0
     index = index_windows(windows)

@@ -22,8 +22,10 @@ _SQL_TOKEN_PATTERN = re.compile(
     re.VERBOSE | re.IGNORECASE,
 )
 _IGNORED_TIME_CONVERSION_KEYWORDS = ("convert_tz", "interval", "microsecond")
-"""Keywords that ycsbpy's driver wraps around time parameters. They are ignored when a scenario's statement is matched
-with the text that the server reports."""
+"""SQL keywords to ignore when matching a scenario's statement with the text in the server's statistics.
+
+The driver adds them to time parameters, as in ``CONVERT_TZ(?, ...)``, so they may occur only in the server's text.
+"""
 
 
 def statement_name(statement: str) -> str:
@@ -46,7 +48,8 @@ def legacy_statement_name(name: str) -> str:
 def normalize_statement(name: str) -> str:
     """Reduce a statement to its lower-case keywords and identifiers, without values, comments, hints or punctuation.
 
-    The result is the same for ycsbpy's name of a statement and for the text in TiDB's statement summary.
+    TiDB's statement summary shows statements in a rewritten form. Normalising both texts lets a scenario's statement be
+    matched with its entry there.
     """
     words = (token["word"] or token["name"] for token in _SQL_TOKEN_PATTERN.finditer(name.lower()))
     return " ".join(word for word in words if word and word not in _IGNORED_TIME_CONVERSION_KEYWORDS)

@@ -124,11 +124,15 @@ def _mean_latency_ns(counts: LatencyCounts) -> float:
 
 
 def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Mapping[str, Series]:
-    """Add the read and the update inside each read-modify-write to the ``READ`` and ``UPDATE`` latencies.
+    """Return latency histograms that count read-modify-writes as YCSB and go-ycsb do.
 
-    This is how YCSB and go-ycsb report them. ``series`` has the latencies of whole operations, and ``inner`` those of
-    the nested reads and updates. In the result, ``READ_MODIFY_WRITE`` covers all outcomes, and is excluded from
-    ``TOTAL``.
+    Those tools record a read-modify-write three times: as a ``READ``, as an ``UPDATE``, and as a whole. Pass
+    ``Summary.series`` (whole operations) and ``Summary.inner`` (the reads and updates inside read-modify-writes). In
+    the result:
+
+    - ``READ``, ``UPDATE`` and ``TOTAL`` include the inner reads and updates.
+    - ``READ_MODIFY_WRITE`` has the whole operations, including failed ones. It is not added to ``TOTAL``, which would
+      count the same work twice.
     """
     if not inner:
         return series
@@ -193,22 +197,24 @@ class Summary:
 
     - ``elapsed_ns``: the time from the start of the phase to the end of its last operation.
     - ``cpu_ns``: this process's CPU time during the phase.
-    - ``stopped_by``: empty if the phase completed. Otherwise ``time limit`` (the duration has passed), ``interrupt``,
-      ``no progress``, ``missing records``, ``a mistake in the scenario`` (a programming error) or ``a missed
-      objective`` (an SLO).
+    - ``stopped_by``: why the phase was stopped; empty if it completed. Values include ``time limit``, ``interrupt``,
+      ``no progress``, ``missing records``, ``a mistake in the scenario`` (a bug) and ``a missed objective`` (an SLO).
     - ``objectives``: a verdict for each SLO.
     - ``windows``: the time series.
-    - ``stores``: the addresses of the leader stores in the time series, if the driver provides them.
+    - ``stores``: the addresses of the TiKV stores that appear in ``windows``, if the driver provides them.
     - ``recovery``: how the throughput recovered, if something failed.
     - ``load_generators``: an entry for each process, if several shared the phase.
-    - ``attempts``: request counts including retries, from the native engine or from retried inserts.
+    - ``attempts``: request counts including retries. They exist if the native engine ran, or inserts were retried.
     - ``client_load``: the CPU utilisation of the native engine's busiest thread.
-    - ``batch``: the number of records per operation. The last batch has ``short_batch`` fewer.
-    - ``inner``: the reads and updates inside read-modify-writes, which are not in ``series`` (see ``with_inner``).
+    - ``batch``: the number of records per operation.
+    - ``short_batch``: how many more records would have fitted into the batches that were not full.
+    - ``inner``: the latencies of the reads and updates inside read-modify-writes. ``with_inner`` adds them to
+      ``series``.
     - ``target``: the target rate, or its average if it changed.
     - ``targets``: the schedule of a changing target rate, as (seconds since the start, operations per second). The rate
       changed linearly between these points.
-    - ``scheduled_ns``: the time span in which the operations were due; 0 if they were due exactly at the target rate.
+    - ``scheduled_ns``: the time span over which the operations were scheduled. It is left at 0 if they were scheduled
+      exactly at the target rate.
     """
 
     phase: str
@@ -285,20 +291,29 @@ class Summary:
 
     @property
     def tps(self) -> float | None:
-        """Transactions per second as in sysbench: each successful operation counts once, with or without ``BEGIN``.
-        ``None`` unless this is a run of an ``sql_scenario``."""
+        """Transactions per second, as sysbench counts them.
+
+        Each successful operation is one transaction, even if it sends no ``BEGIN``. The value is ``None`` unless the
+        phase is a scenario's run on an SQL server.
+        """
         return sql_throughputs(self).get("tps")
 
     @property
     def qps(self) -> float | None:
-        """Queries per second as in sysbench: successful statements, including ``BEGIN``, ``COMMIT`` and those of
-        retried attempts. ``None`` unless this is a run of an ``sql_scenario``."""
+        """Queries per second, as sysbench counts them.
+
+        Each successful statement counts, even if its transaction is later retried. ``BEGIN`` and ``COMMIT`` count too.
+        The value is ``None`` unless the phase is a scenario's run on an SQL server.
+        """
         return sql_throughputs(self).get("qps")
 
     @property
     def tpmc(self) -> float | None:
-        """Unofficial tpmC: new orders per minute, including those that roll back on purpose. ``None`` unless this is a
-        run of ``tpcc``, or of another scenario with the trait ``tpmc``."""
+        """Unofficial tpmC: TPC-C's New-Order transactions per minute, including those that roll back on purpose.
+
+        The value is ``None`` unless the phase is a run of ``tpcc``, or of a scenario that declares ``tpmc`` in its
+        ``traits``.
+        """
         return sql_throughputs(self).get("tpmc")
 
     @property
@@ -315,10 +330,12 @@ class Summary:
 
     @property
     def _records_short_of_full_batches(self) -> int:
-        """The unused capacity of all partly filled batches, in records.
+        """How many more records would have fitted into the batches that were not full.
 
-        For example, 250 records in batches of 100 leave 50. Records that a resumed load skipped count as filling their
-        batch, because they were scheduled too.
+        For example, 250 records in batches of 100 leave space for 50.
+
+        A resumed load skips the records that already exist. They were scheduled like any others, so their space is not
+        counted as free.
         """
         return self.short_batch - skipped_records(self.calls, self.records_by_kind)
 
@@ -326,7 +343,8 @@ class Summary:
     def due_rate(self) -> float | None:
         """The rate at which operations were actually scheduled; ``None`` without a target rate.
 
-        It differs from the target with Poisson arrivals, or if the run ended before its last rate stage did.
+        This rate can differ from ``target`` for two reasons. Poisson arrivals are random, and a run with a changing
+        target can end partway through its schedule.
         """
         if self.target is None or not self.scheduled_ns:
             return self.target
@@ -335,10 +353,10 @@ class Summary:
 
     @property
     def target_share(self) -> float | None:
-        """The fraction of the target rate that was reached; ``None`` without a target.
+        """The achieved throughput as a fraction of the target rate; ``None`` without a target.
 
-        Even a run that keeps up ends slightly after its schedule, because the last operations must finish. Their mean
-        service time is therefore subtracted from the elapsed time.
+        Waiting for the last responses makes every run end slightly late. So that this does not count as falling behind,
+        the mean latency of the last operations is subtracted from the run's duration.
         """
         if not self.due_rate or not self.elapsed_ns:
             return None
@@ -381,9 +399,9 @@ class Summary:
         return _mean_latency_ns(self._latencies(name)) / 1e6
 
     def _explain_missing_latencies(self, name: str) -> str:
-        """Explain why the operation ``name`` never succeeded, for an error message.
+        """Return the error or problem that explains why the operation ``name`` has no successful executions.
 
-        Return an empty string if other operations succeeded and this one never ran, which suggests a misspelt name.
+        Return an empty string if ``name`` is probably just misspelt: no such operation ran, but others succeeded.
         """
         if matching_errors := [error for error in self.errors if error.kind == name]:
             return error_text(matching_errors[0])
@@ -410,8 +428,13 @@ class Summary:
         return _compute_overview_metrics(name, self.seconds, stats, self.series, self.block_sizes)
 
     def glances(self, *, service: bool = False, over_time: bool = False) -> list[Glance]:
-        """Return the key metrics of each kind of operation, sorted by name. ``over_time`` adds the p99 over time, which
-        takes seconds to compute for a day-long run."""
+        """Return the throughput, latencies and error counts of each operation type, sorted by name.
+
+        With ``service``, latencies are measured from sending rather than from the scheduled start.
+
+        With ``over_time``, each result also has a time series of its p99. That takes seconds to compute for a day-long
+        run.
+        """
         glances = [self.glance(name, service=service) for name in sorted(self.by_kind)]
         if not over_time:
             return glances

@@ -88,8 +88,9 @@ Activities in which the session executes no statement, such as ``IDLE``, are not
 class Wait:
     """The time that server sessions spent in one activity, such as a lock wait, while running one statement.
 
-    ``hits`` is how often sampling found a session in this state, and ``seconds`` the session time estimated from that.
-    ``statement`` is empty for statements that are not the scenario's.
+    - ``statement``: the statement's text; empty if it is not one of the scenario's statements.
+    - ``hits``: how often periodic sampling found a session in this activity and statement.
+    - ``seconds``: the total time of all sessions, estimated from ``hits``.
     """
 
     activity: str
@@ -102,10 +103,12 @@ class Wait:
 class Waits:
     """Statistics on what the benchmark's database sessions were doing, from periodic samples during a phase.
 
+    An *activity* is a session's state in a sample, such as running or waiting for a row lock.
+
     - ``sessions``: the maximum number of sessions in one sample.
-    - ``holders``: how often a session at the head of a lock queue was found in each activity.
-    - ``over_time``: for each activity, the mean number of sessions in each period.
-    - ``times_s``: the midpoints of those periods.
+    - ``holders``: what the lock holders that blocked other sessions were doing, as a count for each activity.
+    - ``over_time``: for each activity, a time series of the mean number of sessions.
+    - ``times_s``: the time axis of ``over_time``, with the midpoint of each period.
     - ``foreign_session``: the last lock holder that did not belong to the benchmark.
     """
 

@@ -30,9 +30,12 @@ def has_responses(window: Window) -> bool:
 
 
 class WindowIndex:
-    """Key metrics of a time series, in arrays with one entry per window.
+    """An in-memory summary of a phase's time series, which avoids reading the full series from its file.
 
-    ``failed``, ``unknown`` and ``stores`` are totals over all windows.
+    Arrays such as ``successes`` have one entry per time window. Three attributes are totals over all windows:
+
+    - ``failed``, ``unknown``: the numbers of operations with these outcomes.
+    - ``stores``: the request latencies of each TiKV store.
     """
 
     def __init__(self) -> None:

@@ -62,9 +62,10 @@ class WindowSeries:
 
 @dataclass(frozen=True, slots=True)
 class StoreWindow:
-    """The requests that one store served as Region leader in one window.
+    """Statistics of the requests sent to one TiKV store, as Region leader, in one time window.
 
-    ``service`` has the service times of successful and abandoned requests, and ``failed`` counts failed requests.
+    - ``service``: the latencies of requests that succeeded, or that the client gave up waiting for.
+    - ``failed``: the number of failed requests.
     """
 
     service: CoarseCounts
@@ -78,8 +79,8 @@ class StoreWindow:
 class Window:
     """The latencies of one time window, usually a second. Times are in nanoseconds since the phase began.
 
-    ``series`` has the same names as ``Summary.series``, without ``TOTAL``. ``stores`` has the requests by store id; it
-    is empty if the driver cannot attribute requests to stores.
+    - ``series``: the latencies by operation and outcome, such as ``READ`` or ``READ-FAILED``. There is no ``TOTAL``.
+    - ``stores``: the latencies by TiKV store id; empty if the driver cannot attribute requests to stores.
     """
 
     start_ns: int
