@@ -150,10 +150,12 @@ def render_chart(
     wall_s: float | None = None,
     names: Sequence[str] = (),
 ) -> str:
-    """Render a chart as an HTML ``<figure>`` with the id ``name``. Its horizontal axis spans ``begin`` to ``end``.
+    """Render a chart as an HTML ``<figure>`` with the id ``name``.
 
-    ``wall_s`` is the time of position 0 in seconds since 1970; if given, the chart also shows the time of day. On a
-    ``date`` axis, positions are seconds since 1970. On a ``names`` axis, ``names`` labels the positions 0, 1, …
+    - ``begin``, ``end``: the range of the x axis.
+    - ``axis``: what the x values mean. With ``"date"``, they are Unix times in seconds.
+    - ``names``: the labels for x = 0, 1, …, if ``axis`` is ``"names"``.
+    - ``wall_s``: the Unix time at x = 0. If it is given, the chart also shows the time of day.
     """
     digits = {"percentile": 5, "names": 2}.get(axis, 1)
     axes = _SharedXCoordinates(digits)
@@ -228,10 +230,10 @@ SPARKLINE_CHARS = "▁▂▃▄▅▆▇█"
 
 
 def sparkline(values: Sequence[float | None], highest: float | None = None) -> str:
-    """Draw values as a row of characters for a terminal, with a dot for each missing value.
+    """Draw values as a row of bar characters for a terminal, with a dot for each missing value.
 
-    The height starts at 0, so small variations look small. A full bar stands for ``highest``. By default, this is the
-    largest value, but at least twice the median.
+    The scale runs from 0 to ``highest``, so small variations look small. ``highest`` defaults to the maximum value or
+    twice the median, whichever is larger.
     """
     known = sorted(value for value in values if value is not None)
     if highest is None:

@@ -52,9 +52,10 @@ __all__ = ["Comparison", "ComparisonRow", "FailOn", "NamedDocument", "compare_do
 
 COMPARED_PERCENTILES = (50.0, 99.0, 99.9)
 _LATENCY_SIGNIFICANCE_LEVEL = 0.02
-"""The accepted probability of falsely reporting a latency change. It is divided among the compared metrics.
+"""The accepted probability that a comparison reports any latency change that is only noise.
 
-Metrics with a ``--fail-on`` condition use a separate significance level.
+Each latency metric is tested at this level divided by the number of metrics (Bonferroni's correction). Metrics with a
+``--fail-on`` condition use ``significance_level`` instead.
 """
 _RECOMMENDED_DURATION_S = 120
 _MAX_ADVISED_RUNS = 30
@@ -65,15 +66,16 @@ _MAX_DIFFERENCES_SHOWN = 12
 class Comparison:
     """The result of comparing old and new runs, with a row for each metric.
 
-    ``failed`` and ``behind`` count as regressions regardless of the metrics.
-
     - ``old``, ``new``: the file names of the reports.
     - ``warnings``: messages on failed old runs and differing settings, which are shown first.
     - ``notes``: the statement whose time changed most, and advice for more conclusive results.
-    - ``failed``: the worst problem of each new run that failed.
-    - ``behind``: a problem for each new run that missed a target rate which the old runs reached.
     - ``labels``: the user's labels for the old and the new runs, or empty strings.
     - ``is_service``: whether latencies are measured from sending, rather than from the scheduled start.
+
+    Two fields list problems that count as regressions even if no metric got worse:
+
+    - ``failed``: the worst problem of each new run that failed.
+    - ``behind``: a problem for each new run that missed its target rate, although the old runs reached it.
     """
 
     old: tuple[str, ...]
@@ -176,7 +178,7 @@ def compare_documents(
 def evaluate_fail_on_conditions(comparison: Comparison, conditions: Sequence[FailOn]) -> list[Problem]:
     """Return a problem for each ``--fail-on`` condition that the new runs violate, or that is inconclusive.
 
-    A new run that missed a target rate which the old runs reached is a problem under any condition.
+    Using ``--fail-on`` also implies one more check: the new runs must reach their target rate if the old runs did.
     """
     problems = list(comparison.behind) if conditions else []
     for condition in conditions:
@@ -402,9 +404,10 @@ def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str
 def _describe_most_changed_statement(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument], rows: Sequence[ComparisonRow]
 ) -> str:
-    """Return a note that names the statement whose time changed most between the old and the new runs.
+    """Return a sentence that names the statement whose time changed most between the old and the new runs.
 
-    If no metric changed significantly, the statement is named only if its time has at least doubled or halved.
+    To avoid reporting noise, return an empty string if the statement's change is small. The minimum is a factor of 1.1
+    if ``rows`` shows a significant change in throughput or latency, and a factor of 2 if it shows none.
     """
     is_proven = any(row.change.speed in (Speed.SLOWER, Speed.FASTER) for row in rows)
     before = DatabaseCallTotals.from_runs("before", (each.measured_phase for each in old if each.has_metrics))
@@ -420,8 +423,8 @@ def _advice_for_inconclusive(
 ) -> Iterator[str]:
     """Yield advice on how many more runs would make an inconclusive comparison conclusive.
 
-    With ``--fail-on``, the advice covers all inconclusive conditions. Otherwise, it covers the inconclusive metric that
-    needs the fewest runs.
+    - With ``--fail-on`` conditions, advise enough runs to decide all of them.
+    - Without conditions, advise enough runs to decide at least one more metric.
     """
     if conditions:
         goals = [

@@ -117,9 +117,10 @@ class Document:
 
     @property
     def is_private(self) -> bool:
-        """Whether files written from this document should be readable only by their owner.
+        """Whether files written from this report should be readable only by their owner.
 
-        This includes documents with masked secrets, because they may contain other secrets that were not recognised.
+        This is true if the report was read from a private file. It is also true if a secret in the report was masked,
+        because the masking may have missed other secrets.
         """
         errors = [phase.errors for phase in self.phases]
         texts = (self.config, self.everything, self.cluster, self.driver, self.environment, self.warnings, errors)
@@ -187,8 +188,10 @@ def _sanitize_phase(phase: Summary) -> Summary:
 
 
 def environment(secret: Collection[str] = ()) -> dict[str, Any]:
-    """Describe the machine, the versions and the command line, as far as they are relevant for a measurement. Secrets
-    in the command line are masked; ``secret`` has the names of further properties that contain secrets."""
+    """Describe the machine, the software versions and the command line, for a report.
+
+    Known secrets in the command line are masked. ``secret`` names additional properties whose values must be masked.
+    """
     return {
         "python": platform.python_version(),
         "implementation": platform.python_implementation(),

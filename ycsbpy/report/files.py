@@ -138,12 +138,12 @@ def replace_atomically(path: str, *, private: bool = False) -> Iterator[Path]:
 
 
 def write_whole(path: str, parts: Iterable[str], *, private: bool) -> None:
-    """Write a file completely or not at all, unless it is a pipe or a device.
+    """Write the strings in ``parts`` to a file atomically. Raises ``RunError`` on failure.
 
-    Raises ``RunError`` if it cannot be written.
+    A pipe or a device cannot be replaced atomically, and is written directly.
 
-    Use ``private`` if secrets were masked. Then only the owner can read the file, because it may contain other secrets
-    that were not recognised.
+    ``private`` makes the file readable only by its owner. Use it for text with masked secrets, in case the masking
+    missed one.
     """
     with replace_atomically(path, private=private) as new, new.open("w", encoding="utf-8", errors="replace") as file:
         file.writelines(parts)  # command-line arguments may contain any bytes

@@ -36,9 +36,10 @@ _MAX_LAG_FRACTION, _MAX_LAG_S = 0.02, 0.1
 
 
 def reconstruct_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[str, Any]:
-    """Derive the problems of a report in the old JSON format (schema 1), so that it gives its original exit code.
+    """Rebuild the ``Problem`` objects that a report in the old JSON format (schema 1) lacks.
 
-    Return the values for the ``Document`` fields ``phases`` and ``problems``.
+    They are needed to reproduce the run's exit code. Return two keyword arguments for ``Document``: ``phases``, each
+    with its problems added, and the ``problems`` that belong to no phase.
     """
     text = from_json_value(dict[str, str], data.get("everything"), "everything").get("allowerrors", "0")
     allowed = from_json_value(PROPERTY_TABLE["allowerrors"].parse, text, "everything", "allowerrors")
@@ -82,10 +83,12 @@ def _reconstruct_phase_problems(phase: Summary, allowed: AllowedErrors) -> Itera
 
 
 def infer_legacy_script_errors(summary: Summary) -> Summary:
-    """Mark the errors that bugs in a scenario caused (``is_mistake``), which reports before 0.7.0 did not record.
+    """Fill in ``ErrorCount.is_mistake`` for a report from before ycsbpy 0.7.0, which did not store that flag.
 
-    An error is marked if the report's problems cite it as a script error, or if it is an exception that a scenario's
-    operation raised.
+    The flag means that a bug in the user's scenario caused the error. It is set in two cases:
+
+    - One of ``summary.problems`` reports such a bug, and quotes the error's message.
+    - The error is a Python exception that a scenario's operation raised.
     """
     quotes = [problem.text for problem in filter_script_errors(summary.problems)]
     errors = []
@@ -97,9 +100,10 @@ def infer_legacy_script_errors(summary: Summary) -> Summary:
 
 
 def legacy_redis_warnings(drivers: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
-    """Yield a warning if only some of the runs wrote to Redis with the Lua scripts of an earlier release.
+    """Yield a warning if the compared runs mix ycsbpy's old and current ways of writing to Redis.
 
-    ``drivers`` maps the name of each run to its ``Document.driver``.
+    Earlier releases wrote with Lua scripts, so their results are not comparable. ``drivers`` maps each run's name to
+    the driver information in its report.
     """
     on_hiredis = [name for name, driver in drivers.items() if driver.get("client", "").startswith("hiredis ")]
     older = [name for name in on_hiredis if "writes" not in drivers[name]]

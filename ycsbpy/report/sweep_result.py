@@ -120,9 +120,10 @@ class SweepResult:
 
     @cached_property
     def verdicts(self) -> list[str]:
-        """The conclusions as sentences: how the servers compare, and which variants are best.
+        """The sweep's conclusions as sentences: how the servers compare, and which variants are best.
 
-        For one configuration tracked over time, they compare the latest run with the earlier ones.
+        If the runs track a single configuration over time, the sentences instead compare the latest run with the
+        earlier runs.
         """
         if self.is_trend:
             return list(self._describe_trend())
@@ -352,9 +353,10 @@ def build_overall_metrics_table(result: SweepResult, metrics: Sequence[str] = OV
 
 
 def with_server_names(result: SweepResult) -> SweepResult:
-    """Return a copy for display, with server names such as ``MariaDB 10.11`` instead of drivers and URLs.
+    """Return a copy of ``result`` for display, with server names such as ``MariaDB 10.11`` instead of drivers and URLs.
 
-    If two servers have the same name, or one never responded, the differing parts of their URLs are used.
+    This needs a known, unique name for every server. If a name is missing or duplicated, all servers are labelled with
+    a distinguishing part of their URL, such as the host.
     """
     pairs = {
         (variant.values.get("database", ""), point.subject.database)
@@ -377,9 +379,10 @@ def with_server_names(result: SweepResult) -> SweepResult:
 
 
 def _short_server_names(urls: Collection[str]) -> dict[str, str]:
-    """Map server URLs to short display names: their hosts, or else their ``host:port`` or paths.
+    """Map each server URL to a short, unique display name.
 
-    The first choice that distinguishes all URLs is used. The result is empty if no choice does.
+    These parts of the URLs are tried in order: ``host``, ``host:port``, ``path`` and ``host:port/path``. The first part
+    that is different in every URL is used. If there is none, the mapping is empty.
     """
     matches = [match for url in urls if (match := _URL_PATTERN.match(url))]
     for part in ("host", "address", "path", "place"):

@@ -42,11 +42,11 @@ _MAX_CONFIDENCE_BOUNDS_RATIO = 100
 class ComparisonRow:
     """The change of one metric between old and new runs. Latencies are in nanoseconds.
 
-    ``kind`` and ``rank`` identify the metric:
+    For an operation's latency percentile, ``kind`` is the operation type and ``rank`` is the percentile, such as
+    ``READ`` and 99.
 
-    - A latency percentile: the operation type and the percentile, such as ``READ`` and 99.
-    - A throughput: ``TOTAL`` or ``CAPACITY``, and ``None``.
-    - A row of ``Comparison.overall``: a name such as ``tps``, and ``None``.
+    For all other metrics, ``rank`` is ``None``, and ``kind`` names the metric: ``TOTAL`` for the throughput,
+    ``CAPACITY`` for the result of a capacity search, or a name such as ``tps``.
     """
 
     kind: str
@@ -68,9 +68,10 @@ class ComparisonRow:
 
 @dataclass(frozen=True, slots=True)
 class FailOn:
-    """A regression that fails a comparison: ``READ.p99 +5%``, ``p99 +5%`` (any operation) or ``rate -5%``.
+    """A ``--fail-on`` condition: how much worse a metric may get before a comparison fails.
 
-    ``name`` is the metric, and ``share`` the allowed change as a fraction.
+    For example, ``READ.p99 +5%`` has ``name="READ.p99"`` and ``share=0.05``. ``p99 +5%`` applies to every operation
+    type, and ``rate -5%`` limits the drop in throughput.
     """
 
     name: str

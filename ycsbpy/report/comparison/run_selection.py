@@ -27,10 +27,15 @@ def parse_fail_on_conditions(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]
 def select_baseline_runs(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument] = (), last: int | None = None
 ) -> list[NamedDocument]:
-    """Return the runs in ``old`` to compare against, oldest first. ``last`` keeps only that many of the newest.
+    """Return the runs in ``old`` to use as the baseline of a comparison, oldest first.
 
-    A run is unsuitable if it is also in ``new``, has no metrics, or was saved as ``*.failed.json``. Unsuitable runs are
-    used only if there are no others.
+    These runs are skipped, unless that would leave no baseline:
+
+    - runs that are also in ``new``
+    - runs without metrics
+    - runs saved as ``*.failed.json``
+
+    With ``last=N``, only the newest N of the remaining runs are returned.
     """
     known = {_real_path(each) for each in new}
     runs = [each for each in distinct_runs(old) if _real_path(each) not in known and each.has_metrics] or distinct_runs(

@@ -29,9 +29,10 @@ def unused_settings(document: Document) -> dict[str, str]:
 
 
 def _inapplicable_properties(document: Document) -> Iterator[tuple[str, str]]:
-    """Yield name patterns of the properties that do not apply to this run, each with the reason.
+    """Yield (name patterns, reason) for the properties that could have no effect on this run.
 
-    These properties cause no warning, because workload files often set them just in case.
+    An example is ``native.threads`` if the clients ran in Python. The run itself does not warn about these properties,
+    because workload files often set them just in case.
     """
     value = document.everything.get
     if document.database == "tikv" and value("tikv.type") == "raw":

@@ -1,7 +1,7 @@
 """Formats the metrics of a phase in go-ycsb's three styles: lines, a table, or JSON.
 
-With ``as_go_ycsb``, the output is identical to go-ycsb's. Then JSON has text instead of numbers, and failed operations
-have go-ycsb's names, such as ``READ_ERROR``.
+By default, the output differs from go-ycsb's in details. The option ``as_go_ycsb`` makes it identical: numbers in JSON
+become strings, and failures are named ``READ_ERROR`` instead of ``READ-FAILED``.
 """
 
 from __future__ import annotations
@@ -58,9 +58,10 @@ def build_stats_rows(
 ) -> list[OperationStatsRow]:
     """Return a row of latency statistics for each operation type and outcome, sorted by name.
 
-    With a target rate, ``show`` selects service times, response times or both. Response times include operations that
-    were scheduled but never started; the count and the rate do not. With ``batch_sizes``, the count of successful
-    batches is converted to records.
+    - ``show``: whether a run with a target rate gets rows for service times, response times or both.
+    - ``batch_sizes``: the records per batch in a data load. If given, rows of successful batches count records.
+
+    Operations that were scheduled but never started affect only the response times, not a row's count or rate.
     """
     shown: dict[str, LatencyStats] = {}
     for name, entry in series.items():
@@ -73,9 +74,10 @@ def build_stats_rows(
 
 
 def count_records(name: str, series: Mapping[str, Series], batch_sizes: Mapping[str, float]) -> int:
-    """Return the count to print for ``name``, such as ``READ``: its number of operations.
+    """Return the value of the count column for the output row ``name``, such as ``READ``.
 
-    If the operations are the successful batches of a load, return the number of records in them instead.
+    This is normally the number of operations. In a batched data load, each successful operation writes
+    ``batch_sizes[name]`` records, and the number of records is returned.
     """
     if name == TOTAL and batch_sizes:
         return sum(count_records(kind, series, batch_sizes) for kind in batch_sizes if kind in series)
@@ -88,9 +90,9 @@ def as_go_ycsb_names(series: Mapping[str, Series]) -> dict[str, Series]:
 
 
 def go_ycsb_name(name: str) -> str:
-    """Return go-ycsb's name of a series, such as ``READ_ERROR`` for ``READ-FAILED``.
+    """Translate an operation's name and outcome to go-ycsb's spelling, such as ``READ-FAILED`` to ``READ_ERROR``.
 
-    Deliberate reads of absent keys count as ordinary reads.
+    ``READ_ABSENT``, a deliberate read of a key that does not exist, becomes ``READ``.
     """
     kind, _, outcome = name.partition("-")
     kind = OpKind.READ.name if kind == "READ_ABSENT" else kind

@@ -1,9 +1,13 @@
-"""Writes HdrHistogram interval logs: the complete latency distribution of every window, readable by existing tools.
+"""Writes HdrHistogram interval logs, from which existing tools can read each time window's latency distribution.
 
-A log starts with comments (the format and the start of the run) and a header line. Each further line is one interval of
-one series: ``Tag=READ,start,length,max,histogram``. Times are in seconds, and the largest value is divided by a
-million. The histogram has nanoseconds or microseconds in the V2 compressed encoding as base64. The log has no lines for
-the total, because tools can merge the tags.
+A log starts with comments (the format and the start of the run) and a header line. Each further line covers one
+operation type in one time window, as ``Tag=READ,start,length,max,histogram``:
+
+- ``start``, ``length``: the time window, in seconds.
+- ``max``: the histogram's largest value, divided by a million.
+- ``histogram``: the latencies in nanoseconds or microseconds, in the V2 compressed encoding as base64.
+
+The log has no lines for the total, because tools can merge the tags.
 
 Compressing a histogram takes about a millisecond, so a separate thread does this instead of the event loop.
 """

@@ -50,10 +50,12 @@ def write_junit(document: Document, path: str) -> None:
 
 
 def comparison_junit(comparison: Comparison) -> str:
-    """Return JUnit XML with a test for each ``--fail-on`` condition and metric.
+    """Return a comparison of old and new runs as JUnit XML.
 
-    Inconclusive tests are skipped, or fail with ``--fail-inconclusive``. Without conditions, each metric is a test that
-    fails if it got slower.
+    - With ``--fail-on``, there is a test for each condition and each metric that it applies to.
+    - Without ``--fail-on``, there is a test for each metric, which fails if the new runs are slower.
+
+    An inconclusive test is marked as skipped. ``--fail-inconclusive`` marks it as failed instead.
     """
     outcomes: dict[str, _Outcome] = {"failed": "failure", "slower": "failure"}
     outcomes["inconclusive"] = "failure" if comparison.fail_inconclusive else "skipped"

@@ -1,8 +1,10 @@
-"""Writes percentile files: the complete latency distribution of a series, from the smallest to the largest value.
+"""Writes percentile files: tables of an operation's latency at percentiles from 0 to 100.
 
-There are two formats of the same table. ``.hgrm`` is HdrHistogram's own format, which its plotter reads. It has
-milliseconds, and five steps each time the distance to 100 % halves. ``-percentiles.txt`` is go-ycsb's format. It has
-microseconds, one step, and tabs in the heading.
+There are two formats:
+
+- ``-percentiles.txt`` is go-ycsb's format, in microseconds and with tabs in the heading. Each row halves the distance
+  to 100 %: 50 %, 75 %, 87.5 % and so on.
+- ``.hgrm`` is the format that HdrHistogram's plotter reads, in milliseconds. Its rows are five times as dense.
 """
 
 from __future__ import annotations

@@ -193,8 +193,10 @@ def _add_histogram(family: Any, labels: list[str], counts: CoarseCounts) -> None
 
 @asynccontextmanager
 async def serve_metrics(metrics: PrometheusMetrics, host: str, port: int) -> AsyncIterator[str]:
-    """Serve the metrics on the running event loop; yields their address. Raises ``UsageError`` if the host and the port
-    cannot be used. Port 0 is any free one."""
+    """Serve Prometheus metrics over HTTP on the running event loop, and yield their URL.
+
+    Port 0 selects a free port. Raises ``UsageError`` if the server cannot listen on the address.
+    """
     from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, generate_latest
 
     from ycsbpy import webserver

@@ -32,10 +32,11 @@ _QUEUE_POLL_NS = 200_000_000
 class RawLatencyWriter:
     """Writes a CSV line for each operation of a phase to a file, or to standard output if the path is empty.
 
-    go-ycsb writes three columns, ``operation,timestamp_us,latency_us``: the time at which the operation was sent, in
-    microseconds since 1970, and its service time. ycsbpy adds the response time (in a run with a target) and the
-    outcome. With ``as_go_ycsb``, there are only three columns, and each operation that counts towards the total is
-    followed by a ``TOTAL`` line.
+    The first three columns are go-ycsb's: ``operation``, ``timestamp_us`` (the Unix time of sending) and ``latency_us``
+    (the service time). Two more columns have the response time, if there is a target rate, and the outcome.
+
+    ``as_go_ycsb`` reproduces go-ycsb's output exactly. It omits the two extra columns, and adds a ``TOTAL`` line after
+    each operation that counts towards the total.
     """
 
     def __init__(self, path: str, *, as_go_ycsb: bool, names: Sequence[str] = KIND_NAMES) -> None:
@@ -90,8 +91,10 @@ def _default_csv_row_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool
 def _go_ycsb_csv_row_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
     """Return (operation label, outcome label, counts towards ``TOTAL``) for a raw latency line in go-ycsb's format.
 
-    A failed read-modify-write has the same label as a successful one. Only its read and its update count towards
-    ``TOTAL``.
+    Read-modify-writes are special in two ways:
+
+    - Their label gets no ``_ERROR`` suffix when they fail.
+    - They never count towards ``TOTAL``, because the read and the update inside them already do.
     """
     if kind == OpKind.READ_MODIFY_WRITE.name:
         return kind, outcome.name, False

@@ -146,7 +146,8 @@ def describe_measured_server(document: Document) -> list[tuple[str, str]]:
 def stop_reason(summary: Summary) -> str:
     """Return the reason why a phase ended early, worded for display.
 
-    The values of ``stopped_by`` cannot be reworded themselves, because JSON reports store them.
+    For example, ``a missed objective`` in ``summary.stopped_by`` is shown as ``a missed SLO``. The field itself keeps
+    its wording, because it is part of the JSON report format.
     """
     reworded = {
         "a missed objective": "a missed SLO",

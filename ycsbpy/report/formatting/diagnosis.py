@@ -83,8 +83,8 @@ _MAX_SOURCE_LOCATIONS = 3
 class DiagnosisIntro(NamedTuple):
     """The first sentences of a bottleneck diagnosis, which say where operations spent their time.
 
-    ``statement`` is the statement that took the most time, if any. It is shown on its own line, between the other two
-    texts.
+    The sentences may quote the database statement that took the most time. They are split into three fields so that
+    this ``statement`` can be shown on its own line.
     """
 
     text_before_statement: str
@@ -147,10 +147,13 @@ def select_findings_to_show(summary: Summary) -> list[Finding]:
 
 
 def select_breakdowns_to_show(summary: Summary) -> list[Breakdown]:
-    """Select the operations whose latency breakdown is shown; none if the phase was too short.
+    """Select the latency breakdowns to show in a phase's result; none if the phase was too short.
 
-    Operations that missed an SLO are preferred. The fallback is the operation that the main finding concerns, or else
-    the one with the most total time.
+    The first of these choices that exists is used:
+
+    1. The breakdowns of the operations that missed an SLO.
+    2. The breakdown of the operation that the main bottleneck affects.
+    3. The breakdown of the operation with the most total time.
     """
     diagnosis = summary.diagnosis
     if diagnosis is None or diagnosis.is_short or not diagnosis.breakdowns:

@@ -37,10 +37,12 @@ def format_titled_lines(pairs: Sequence[tuple[str, str]]) -> list[str]:
 
 
 def format_text_table(rows: Sequence[Sequence[str]], numeric_columns: Collection[int]) -> list[str]:
-    """Format a table for 80 columns, right-aligning the columns in ``numeric_columns``.
+    """Format a table as lines of up to 80 characters, right-aligning the columns in ``numeric_columns``.
 
-    If the table is too wide, its columns move closer together, or else a long first cell gets its own line. A row with
-    only a first cell is a subheading.
+    To make a wide table fit, the gaps between columns shrink to one space. If that would not be enough, long cells in
+    the first column are printed on a line of their own.
+
+    A row that is empty except for its first cell is printed as a subheading.
     """
     rows = [[printable(cell) for cell in row] for row in rows]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]

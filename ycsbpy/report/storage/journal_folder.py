@@ -1,8 +1,12 @@
 """Journals a running job's results on disk, and recovers a report from the journal after ``kill -9``.
 
-A journal is a folder ``run.json.unfinished-…`` beside the report. Without a report, or if that disk is full, it is in
-the user's state folder. Its file ``document`` has the report so far without windows, and is replaced atomically. Its
-append-only file ``windows`` has a line for each window, and is locked by the running process.
+A journal is a folder with two files:
+
+- ``document``: the report so far, without its time series. Each save replaces this file atomically.
+- ``windows``: the time series, with a line appended for each time window. The running process locks this file.
+
+The journal for ``run.json`` is ``run.json.unfinished-…`` in the same folder. The user's state folder is used instead if
+the job writes no report, or if the report's disk is full.
 """
 
 from __future__ import annotations
@@ -75,7 +79,8 @@ class JournalFolder:
     def save_document(self, document: Document) -> None:
         """Replace the report saved in the journal folder. Raises ``RunError``.
 
-        The report of a finished run must include its time series, because recovery then ignores the ``windows`` file.
+        If the run has finished, ``document`` must include its time series. Recovery adds the separately saved time
+        series only to reports of unfinished runs.
         """
         write_document(document, str(self._folder / "document"))
 
@@ -103,8 +108,13 @@ def journal_path_prefixes(report: str) -> list[Path]:
 def recover_report(name: str, notify: Callable[[str], None]) -> str:
     """Recover a killed run's report if there is one, and return the path that ``ycsbpy report`` should read.
 
-    ``name`` is the report that the run should have written, or its journal folder, or empty for the last run without a
-    report. Raises ``YcsbpyError``.
+    ``name`` selects the run in one of three ways:
+
+    - The path of the report that the run should have written.
+    - The path of the journal folder in which the run saved its partial results.
+    - An empty string, for the latest killed run that was given no report path.
+
+    Raises ``YcsbpyError``.
     """
     path = Path(name)
     if _JOURNAL_NAME_INFIX in path.name and os.path.isdir(path):  # noqa: PTH112  it raises nothing

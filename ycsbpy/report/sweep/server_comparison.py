@@ -43,8 +43,9 @@ __all__ = [
 class ServerComparison(NamedTuple):
     """The comparison of one metric between two servers that ran with otherwise equal settings.
 
-    ``varied_setting`` names the varied setting that selects the server. If the runs cannot be compared, ``change`` is
-    ``None`` and ``verdict`` has the reason.
+    - ``varied_setting``: the name of the sweep setting in which ``old`` and ``new`` differ.
+    - ``change``: the measured change; ``None`` if the runs cannot be compared.
+    - ``verdict``: the conclusion in words, or the reason why the runs cannot be compared.
     """
 
     varied_setting: str

@@ -35,8 +35,11 @@ class PlannedVariant:
 class SweepOwnedTable:
     """A table that the sweep created, and may therefore drop.
 
-    ``number`` is the suffix of its name. ``state`` is ``loading``, ``ready``, or ``changed`` if it must be reloaded
-    before the next run.
+    ``number`` is the suffix of the table's name. ``state`` is one of:
+
+    - ``loading``: the load has not finished.
+    - ``ready``: the next run can use the table.
+    - ``changed``: the table must be reloaded before the next run.
     """
 
     number: int

@@ -55,8 +55,8 @@ _CAPACITY_LIMIT_LABELS = {Limit.CLIENT: "This client", Limit.MAX_RATE: "--max-ra
 class Point:
     """A compact summary of one run's report, so that hundreds of runs fit into memory.
 
-    ``figures`` has the metrics: ``rate``, ``p99``, ``READ.p99`` and so on. It is empty for a run with a ``failure``,
-    unless the run only missed an SLO.
+    ``figures`` has the metrics, such as ``rate``, ``p99`` and ``READ.p99``. A run that missed an SLO keeps its metrics.
+    After any other ``failure``, ``figures`` is empty.
     """
 
     file: str
@@ -219,10 +219,10 @@ def variant_name(values: Mapping[str, str]) -> str:
 
 
 def group_into_variants(points: Sequence[Point]) -> tuple[Variant, ...]:
-    """Group separately made runs by their settings. Each group of runs with equal settings is a variant.
+    """Group runs into variants, which are sets of runs with equal settings.
 
-    Runs are also grouped by the user's ``label`` property if every label occurs several times. Otherwise, labels are
-    ignored, because they may just name individual runs, such as nightly builds.
+    The user's ``label`` property counts as a setting only if every label occurs on at least two runs. A label that
+    occurs once suggests that the labels name single runs, such as nightly builds, rather than groups.
     """
     points = sorted(points, key=lambda point: point.started_s)
     names = differing_settings([point.settings for point in points])

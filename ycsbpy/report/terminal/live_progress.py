@@ -1,6 +1,8 @@
-"""Shows the progress of a run on a terminal: a line with the rate, p99, errors and remaining time, a line with the
-stores, and the latest events in the cluster. They are written to standard error, and removed at the end. Without a
-terminal, nothing is shown."""
+"""Shows the live progress of a run on standard error, if that is a terminal.
+
+One line has the rate, p99, errors and remaining time. Further lines show the TiKV stores and the latest cluster events.
+The display is erased when the run ends.
+"""
 
 from __future__ import annotations
 
