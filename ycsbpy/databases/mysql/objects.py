@@ -190,11 +190,11 @@ class MysqlObjects(SchemaObjects):
         return first.lower() == second.lower()
 
     async def table_ids(self) -> set[str]:
-        """Return the storage engine's ids of all tables. They reveal whether a stored routine has created a new table
-        or only renamed an existing one.
+        """Return the storage engine's ids of all tables. An id survives a rename, so a user's renamed table is not
+        mistaken for one that the scenario created.
 
-        On TiDB the result is empty, because its id query reads only one named schema. TiDB has no stored routines, so
-        the ids are not needed there.
+        On TiDB the result is empty, because its id query reads only one named schema. The ids are not needed there:
+        TiDB has no stored routines, in which a rename could go unnoticed.
         """
         return set((await self._fetch_table_ids("%")).values())
 
