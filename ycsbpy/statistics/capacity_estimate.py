@@ -1,12 +1,12 @@
-"""Estimates the rate at which a cluster begins to miss an SLO, from steps at several rates.
+"""Estimates a cluster's capacity: the rate at which it begins to miss an SLO.
 
-An SLO such as "p99 below 5 ms" means "at most 1 % of the operations are late". The fraction of late operations grows
-with the rate. The *crossing* is the rate at which it reaches the allowed fraction. Counting late operations has less
-noise than a percentile, and the counts of all steps add up to one estimate.
+An SLO such as "p99 below 5 ms" means "at most 1 % of the operations are late". The input is the number of late
+operations at each tested rate. Such counts are less noisy than percentiles, and all rates can contribute to one
+estimate.
 
-The model is ``late fraction = allowed fraction * (rate / crossing) ** slope``. Each candidate crossing on a grid is
-scored by how well it explains all steps, with slopes from flat (background noise) to steep (a queue just below
-saturation).
+The model is ``late fraction = allowed fraction * (rate / capacity) ** slope``. A grid search scores each pair of
+capacity and slope by how well it explains the counts. The slopes range from flat (background noise) to steep (a queue
+just below saturation).
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ A coarse pass finds the plausible range, and a fine pass searches within that ra
 _LOG_LIKELIHOOD_CUTOFF = 12.0
 """A candidate capacity is discarded if its log-likelihood is this far below that of the best candidate."""
 _MAX_LOG_SLO_MISS_RATIO = 3.0
-"""The limit for ``|log(SLO misses / allowed misses)|`` at a tested rate.
+"""Limits how much a rate far from the capacity can influence the capacity estimate.
 
-The capacity model is valid only within this range, so more extreme ratios are clamped.
+The estimator models ``log(SLO misses / allowed misses)``, and clamps it to plus or minus this value (3.0 is a factor of
+20). The model is not valid beyond that range.
 """
 _DEFAULT_SLO_MISS_BURST_SIZE = 20.0
 
@@ -47,9 +48,11 @@ class SloCountsAtTargetRate:
 
 
 class CapacityQuantiles(NamedTuple):
-    """Quantiles of the estimated rate at which an SLO is first missed.
+    """An estimate of the capacity (the rate at which an SLO is first missed), with its uncertainty.
 
-    ``low`` is the 2.5 % quantile, ``conservative_rate`` the 35 %, ``median`` the 50 % and ``high`` the 97.5 % quantile.
+    - ``median``: the central estimate.
+    - ``low``, ``high``: its 95 % interval.
+    - ``conservative_rate``: a slightly lower estimate (the 35 % quantile), which is more likely to meet the SLO.
     """
 
     low: float

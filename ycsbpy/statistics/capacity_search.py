@@ -10,13 +10,15 @@ operations, which miss an SLO::
             ...  # count another second
     result = search.result()
 
-The search doubles the rate until an SLO is missed. Then it runs steps at the estimated capacity until the estimate is
-precise, and sustains the resulting rate for half a minute. All steps contribute to one estimate (see
-``capacity_estimate.py``).
+The search has up to four stages:
 
-If most late operations fall into a few seconds, a last step at a lower rate finds out why. A cluster that was merely
-saturated has hardly any late operations at the lower rate. A cluster that stalls now and then still has them, and the
-result then depends on how many stalls occurred during the search.
+1. Double the rate until an SLO is missed.
+2. Run steps at the estimated capacity until the estimate is precise. The estimate uses all steps so far (see
+   ``capacity_estimate.py``).
+3. Confirm the resulting rate for half a minute.
+4. If most late operations fell into a few seconds, test a lower rate. Lateness from saturation disappears there, but
+   lateness from occasional stalls does not. Stalls make the result unreliable, because it depends on how many happened
+   to occur.
 """
 
 from __future__ import annotations
@@ -54,10 +56,11 @@ _STALL_CHECK_RATE_FACTOR, _STALL_CHECK_STEP_S = 0.85, 20
 
 
 class SearchStep(NamedTuple):
-    """One step of a capacity search: run at ``rate``, ignore ``warmup_seconds`` seconds, then measure for up to
-    ``seconds``.
+    """The instructions for testing one ``rate`` in a capacity search.
 
-    The step ends early if an SLO is clearly missed, or after ``min_seconds`` seconds if all are clearly met.
+    - ``warmup_seconds``: how long to run before measuring.
+    - ``seconds``: the maximum time to measure. The test ends sooner if an SLO is clearly missed.
+    - ``min_seconds``: the time after which the test may end if all SLOs are clearly met.
     """
 
     rate: float
@@ -253,8 +256,11 @@ class CapacitySearch:
     def _probe_rate(self, rate: float) -> Iterator[SearchStep]:
         """Yield one or two measurement steps that test whether ``rate`` meets the SLOs.
 
-        If time permits, a step runs long enough for the strictest SLO to allow ten misses: 1,000 operations for a p99.
-        A narrow failure is tested again, so that a single stall does not stop the search from trying higher rates.
+        The second step is a retry after a narrow failure, so that a single stall does not keep the search from trying
+        higher rates.
+
+        If time permits, each step is long enough to have ten operations beyond the SLOs' highest percentile. For a p99,
+        that takes 1,000 operations.
         """
         needed = 10 / min(estimator.allowed_fraction for estimator in self._estimators) / rate
         step = SearchStep(rate, 2, min(self._scale_to_time_budget(30), max(5, round(needed))))

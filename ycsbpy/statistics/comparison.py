@@ -1,12 +1,12 @@
 """Tests whether a new build is faster than, slower than or equal to an old one, or whether the runs are inconclusive.
 
-A run's metric deviates from its build's true value for two reasons, both measured in natural logarithms:
+Metrics are compared on a natural log scale. The test allows for two sources of noise:
 
-- Sampling *error* within the run. ``estimate_run_metrics`` derives it from blocks of seconds, because slow operations
-  come in bursts.
-- The *spread*, or standard deviation between runs, caused by changing conditions. Two or three runs reveal little about
-  it, so ``compare`` starts from a prior. The runs update that prior, and so do the other rows of a sweep
-  (``PooledNoise``).
+- *Error* is the sampling noise within one run. ``estimate_run_metrics`` derives it from time segments of the run.
+  Single operations are not independent samples, because slow ones come in bursts.
+- *Spread* is the standard deviation between runs, caused by changing conditions. Two or three runs are too few to
+  measure it, so ``compare`` combines them with a Bayesian prior. In a sweep, the runs with other settings also
+  contribute (see ``PooledNoise``).
 
 ``docs/compare.md`` states the assumptions for users.
 """
@@ -55,10 +55,10 @@ MetricKey = str | float
 EQUIVALENCE_MARGIN = 0.1
 """The verdict is "no difference" only if the relative change is known to be smaller than this."""
 THROUGHPUT_SIGNIFICANCE = 0.02
-"""The accepted probability that a report falsely shows any change in throughput.
+"""The significance level for throughput: the accepted probability that a report shows a change that is only noise.
 
-A report may have a false positive with 5 % probability in total. The other 3 % are reserved for latencies and for noise
-that the model does not cover.
+A report's total budget for false positives is 5 %. Throughput gets 2 %, which leaves 3 % for latencies and for
+unmodelled noise.
 """
 TIME_SEGMENTS_PER_RUN, MIN_TIME_SEGMENTS = 20, 5
 _MIN_OPERATIONS_TO_ESTIMATE = 20
@@ -95,9 +95,10 @@ class WindowHistogram(Protocol):
 class RunTimeSeries:
     """The time series of one run, from which its metrics and their standard errors are estimated.
 
-    ``windows`` and ``rates`` have the latency histogram and the throughput of each time window. ``percentile_ns``
-    returns a latency percentile of the whole run. Operations that were scheduled but never started count in response
-    times, but not in the throughput.
+    - ``windows``: the latency histogram of each time window. Histograms of response times include the operations that
+      were scheduled but never started.
+    - ``rates``: the throughput of each time window, which excludes those operations.
+    - ``percentile_ns``: a function that returns a latency percentile of the whole run.
     """
 
     windows: Sequence[WindowHistogram]
@@ -106,11 +107,12 @@ class RunTimeSeries:
 
 
 class Estimate(NamedTuple):
-    """A metric measured in one run, with its uncertainty. All numbers are on a natural log scale.
+    """A metric measured in one run, with its uncertainty.
 
-    - ``error``: the standard error; infinite if the run has too few operations.
-    - ``spread``: the expected standard deviation between repeated runs.
-    - ``at_least``: whether ``value`` is only a lower bound.
+    - ``value``: the natural logarithm of the metric.
+    - ``error``: the standard error of ``value`` (0.02 is about 2 %); infinite if the run has too few operations.
+    - ``spread``: the expected standard deviation of ``value`` between repeated runs.
+    - ``at_least``: whether ``value`` is only a lower bound, as when the client limited the throughput.
     """
 
     value: float
@@ -141,8 +143,9 @@ class Speed(Enum):
 class Change:
     """The change of a metric from the old runs to the new ones.
 
-    ``change`` is 0.05 if the metric rose by 5 %, and ``low`` and ``high`` bound its interval. ``noise`` is the standard
-    deviation of the metric's logarithm in a single run.
+    - ``change``: the relative change; 0.05 if the metric rose by 5 %.
+    - ``low``, ``high``: the confidence interval of ``change``.
+    - ``noise``: how much a single run's result varies, as a standard deviation on a log scale (0.02 is about 2 %).
     """
 
     old: float
@@ -180,10 +183,14 @@ class Change:
 
 
 def significance_level(kinds: int, gated: int = 0) -> float:
-    """Return the two-sided significance level for each compared metric, with Bonferroni's correction.
+    """Return the two-sided significance level for each compared metric.
 
-    The overall 5 % is divided by ``kinds``, the number of operation types, or by ``gated / 2`` if that is larger.
-    ``gated`` is the number of metrics that ``--fail-on`` checks. It is halved because those tests are one-sided.
+    More tests give more false positives, so 5 % is divided by the number of tests (Bonferroni's correction). That
+    number is the larger of:
+
+    - ``kinds``, the number of operation types.
+    - Half of ``gated``, the number of metrics that ``--fail-on`` checks. Each counts as half a test, because it can
+      fail in only one direction.
     """
     return 0.05 / max(kinds, gated / 2, 1)
 
@@ -232,9 +239,13 @@ class _RunSegments:
     def estimate_percentile(self, percentile: float, level: float) -> Estimate:
         """Estimate a latency percentile and its standard error.
 
-        Because of sampling noise, the true p99 could be as low as, say, the measured p98.5. The standard error is
-        derived from the gap between those two latencies. The gap to a higher percentile is not used, because too few
-        operations are that slow.
+        The standard error is found in two steps, shown here for the p99:
+
+        1. Find the lower confidence bound at the significance ``level``. For example, the true p99 may be as low as the
+           measured p98.5.
+        2. Convert the latency difference between the p98.5 and the p99 to a standard error.
+
+        The upper bound is not used, because too few operations lie above the p99 to measure it.
         """
         z = _critical_z(level)
         t = critical_value(level, len(self._segments) - 1) if self._has_enough_segments else z
@@ -285,8 +296,9 @@ class _RunSegments:
 class PooledNoise:
     """Estimates a metric's run-to-run variance from all tests of a sweep, because each test has only a few runs.
 
-    Each entry of ``rows`` is one test (a combination of settings), with a list of runs for each server. The entries
-    must be independent, so do not pass two metrics of the same runs.
+    A test is one combination of settings. ``rows`` has the metric's measurements, indexed by
+    ``[test][server][repetition]``. The tests must be statistically independent, so no run may appear in two of them,
+    even with different metrics.
     """
 
     def __init__(self, rows: Iterable[Sequence[Sequence[Estimate]]]) -> None:
@@ -304,9 +316,10 @@ class PooledNoise:
         self._prior = RunToRunStddevPrior(likelihoods)
 
     def noise_prior_for(self, run_groups: Sequence[Sequence[Estimate]]) -> list[float]:
-        """Return the prior distribution of the run-to-run standard deviation for the runs being compared.
+        """Predict the run-to-run standard deviation of ``run_groups`` from the sweep's other runs.
 
-        The prior is learned from the sweep's other runs. It has a probability for each of the ``STDDEV_MULTIPLIERS``.
+        The result is a Bayesian prior. Entry ``i`` is the probability that the standard deviation is
+        ``STDDEV_MULTIPLIERS[i]`` times the expected one.
         """
         return self._prior.probabilities_excluding_tests(
             {self._row_of[key] for key in map(_run_group_key, run_groups) if key in self._row_of}
@@ -358,9 +371,10 @@ def combine_estimates(runs: Sequence[Estimate], level: float = 0.05) -> Interval
 
 
 class _RunGroupMean(NamedTuple):
-    """The weighted mean of a group of runs, assuming a given run-to-run standard deviation.
+    """The weighted mean of a metric over a group of runs, computed for one assumed run-to-run standard deviation.
 
-    ``variance`` is the variance of that mean, and ``log_likelihood`` rates how well the assumption fits.
+    - ``variance``: the variance of the mean.
+    - ``log_likelihood``: how well the assumed standard deviation explains the differences between the runs.
     """
 
     mean: float
@@ -379,9 +393,11 @@ class _RunGroupMean(NamedTuple):
     def standard_error_of_difference(self, other: _RunGroupMean) -> float:
         """Return the standard error of ``self.mean - other.mean``, for testing whether this group's mean is higher.
 
-        The variance per run of ``other`` is raised to at least this group's, as the null hypothesis of equal builds
-        implies. This guards against an underestimate: a percentile's standard error is measured only downwards, but
-        this test depends on how much higher ``other.mean`` could be.
+        The test depends on how much higher the true mean of ``other`` could be. ``other.variance`` may understate that,
+        because a percentile's error is estimated only from the latencies below it.
+
+        To be safe, the runs of ``other`` are assumed to be at least as noisy as this group's. That holds if the two
+        builds are equal, which is the null hypothesis.
         """
         alike = self.variance * self.run_count / other.run_count
         return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_TO_RUN_STDDEV**2 / other.run_count)))
@@ -407,10 +423,14 @@ def _fit_candidate_stddevs(run_groups: Sequence[Sequence[Estimate]]) -> dict[flo
 def _fit_and_weight_candidate_stddevs(
     run_groups: Sequence[Sequence[Estimate]], shared: PooledNoise | None = None
 ) -> tuple[list[list[_RunGroupMean]], list[float]]:
-    """Estimate each group's mean for every candidate value of the unknown run-to-run standard deviation.
+    """Estimate the mean of each group of runs, once for each candidate run-to-run standard deviation.
 
-    Return the estimates, and the posterior probability of each candidate. Candidates above ``MAX_RUN_TO_RUN_STDDEV``
-    are strongly penalised.
+    The true standard deviation is unknown, so callers average over the candidates. Return two lists:
+
+    - The means, indexed by ``[candidate][group]``.
+    - Each candidate's posterior probability. Candidates above ``MAX_RUN_TO_RUN_STDDEV`` are strongly penalised.
+
+    ``shared`` supplies a prior learned from the other runs of a sweep.
     """
     fits, prior = _fit_candidate_stddevs(run_groups), (shared or PooledNoise([run_groups])).noise_prior_for(run_groups)
     weights = normalize_log_weights(

@@ -1,12 +1,15 @@
-"""Estimates how much repeated runs of one test vary, with the help of the other tests in a sweep.
+"""Estimates a test's *noise*, the standard deviation between its repeated runs, from the other tests in a sweep.
 
-Three runs per server reveal little about a test's run-to-run standard deviation, its *spread*. Pooling many tests helps
-if they are similarly noisy, as a moderated t-test assumes. This hierarchical prior also allows for outliers. A noisy
-test therefore keeps a wide confidence interval, without widening the intervals of the steady tests.
+A test's own three runs per server are too few to measure its noise. So the tests are pooled on the assumption that most
+are similarly noisy, as in a moderated t-test. Outliers are allowed: a noisy test keeps a wide confidence interval,
+without widening those of the steady tests.
 
-A test's spread is its expected spread times one of the ``STDDEV_MULTIPLIERS``. A *hypothesis* is a distribution of
-these factors over the tests: a typical factor with one of the ``_DISTRIBUTION_SHAPES``. The constants were chosen with
-the simulations in ``test_error_rates.py``.
+The Bayesian model has two levels:
+
+- Each test's noise is its expected noise times one of the ``STDDEV_MULTIPLIERS``.
+- The sweep has a typical multiplier. One of the ``_DISTRIBUTION_SHAPES`` describes how the tests scatter around it.
+
+The constants were chosen with the simulations in ``test_error_rates.py``.
 """
 
 from __future__ import annotations
@@ -27,8 +30,9 @@ __all__ = ["STDDEV_MULTIPLIERS", "RunToRunStddevPrior", "normalize_log_weights"]
 class _NoiseDistributionShape(NamedTuple):
     """One assumption about how much the run-to-run noise differs between the tests of a sweep.
 
-    ``probability`` is the prior probability of the assumption. ``log_noise_stddev`` is the standard deviation of
-    log(noise) among ordinary tests. ``outlier_fraction`` is the fraction of tests that can be far noisier.
+    - ``probability``: the prior probability that this assumption is right.
+    - ``outlier_fraction``: the fraction of tests that can be far noisier than the rest.
+    - ``log_noise_stddev``: how much the noise differs among the rest, as a standard deviation on a log scale.
     """
 
     probability: float
@@ -70,9 +74,10 @@ class RunToRunStddevPrior:
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
 
     def probabilities_excluding_tests(self, indexes: Collection[int]) -> list[float]:
-        """Return the probability of each noise level, as learned from all tests except those at ``indexes``.
+        """Return the prior probability of each run-to-run noise level in ``STDDEV_MULTIPLIERS``.
 
-        The tests being compared are excluded, so that their runs do not count in both the prior and the likelihood.
+        The prior is learned from all tests of the sweep except those at ``indexes``. Pass the tests that are being
+        compared. The comparison itself uses their runs, which would otherwise count twice.
         """
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
         weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)
@@ -90,9 +95,10 @@ def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
 
 @cache
 def _candidate_noise_distributions() -> list[list[float]]:
-    """Return a probability distribution of the run-to-run noise for each model in ``_CANDIDATE_NOISE_MODELS``.
+    """Return a table of how much run-to-run noise each of the ``_CANDIDATE_NOISE_MODELS`` predicts.
 
-    Each distribution has a probability for every ratio of actual to expected noise in ``STDDEV_MULTIPLIERS``.
+    Entry ``[m][i]`` is the probability, under model ``m``, that a test is ``STDDEV_MULTIPLIERS[i]`` times as noisy as
+    expected.
     """
     distributions = []
     for typical, shape in _CANDIDATE_NOISE_MODELS:
