@@ -228,8 +228,9 @@ class Connection : public ConnectionCore {
         return _flood.take_token(_now_ns) || fail({ErrorCode::enhance_your_calm, "too many frames that carry nothing"});
     }
 
-    /// Tolerate a frame that was still in flight when its stream was reset. Beyond a few per stream, such frames count
-    /// towards the flood limit. Returns false if that limit is exceeded.
+    /// Tolerate a frame that arrives after this side has reset its stream. Each reset allows a few such frames, which
+    /// may already have been in flight. Further frames are rate-limited to stop floods. Returns false if the peer
+    /// exceeds the rate limit.
     [[nodiscard]] bool accept_frame_after_reset() {
         if (_late_frames == 0) {
             return take_token();

@@ -80,8 +80,10 @@ class ConnectionCore {
         return true;
     }
 
-    /// Send data without copying it. The caller must keep `bytes` unchanged until `on_released(tag, ...)`, which is
-    /// called exactly once for each call that returned true. Returns false if the stream is closed or was ended.
+    /// Queue data on a stream without copying it. Returns false if the stream is closed or was ended.
+    ///
+    /// After a successful call, keep `bytes` unchanged until the handler's `on_released` is called, which happens
+    /// exactly once. It receives `tag`, a value that the caller chooses to identify the buffer.
     bool send(std::uint32_t id, std::span<const std::byte> bytes, std::uint64_t tag, bool end_stream = false) {
         return queue(id, SliceKind::data, bytes, tag, end_stream);
     }

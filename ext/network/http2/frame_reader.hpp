@@ -29,8 +29,14 @@ enum class PayloadAction : std::uint8_t {
 inline constexpr std::size_t kTruncatedPayloadBytes =
     8 + 128;  ///< the part of a GOAWAY that is kept: last stream id, error code and start of the debug text
 
-/// Splits a byte stream into HTTP/2 frames and passes them to a sink. The sink must have `PayloadAction begin(header)`,
-/// and the functions `data`, `frame` and `on_bad_padding`, which return false to stop reading.
+/// Splits a byte stream into HTTP/2 frames and passes them to a sink, which must have these callbacks:
+///
+/// - `begin(header)` returns a `PayloadAction`, which selects how the frame's payload is delivered.
+/// - `data(piece, is_last)` receives a payload in pieces.
+/// - `frame(header, payload)` receives a whole payload.
+/// - `on_bad_padding()` is called for invalid padding.
+///
+/// The last three return false to stop reading.
 class FrameReader {
   public:
     /// Process received bytes. Returns false if the sink has stopped reading.

@@ -40,8 +40,10 @@ enum class Decoded : std::uint8_t {
 
 class Decoder {
   public:
-    /// Create a decoder. `table_limit` is this side's SETTINGS_HEADER_TABLE_SIZE. The peer may use the default of 4096
-    /// until it has acknowledged the setting; then call `acknowledged()`.
+    /// Create an HPACK decoder. `list_limit` is the maximum size of a decoded header list, in bytes.
+    ///
+    /// `table_limit` is the SETTINGS_HEADER_TABLE_SIZE announced to the peer. Call `acknowledged()` when the peer
+    /// acknowledges that setting. Until then, the peer may still use the default table size of 4096.
     explicit Decoder(std::uint32_t table_limit = kDefaultTableSize, std::uint32_t list_limit = 16'384)
         : _table(std::max(table_limit, kDefaultTableSize)),
           _announced_table_size(table_limit),
@@ -253,9 +255,11 @@ class Decoder {
         return _arena.get();
     }
 
-    /// Reset the buffer for decoded strings once the headers exceed `list_limit`, so that decoding can continue.
-    /// Oversized headers are discarded, so their strings are not needed. The buffer holds three times `list_limit`:
-    /// enough for the fields so far, plus one more name and one more value.
+    /// Empty the buffer of decoded strings if the header list has exceeded `list_limit`. Such a list is discarded, but
+    /// must still be decoded to its end without overflowing the buffer.
+    ///
+    /// A buffer of three times `list_limit` is therefore enough: one part each for the earlier fields, the next name
+    /// and the next value.
     void reuse_arena_if_over_limit() noexcept {
         if (_list_size > _list_limit) {
             _arena_used = 0;
