@@ -34,10 +34,10 @@ _POLL_INTERVAL_S = 0.25
 _MIN_CLOCK_PROBES = 20
 _FAST_ROUND_TRIP_NS = 5_000_000
 _MAX_CLOCK_SYNC_NS = NS_PER_SECOND // 2
-"""The time limit for measuring a worker's clock offset.
+"""How long to keep probing a worker's clock for an accurate offset from the parent's clock.
 
-After ``_MIN_CLOCK_PROBES`` round trips, probing continues until one is fast or this time is up. The fastest round trip
-gives the offset, with an error of at most half its duration.
+A probe can be wrong by half its round-trip time, so the fastest probe is used. If the first ``_MIN_CLOCK_PROBES``
+probes are all slow, more are sent until one is fast or this time is up.
 """
 
 

@@ -44,8 +44,10 @@ def merge_files(paths: Iterable[str]) -> Document:
 
 
 def _validate_settings(path: str, document: Document) -> Document:
-    """Raise ``UsageError`` if a report has an invalid setting that merging needs. Return the report, with defaults for
-    any settings that it lacks."""
+    """Validate the settings that merging reads from a report, and return the report with missing settings defaulted.
+
+    Raises ``UsageError`` if a setting cannot be parsed.
+    """
     everything = {**make_config().everything(), **document.everything}
     try:
         Shard.parse(document.config.get("shard", "0/1"))

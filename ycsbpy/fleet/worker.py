@@ -1,6 +1,7 @@
 """Runs one shard of a job in a worker, and reports to the parent process (see ``messages``).
 
-No phase starts until the parent sends a start time, so a task that Dask runs a second time does nothing.
+Dask may run a worker's task a second time. The duplicate sends no operations, because a phase starts only when the
+parent sends a start time.
 """
 
 from __future__ import annotations
@@ -47,8 +48,10 @@ __all__ = ["IS_WORKER", "Worker"]
 _HEARTBEAT_INTERVAL_S = 3.0
 
 IS_WORKER = ContextVar("is_worker", default=False)
-"""Whether this process is a worker. Workers may not start workers, because a user's module that does so on import would
-spawn them endlessly."""
+"""Whether this process is a worker, and so must not start workers of its own.
+
+Each worker imports the user's module. If that module started workers on import, they would multiply endlessly.
+"""
 
 
 class Worker:

@@ -109,8 +109,8 @@ class WorkerPool:
     async def finish(self) -> Document:
         """Wait for the workers to finish the job, and return their merged report.
 
-        After a capacity search the report has no phase summaries, so callers should use those that ``run_phase``
-        returned.
+        For a capacity search, this report contains no measurements, because ``run_phase`` has already returned them
+        step by step.
         """
         if self._result is not None:
             return self._result
@@ -223,10 +223,10 @@ class WorkerPool:
             self._send_start_time(busy, self._progress)
 
     def _send_queued_barrier_releases(self) -> None:
-        """Send the queued ``ReleaseBarrier`` messages, which release workers from a barrier.
+        """Release the workers that wait at a barrier, by sending their queued ``ReleaseBarrier`` messages.
 
-        Before the measured phase, released workers log in to the database, so at most ``MAX_LOGINS`` are released at a
-        time.
+        During setup, a released worker logs in to the database. To limit concurrent logins, only ``MAX_LOGINS`` workers
+        run at a time, and the others stay queued. The limit ends when the measurement starts.
         """
         unblocked = [
             worker for worker in self._workers if worker.is_result_pending and worker.pending_barrier_request is None

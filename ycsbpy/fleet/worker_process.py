@@ -52,8 +52,8 @@ def main(sockets: Sequence[int], modules: Sequence[str]) -> None:
 def _fork_other_workers(sockets: Sequence[int]) -> tuple[int, list[int]]:
     """Fork one worker process for each socket after the first.
 
-    Returns ``(socket, child_pids)`` in every process: the socket that this process must use, and an empty list in a
-    child.
+    Like ``os.fork``, this returns in every process. The original process gets ``(sockets[0], child_pids)``, and each
+    child gets ``(its socket, [])``.
     """
     children = []
     for index, other in enumerate(sockets[1:], 1):
@@ -113,9 +113,10 @@ def _forward_parent_messages(
 
 
 def _handle_sigterm(worker: Worker) -> None:
-    """Handle SIGTERM by exiting after a grace period, unless the parent requests a stop first.
+    """Handle SIGTERM in a worker by exiting after a grace period.
 
-    If the parent also got the signal, for example from ``timeout``, it stops all workers and writes the report.
+    The delay allows a clean shutdown when the parent process got the signal too, as under the ``timeout`` command. The
+    parent then asks all workers to stop, which cancels this exit, and writes the report.
     """
 
     def end() -> None:

@@ -87,9 +87,10 @@ class WorkerMetrics:
 
 @dataclass(eq=False, slots=True)
 class WorkerState:
-    """The parent's record of one worker.
+    """The state that the parent process keeps for one worker.
 
-    ``last_message_s`` is the time of its last message, and ``lost_reason`` is the reason if it ended without a result.
+    - ``last_message_s``: when the worker's latest message arrived.
+    - ``lost_reason``: why the worker ended without a result, if it did.
     """
 
     shard: Shard
@@ -131,11 +132,13 @@ class WorkerState:
     def lost_worker_summary(
         self, plan: PhasePlan, *, started_wall_ns: int, started_s: float, others_elapsed_ns: int
     ) -> Summary:
-        """Build the summary for a worker that was lost during the measured phase. The other workers ran for
-        ``others_elapsed_ns``.
+        """Build the phase summary of a worker that died or became unreachable, from its progress messages.
 
-        Operations that the worker may have sent after its last report have an unknown outcome. Operations that were due
-        after its loss count as dropped.
+        Operations that the worker never reported are estimated:
+
+        - Those that it may have sent before it was lost count as unknown.
+        - Those that were due later count as dropped. The schedule is assumed to last ``others_elapsed_ns``, the run
+          time of the surviving workers.
         """
         metrics = self.metrics
         counts = replace(
@@ -176,10 +179,11 @@ def _count_due_operations(plan: PhasePlan, until_ns: int) -> int:
 
 
 def _max_started_operations(plan: PhasePlan, reported: PhaseCounts, lost_ns: int) -> int:
-    """Return an upper bound on the operations that a worker started before it was lost.
+    """Estimate the most operations that a worker can have started before it died or became unreachable.
 
-    With a target rate, the bound is all operations that were due. Otherwise it assumes that every client continued at
-    the lowest reported latency.
+    - With a target rate: all operations that were due by ``lost_ns``.
+    - Without one: the reported operations, plus as many as the clients could have run since then at their lowest
+      latency.
     """
     if plan.shard_target_rate is not None:
         due = _count_due_operations(plan, lost_ns)

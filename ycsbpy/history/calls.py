@@ -1,8 +1,10 @@
-"""Reads and writes history files, which have one JSON object per line for each database call.
+"""Reads and writes history files, which log database calls for the linearizability check.
 
-A call reads or replaces a whole record. ``value`` is a short hash of the record's content; ``null`` means that there is
-no record. Times are in nanoseconds of one monotonic clock. The last line marks the history as complete. A call is
-written when it ends, so the file of a killed run can contain a read without the write that it observed.
+Each line is a JSON object for one call, which reads or replaces a whole record. Its ``value`` is a short hash of the
+record, or ``null`` if there is no record. Times are in nanoseconds of one monotonic clock.
+
+A final line marks the history as complete. Calls are logged when they end, so a killed run can leave a read in the file
+without the write whose value it returned.
 """
 
 from __future__ import annotations
@@ -82,10 +84,12 @@ def write_end_marker(file: TextIO) -> None:
 
 
 def read_history(path: Path) -> tuple[list[HistoryCall], bool]:
-    """Read a history file, and return its calls and whether it is complete.
+    """Read a history file, and return ``(calls, is_complete)``. Raises ``UsageError`` if the file is not a history.
 
-    Failed reads are skipped. In an incomplete history, so are reads whose write is missing. Raises ``UsageError`` if
-    the file is not a history.
+    Two kinds of reads cannot be checked, and are skipped:
+
+    - Reads that failed.
+    - In the incomplete file of a killed run, reads of a value whose write was not logged.
     """
     with closing(numbered_lines(path, MIB)) as lines:
         return _parse_calls(lines, file_name(path))

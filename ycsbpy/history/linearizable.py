@@ -1,17 +1,20 @@
-"""Checks whether a history is linearizable: whether one order of the calls explains all answers.
+"""Checks whether a history is linearizable: whether one order of the calls explains all results.
 
-Each call must take effect at one moment between its beginning and its end. Since linearizability is local (Herlihy and
-Wing, 1990), each record is checked alone. All written values are different, so it is known which write a read has seen.
-Then a check in O(n log n) is possible (Gibbons and Korach, "Testing Shared Memories", 1997):
+Each call must take effect at one moment between its beginning and its end. Each record can be checked alone (Herlihy
+and Wing, 1990). Written values are unique, so each read can be matched to its write. This allows a check in O(n log n)
+(Gibbons and Korach, "Testing Shared Memories", 1997).
 
-A write and the reads that have seen it form a *group*. Let ``earliest_end_ns`` be the earliest end and
-``latest_begin_ns`` the latest beginning of its calls. If ``earliest_end_ns < latest_begin_ns``, the record must have
-had this value during all of that time. Otherwise one moment between ``latest_begin_ns`` and ``earliest_end_ns`` is
-sufficient. An order exists if and only if
+Take all calls that wrote or read one value. There are two cases:
 
-1. no read ends before the write that it has seen begins;
-2. no two values are required at the same time;
-3. no group has all its possible moments inside of the time of another required value.
+- One call ended before another began. The record must then have held the value from the earliest end to the latest
+  beginning. This is the value's *required interval*.
+- All calls overlap. The record need only have held the value at one moment of the overlap.
+
+The history is linearizable if and only if
+
+1. no read ends before its write begins;
+2. no two required intervals intersect;
+3. no overlap of the second case lies entirely within another value's required interval.
 """
 
 from __future__ import annotations
@@ -69,8 +72,11 @@ class _WriteWithReads(NamedTuple):
 
     @property
     def must_hold_over_interval(self) -> bool:
-        """Whether the record must have kept the written value over a time span, because one call with this value ended
-        before another began."""
+        """Whether the record must have held this value for an interval, rather than for a single moment.
+
+        For example, if the write ended at time 1 and a read of its value began at time 5, the record held the value
+        from 1 to 5.
+        """
         return self.earliest_end_ns < self.latest_begin_ns
 
     def merge_and_sort_calls(self, *others: _WriteWithReads) -> tuple[HistoryCall, ...]:

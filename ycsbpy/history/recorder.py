@@ -94,10 +94,10 @@ class HistoryFile:
 
 
 class _RecordingDriver(Driver):
-    """A driver wrapper that logs each call to a history file.
+    """A driver wrapper that logs each call to a history file, for the linearizability check.
 
-    Writes replace whole records, so that each record is one register. An update is therefore sent as an insert, and a
-    read-modify-write is recorded as a read and a write.
+    The check needs every write to replace the whole record, so updates are sent as inserts. A read-modify-write is
+    logged as two calls, a read and a write.
     """
 
     name: ClassVar[str] = "history"

@@ -138,9 +138,10 @@ class ProcessSupervisor:
         return child
 
     def watch(self, pid: int, *, session: bool = False) -> None:
-        """Register a process to be killed by the reaper (the cleanup process) if the current process dies.
+        """Register ``pid`` with the reaper, a helper process that kills it if the current process dies.
 
-        With ``session``, the process and the session that it leads are killed without a grace period.
+        Pass ``session=True`` if ``pid`` leads a Unix session. The reaper then kills the whole session, without a grace
+        period.
         """
         self._notify_reaper(
             _reaper_registration_message(pid, stop_signal=signal.SIGKILL, group=True)
@@ -224,14 +225,15 @@ def _reaper_registration_message(pid: int, *, stop_signal: int = 0, group: bool 
 class Child:
     """A supervised child process, whose output goes to the file ``log``.
 
-    ``command`` may contain placeholders for the child's ends of two pipes:
+    By default, the child is controlled through two pipes. Their descriptors replace these placeholders in ``command``:
 
     - ``{owner_fd}``: the child must exit when this pipe closes.
     - ``{ready_fd}``: the child reports its startup here as JSON lines: any number of ``{"message": "…"}``, then
       ``{"ready": {…}}`` or ``{"error": "…"}``.
 
-    A program without these pipes is stopped by ``stop_signal``. With ``group``, the signal goes to the whole process
-    group, as Ctrl-C in a terminal does, and remaining processes of its session are killed.
+    For a program that does not support the pipes, pass the signal that stops it as ``stop_signal``. With
+    ``group=True``, the whole process group gets the signal, as from Ctrl-C in a terminal. Any processes left in the
+    child's session are then killed.
     """
 
     def __init__(

@@ -42,8 +42,10 @@ def cpu_quota(cgroups: Path = Path("/sys/fs/cgroup"), cgroup_file: Path = Path("
 
 
 def read_host_cpu_ticks() -> dict[str, float]:
-    """Return this machine's total and busy CPU time from ``/proc/stat``, in clock ticks; empty if unavailable. A
-    database server does not report the CPU use of its whole machine."""
+    """Return this machine's total and busy CPU time in clock ticks, or an empty dict without ``/proc/stat``.
+
+    This supplements the metrics of a local database server, which do not cover the whole machine.
+    """
     try:
         with Path("/proc/stat").open("rb") as file:
             ticks = [*map(float, file.readline().split()[1:9])]

@@ -1,27 +1,25 @@
-"""A small process that kills orphaned child processes and removes temporary folders when their owner was killed.
+"""A helper process that cleans up after its *owner*, the ycsbpy process that started it, if the owner is killed.
 
     python -I -S reaper.py --owner PID --owner-start TIME --mark TEXT
 
-It runs in its own session and uses only the standard library. Its standard input is a pipe from the owner, with lines
-of JSON::
+The reaper runs in its own session and uses only the standard library. The owner sends it JSON lines on standard input::
 
-    {"starting": true}                        the owner starts a child now; after that: false
-    {"child": pid, "start": "…"}              kill this process if the owner ends. With "signal": n, the process is
-                                              first asked to stop by that signal; with "group": true, its whole
-                                              group is, and the other processes of its session are killed too
+    {"starting": true}                        a child is being started; false when that is done
+    {"child": pid, "start": "…"}              kill this process if the owner dies. Optional keys:
+        "signal": n                           first ask the child to stop with this signal
+        "group": true                         signal its process group, and kill the rest of its session
     {"gone": pid}                             this process has ended
-    {"folder": path, "id": [device, inode]}   remove this folder or file if the owner ends
+    {"folder": path, "id": [device, inode]}   remove this folder or file if the owner dies
     {"keep": path}                            do not remove this folder after all
     {"done": true}                            the owner has cleaned up; exit
 
-If the pipe closes without "done", or the owner ends while another process still holds the pipe, the children get a
-moment to stop by themselves. Then the remaining ones are killed and the folders are removed. A process is killed only
-if its start time matches, and a folder is removed only if its device and inode match, so a reused pid or path is never
-affected.
+Cleanup begins when the pipe closes without "done", or when the owner's process is gone. The children get a moment to
+exit, and are then killed. Finally the folders are removed. Pids and paths can be reused, so the reaper first checks
+each process's start time, and each folder's device and inode.
 
-The owner may be killed while it starts a child, before it can report it, and children start processes that nobody
-reports. Therefore each child has a random value of the owner in the environment variable ``MARKER_ENV_VAR``, and all
-processes with this value are killed too, where the system shows environments.
+Some processes are never registered: grandchildren, and a child that was just starting when the owner died. They inherit
+a random marker in the environment variable ``MARKER_ENV_VAR``. Where the system exposes environments, the reaper kills
+all processes with this marker too.
 """
 
 from __future__ import annotations
@@ -138,11 +136,12 @@ def signal_process(pid: int, start: str, signum: int = signal.SIGKILL, *, group:
 
 
 def kill_marked_processes(marker: str, wait_s: float = EXIT_GRACE_PERIOD_S, *, wait_for_first: bool = False) -> None:
-    """Kill all processes whose environment sets ``MARKER_ENV_VAR`` to ``marker``, including any that they start
-    meanwhile.
+    """Kill all processes that have ``marker`` in the environment variable ``MARKER_ENV_VAR``.
 
-    With ``wait_for_first``, keep looking until such a process appears, because a process that is just starting does not
-    have its environment yet.
+    The search repeats for up to ``wait_s`` seconds until none is left, because they may start new processes.
+
+    Pass ``wait_for_first`` if a child may still be starting, so that its marker is not visible yet. The search then
+    continues until at least one process has been found.
     """
     deadline = time.monotonic() + wait_s
     while (found := find_marked_processes(marker)) or wait_for_first:
@@ -219,8 +218,8 @@ class Reaper:
     def _send_stop_signals(self) -> None:
         """Ask each child process to exit, with the signal that was registered for it.
 
-        For a child that leads a session, the session's other processes are first added to the kill list. They can be
-        identified safely only while the leader is alive.
+        If a child leads a Unix session, the session's members are recorded first, so that they can be killed later.
+        After the child has exited, its session id could belong to unrelated processes.
         """
         for pid, start in self._live_children():
             signum, group = self.stop_signals.get(pid, (0, False))

@@ -24,8 +24,10 @@ WORKERS_ON_HOST = ContextVar("workers on this host", default=1)
 
 
 def max_concurrent_logins() -> int:
-    """Return how many database logins this worker may run at once. With more than ``MAX_LOGINS`` workers, the parent
-    process lets the workers log in one after another."""
+    """Return how many database logins this worker may run at once: its share of ``MAX_LOGINS``, but at least 1.
+
+    If there are more workers than ``MAX_LOGINS``, the parent process enforces the limit by making them take turns.
+    """
     return max(1, MAX_LOGINS // WORKER_COUNT.get())
 
 

@@ -1,9 +1,11 @@
 """Groups consecutive operations into batches, each sent as one driver call.
 
-A batch has ``batch.size`` operations; the last batch can have fewer. All have the kind that the mix selected for the
-first one. Otherwise each operation is generated as without batches, so a load writes the same rows. The runner treats a
-batch as a single operation with a kind (``BATCH_READ``), a latency and an outcome. The outcome is the worst outcome of
-its records, or ``UNKNOWN`` if some records were written and others failed.
+A batch has ``batch.size`` operations; the last batch can have fewer. The first operation decides the kind (read,
+insert, …) of the whole batch. Keys and values are generated as usual, so a load writes the same rows with or without
+batching.
+
+A batch is measured as one operation, such as ``BATCH_READ``. It gets the worst outcome among its records, except that a
+partly applied write is ``UNKNOWN``.
 """
 
 from __future__ import annotations

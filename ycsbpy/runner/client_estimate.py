@@ -63,20 +63,22 @@ _MAX_STALL_FRACTION = 0.1
 """The fraction of a phase for which the server may be unresponsive. Beyond it, the mean latency is too distorted to
 recommend a client count."""
 _HIGH_USER_CODE_TIME_FRACTION = 0.75
-"""The fraction of operation time spent in a scenario's own code or sleeps above which the script, not the database,
-limits each client's rate."""
+"""If a scenario's own code and sleeps take this fraction of its operation time, the script counts as the bottleneck,
+rather than the database."""
 _SLOW_WRITE_EXTRA_LATENCY_NS = 4_000_000
 """A write that takes this much longer than a read may be waiting for a slow disk or replica."""
 _HIGH_WRITE_WAIT_FRACTION = 0.4
-"""The fraction of total latency above which slow writes are the likely bottleneck. More clients may not help then, so
-they are recommended only if server metrics show what the writes wait for."""
+"""Slow writes count as the likely bottleneck if they cause more than this fraction of the total latency.
+
+More clients may not help with slow writes, so the diagnosis then advises more only if server metrics explain the delay.
+"""
 _MIN_CALLS_PER_HEAVY_OPERATION = 20
 """The mean number of database calls or keys per operation from which the early "too few clients" warning is suppressed.
 With so much work per operation, the client count may not be the real bottleneck."""
 _MAX_MEAN_LAG_NS = 100_000_000
 _QUEUEING_LATENCY_RATIO, _QUEUEING_LATENCY_RATIO_IF_SERVER_IDLE = 2, 6
-"""The ratios of median to minimum latency from which requests are assumed to queue in the database. The higher ratio
-applies if the server's own metrics show no queue."""
+"""Requests are assumed to be queueing in the database if the median latency is at least 2 times the minimum. If the
+server's own metrics show no queue, it must be 6 times the minimum."""
 _CLIENT_MULTIPLIER_WITHOUT_TARGET = 4
 """Without a target rate, the advised client count is the current count times this factor."""
 
@@ -98,9 +100,11 @@ def diagnose_too_few_clients(
 ) -> Finding | None:
     """Return a finding that advises more clients, if there is evidence that they would help.
 
-    ``has_headroom`` is whether the stores' metrics show no queueing, or ``None`` without metrics. ``has_write_metrics``
-    is whether the server measured what its writes wait for. The caller has already ruled out that the client was
-    CPU-bound or that the target rate was met.
+    Do not call this if the load generator was CPU-bound, or if the target rate was met.
+
+    - ``stores``: the number of storage nodes.
+    - ``has_headroom``: True if server metrics show no queueing, False if they show some, ``None`` without metrics.
+    - ``has_write_metrics``: whether server metrics show where writes spend their time.
     """
     mean_ns, rate = _mean_service_ns(summary), _peak_target_rate(summary)
     is_worthless = not summary.accounting.ok or has_problem(summary.problems, ProblemKind.RECORDS_NOT_FOUND)

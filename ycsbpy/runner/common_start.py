@@ -23,8 +23,11 @@ again."""
 
 
 class CommonStart:
-    """Makes several load generators start each phase at the same moment. They are given the start time of the first
-    phase. If that is a warm-up, the measured phase starts a fixed pause after its planned end."""
+    """Makes several load generators start each phase at the same moment.
+
+    They only need to agree on when the first phase starts. Each then computes the same start for the next phase: the
+    previous phase's planned end, plus a fixed pause.
+    """
 
     def __init__(self, first: Callable[[Clock], Awaitable[int]]) -> None:
         """Set up a synchronized start for several load generators. The callback ``first`` returns the first phase's
@@ -57,8 +60,8 @@ class CommonStart:
     async def wait_to_connect(self) -> None:
         """Wait until all workers have prepared their table and are ready to connect their clients.
 
-        Setup connections are then not interleaved with client connections, so a load balancer spreads the clients
-        evenly.
+        This helps a load balancer spread the clients evenly over the servers. If a slow worker were still opening setup
+        connections, these would take turns in the balancer's rotation.
         """
         await self.all_workers_ok(is_ok=True)
 

@@ -147,8 +147,10 @@ class _CoroutineClients(ClientLoop):
         return result_from_exception(kind, error)
 
     def _try_uncancel(self) -> bool:
-        """Keep a client's task running after a driver or user code cancelled it. Return False if ycsbpy itself
-        cancelled the task to stop the phase."""
+        """Undo the cancellation of the current client's task, and return whether the client may continue.
+
+        A cancellation by a driver or by user code is undone. A cancellation by ycsbpy, to stop the phase, is not.
+        """
         task = asyncio.current_task()
         if self._phase.stop.forced or self._is_aborted or task is None:
             return False
@@ -157,9 +159,10 @@ class _CoroutineClients(ClientLoop):
         return True
 
     async def wait_for_all(self, tasks: list[asyncio.Task[None]]) -> None:
-        """Wait for all client tasks, including those that a forced stop cancelled during or between operations.
+        """Wait until all client tasks have ended. A task that a forced stop has cancelled is not an error.
 
-        If a task raises (a bug) or the caller is cancelled, the other tasks are cancelled and awaited first.
+        If a task raises an exception, or this wait is cancelled, all tasks are cancelled and awaited before the
+        exception propagates.
         """
         try:
             ended, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)

@@ -29,14 +29,16 @@ class UnstartedCounts(NamedTuple):
 
 
 class OperationDispenser(OperationDispenserBase):
-    """Hands out operation numbers to clients: ``count`` of them, or without limit if that is ``None``.
+    """Hands out operation numbers to the clients of a phase.
 
-    If several load generators share the phase, only the numbers of one ``shard`` are handed out. ``schedule`` covers
-    the whole phase, but all counts are per shard.
+    A client calls ``take`` for a number, and waits until ``allowed_start_ns``. It then calls ``try_begin_operation``,
+    which fails if the phase has ended.
 
-    A client calls ``take`` for a number, waits until its ``allowed_start_ns``, and calls ``try_begin_operation``, which
-    fails if the phase has ended. ``catch_up`` is the policy for operations that are more than ``LATE_THRESHOLD_NS``
-    late: ``burst``, ``paced`` or ``none``.
+    - ``shard``: this process's share of the phase. Only its operations are handed out and counted.
+    - ``count``: the number of operations in the shard, or ``None`` for no limit.
+    - ``schedule``: the due times of the operations of all shards.
+    - ``catch_up``: whether operations more than ``LATE_THRESHOLD_NS`` late are sent at once (``burst``), sent at twice
+      the target rate (``paced``), or dropped (``none``).
     """
 
     __slots__ = ()
@@ -64,9 +66,10 @@ class OperationDispenser(OperationDispenserBase):
         return UnstartedCounts(planned, due - self.operations_begun, planned - due)
 
     def overdue_wait_times(self) -> Iterable[tuple[int, int]]:
-        """Return ``(wait_ns, count)`` pairs for the operations that were due but still waiting when the phase ended.
+        """Return how long the overdue, unsent operations had waited when the phase ended, as ``(wait_ns, count)``
+        pairs.
 
-        Operations that were dropped earlier are excluded.
+        Operations that the catch-up policy had already dropped as too late are excluded.
         """
         if self.schedule is None:
             return ()

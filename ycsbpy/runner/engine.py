@@ -131,8 +131,10 @@ class EngineResult(NamedTuple):
 
 
 class EngineCountsReader:
-    """Reads the native engine's counters during a phase. If the clients run in Python, the engine counts requests but
-    not operations."""
+    """Reads the native engine's counters during a phase.
+
+    If the engine only sends requests for clients that run in Python, it has request counts but no operation counts.
+    """
 
     def __init__(self, engine: PhaseEngine) -> None:
         self._engine = engine

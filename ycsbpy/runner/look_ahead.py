@@ -1,14 +1,15 @@
-"""Generates the operations of a ``Workload`` class or a trace in advance, so that the native engine can send them.
+"""Generates the operations of a ``Workload`` class or a trace in advance, and queues them for the native engine.
 
-``draw`` is called in order, once for each number, and on the event loop's thread, just as for clients in Python. The
-engine never blocks on that thread, so a slow ``draw`` delays the start of operations, but not their responses.
+``Workload.draw`` is called as it is without the engine: in order, once for each number, and on the event loop's thread.
+The engine never blocks on that thread, so a slow ``draw`` delays the start of operations, but not their responses.
 
-The queue ends before the first operation that needs the Python driver, such as one with a value that is not ``bytes``.
-The engine sends all earlier operations, and clients in Python run the rest of the phase (``remaining_workload``).
+In two cases, the engine sends what is already queued, and Python clients run the rest of the phase
+(``remaining_workload``):
 
-A workload may number its inserts in call order. It would then count inserts that were never sent because the time ran
-out, and later phases would read those missing records. In a timed phase, the first insert is therefore generated twice.
-If the two differ, the queue ends there too, and the clients in Python generate nothing in advance.
+- An operation needs the Python driver, for example because a value is not ``bytes``.
+- The phase has a time limit, and the workload takes its insert keys from a counter. Inserts still queued at the limit
+  would be counted but never sent, so later phases would read missing records. To detect such a counter, the first
+  insert is generated twice and the keys are compared. The Python clients then generate nothing in advance.
 """
 
 from __future__ import annotations
@@ -115,10 +116,11 @@ class OperationPregenerator:
     # -- generating
 
     def _generate_until_first_insert(self, phase: Phase, number: int) -> Any:
-        """Generate an operation, checking whether the workload's inserts are reproducible.
+        """Generate an operation. If it is the phase's first insert, also test whether inserts can be generated in
+        advance.
 
-        The first insert is generated twice. Different keys raise ``_OrderDependentInsertsError``, because such inserts
-        cannot safely be generated in advance.
+        The test generates the same insert again. A different key means that each call uses up a key, so an insert that
+        is never sent would leave a hole in the table. ``_OrderDependentInsertsError`` is then raised.
         """
         generated = self._generate_once(phase, number)
         if self._generate is self._generate_once or not (keys := _inserted_keys(generated)):
@@ -132,9 +134,10 @@ class OperationPregenerator:
         raise _OrderDependentInsertsError
 
     def check_first_operations(self) -> str:
-        """Generate the first operations, and return why the engine cannot send them, or an empty string.
+        """Check whether the native engine can send the phase's first operations. Return the reason if not, or an empty
+        string if it can.
 
-        The operations are kept in case the phase falls back to Python.
+        The generated operations are saved, so that Python clients can send them if the engine cannot.
         """
 
         def generate_and_keep(phase: Phase, number: int) -> Any:
@@ -193,10 +196,10 @@ class OperationPregenerator:
             loop.remove_reader(self.queue.free_space_fd())
 
     def _generate_and_enqueue(self, generate: Callable[[Phase, int], Any], count: int) -> int:
-        """Generate a chunk of operations and add it to the native engine's queue. ``count`` limits the total for the
-        phase.
+        """Generate a chunk of operations and add it to the native engine's queue, until ``count`` have been generated
+        in all.
 
-        If clients were waiting on an empty queue, return the timestamp at which that wait began; otherwise 0.
+        Return the timestamp at which clients began to wait on an empty queue, or 0 if none were waiting.
         """
         plan, queue = self._plan, self.queue
         try:
@@ -225,10 +228,10 @@ class OperationPregenerator:
     # -- after the engine has ended
 
     def python_fallback_reason(self, state: PhaseState) -> str:
-        """Return why Python clients must take over now that the native engine has stopped, or an empty string if the
-        phase is over.
+        """Return why Python clients must run the rest of the phase, or an empty string if nothing is left to run.
 
-        If the engine ran out of operations because the workload raised an exception, that exception is re-raised.
+        Call this after the native engine has stopped. If it stopped because generating the next operation raised an
+        exception, that exception is raised here.
         """
         if self._workload.key_order is not None:
             self._workload.key_order.waits += self.queue.same_key_wait_count()

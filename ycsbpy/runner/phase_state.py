@@ -67,9 +67,11 @@ class PhaseState:
         in_engine: bool = False,
         origin_ns: int | None = None,
     ) -> None:
-        """Start the phase at ``origin_ns``, by default now.
+        """Create the schedule, counters and latency recorders of a phase that starts at ``origin_ns`` (by default,
+        now).
 
-        If ``in_engine`` is true, the native engine runs the clients, so the workload is not batched in Python.
+        ``in_engine`` means that the native engine runs the clients. The engine forms its own batches, so the workload
+        needs no batching wrapper.
         """
         self.plan = plan
         self.workload = workload

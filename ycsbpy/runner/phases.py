@@ -73,8 +73,8 @@ async def run_phase(
 ) -> Summary:
     """Run a phase until its operations are done, its time is over, or ``stop`` is requested. Return the summary.
 
-    The driver must be open, and stays open. Failed operations and stops are in the summary; they raise nothing. With
-    ``start``, the phase begins together with those of other load generators.
+    The driver must be open, and stays open. Failed operations and an early stop are reported in the summary, not
+    raised. Pass ``start`` to begin at the same moment as other load generators.
     """
     stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or Sinks()
     replaces_records = capabilities_of(unwrapped(driver)).insert_overwrites
@@ -118,10 +118,13 @@ async def check_clients_connect(
 async def _wait_for_start(
     start: CommonStart | None, plan: PhasePlan, clock: Clock, stop: StopSignal, engine: ConnectedEngine | None
 ) -> tuple[int | None, int]:
-    """Wait for the start time that all load generators share.
+    """Wait for the start time that all load generators share, and return ``(start_ns, late_ns)``.
 
-    Return ``(start_ns, late_ns)``. ``start_ns`` is ``None`` if the phase should start now, and ``late_ns`` is 0 unless
-    this process missed the start.
+    - If this process is on time: ``(the shared start time, 0)``.
+    - If it missed the start: ``(None, the delay)``.
+    - If there is no shared start, or a stop was requested: ``(None, 0)``.
+
+    A ``start_ns`` of ``None`` means "start now".
     """
     if start is None:
         return None, 0
@@ -322,16 +325,19 @@ class _PhaseRun:
         return schedule.times.rate_at(offset_ns) * self._plan.batch / self._plan.shard.count
 
     def _end_ns(self, last_ended_ns: int) -> int:
-        """Return the phase's end time: the later of the last operation's end and the schedule's end.
+        """Return the phase's end time: when its last operation ended, but no earlier than the end of its schedule.
 
-        Ten operations at ten per second take one second, although the last one begins after 0.9 s.
+        This avoids overstating the throughput. Ten operations at ten per second count as a full second, although the
+        last one may end just after 0.9 s.
         """
         return max(last_ended_ns, self._state.origin_ns + self._schedule_duration_ns())
 
     def _schedule_duration_ns(self) -> int:
-        """Return how long the phase's schedule ran: until its end, or until the phase was stopped.
+        """Return the length of the period in which the phase could start operations.
 
-        Return 0 if the phase had no target rate and was not stopped.
+        - If the phase was stopped, as by its time limit: the time until the stop.
+        - If it sent all operations at a target rate: the planned duration.
+        - If it sent all operations without a target rate: 0, because there was no schedule.
         """
         plan, schedule = self._plan, self._dispenser.schedule
         if self._dispenser.stopped_ns:
@@ -348,8 +354,10 @@ class _PhaseRun:
         return bool(plan.stages) or plan.arrival_seed is not None or plan.trace_schedule is not None
 
     def _unused_slots_in_last_batch(self) -> int:
-        """Return how far the phase's final batch is from being full: for example, 5 when 95 records are sent in batches
-        of 10. Return 0 if this process did not send that batch."""
+        """Return the number of unused slots in the phase's last batch, or 0 if this process did not send that batch.
+
+        For example, 97 records in batches of 10 leave 3 slots unused.
+        """
         plan = self._plan
         if plan.count is None or self._dispenser.operations_begun != plan.shard_operation_count:
             return 0

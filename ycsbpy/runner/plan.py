@@ -29,8 +29,11 @@ class InsertRetryPolicy:
     max_retries: int = 0
     retry_interval_s: float = 3.0
     backoff: tuple[float, ...] = ()
-    """The pauses in seconds before a load's retries of transient errors; the last pause repeats. Used only if
-    ``max_retries`` is 0."""
+    """The pauses in seconds before the first, second, … retry of a transient error in a load. Further retries reuse the
+    last pause.
+
+    A nonzero ``max_retries`` selects YCSB's retry policy instead, which ignores this field.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,10 +97,13 @@ class PhasePlan:
     starts_with_empty_table: bool = False
     """Whether the run starts without records, and so can only find those that it inserts."""
     max_outage_s: float | None = None
-    """The longest database outage to tolerate, in seconds without a successful operation.
+    """How many seconds a database outage may last before the phase is aborted. An outage is a period without a
+    successful operation.
 
-    ``give_up_after`` is the limit instead until the first operation succeeds, and after a load has had a non-transient
-    error.
+    The general limit, ``give_up_after``, applies instead if the failures do not look like an outage:
+
+    - No operation has succeeded yet.
+    - A load has had a non-transient error.
     """
 
     def build_summary(self, counts: PhaseCounts) -> Summary:

@@ -26,8 +26,8 @@ _OPS_PER_SECOND_PER_PROCESS = 1000
 _MIN_OPERATIONS_PER_PROCESS = 10_000
 _MIN_BATCHED_RECORDS_PER_PROCESS = 100_000
 _MIN_MULTIPROCESS_DURATION_S = 3.0
-"""The minimum phase duration for ``--workers auto`` to use several processes. In a shorter phase, or one with little
-work per process, starting them takes more time than they save."""
+"""The minimum phase duration for ``--workers auto`` to use several processes. With less work, starting the processes
+takes more time than they save."""
 
 
 def max_processes() -> int:

@@ -1,15 +1,14 @@
-"""Detects when Python, rather than the database, delays operations.
+"""Detects when Python, rather than the database, delays operations. The method depends on how the clients run.
 
-Coroutines share one thread. While that thread computes or blocks, responses wait, and the wait looks like database
-latency. The thread's CPU time reveals computation. To reveal blocking, a sampler thread inspects its stack 50 times a
-second. The sampler gets the GIL only when the thread blocks or computes for milliseconds, so it rarely samples harmless
-code.
+Coroutines: all clients share one thread. While it computes or blocks, responses wait, which looks like database
+latency. Computation shows in the thread's CPU time. Blocking calls are found by sampling the thread's stack 50 times a
+second. Harmless code is rarely sampled, because the sampler gets the GIL only when the thread blocks or computes for
+milliseconds.
 
-Clients with a thread each share the GIL instead. The GIL is saturated if their CPU times add up to the phase's
-duration, or if a sampler thread usually has to wait for it. The second test also works on a machine with too few CPUs.
+One thread per client: the clients share the GIL. It is saturated if the threads together use a full core, or if a
+sampler thread usually has to wait for it. The sampler's test works even on a machine that has no full core to spare.
 
-If Python only generates the operations and the native engine sends them, responses never wait, but operations can start
-late.
+Native engine: Python only generates the operations. Responses never wait for Python, but operations can start late.
 """
 
 from __future__ import annotations
@@ -45,11 +44,17 @@ _SATURATED_CPU_UTILIZATION = 0.75
 """The CPU utilization at which the Python thread counts as saturated. At this level, a response queues for about three
 times as long as it takes to process."""
 _HIGH_RESPONSE_WAIT_FRACTION = 0.2
-"""The fraction of latency spent waiting for the Python thread that counts as high. From this level, the CPU threshold
-for a saturation warning is halved, because bursts of responses can queue even at moderate CPU use."""
+"""If waiting for the Python thread makes up this fraction of the latency, the thread is reported as overloaded at half
+the usual CPU threshold.
+
+Responses that arrive in bursts can queue even at moderate CPU use.
+"""
 _NEGLIGIBLE_RESPONSE_WAIT_FRACTION = 0.05
-"""The fraction of latency spent waiting for the Python thread that counts as negligible. Below it, high CPU use causes
-no warning, because it comes from harmless frequent wake-ups."""
+"""If waiting for the Python thread makes up less than this fraction of the latency, the thread is never reported as
+overloaded.
+
+Frequent wake-ups can cause high CPU use without delaying any response.
+"""
 _MAX_GIL_BOUND_CPUS = 1.5
 """The highest CPU use, in cores, that threads limited by the GIL can plausibly reach. Higher use means that the
 database library releases the GIL, so CPU time is then no evidence of contention."""
@@ -236,9 +241,10 @@ def _response_wait_ns(adapter: EngineAdapter | None) -> int:
 
 
 def _user_code_location(frame: FrameType | None) -> str:
-    """Return the location, like ``files.py:12``, of the user code that a stack is executing; empty if there is none.
+    """Return the line of user code that a stack is executing, like ``files.py:12``; empty if there is none.
 
-    Libraries called by user code count. Built-in scenarios do not, because they never block.
+    If the user's code has called a library, the result is the line of that call. Built-in scenarios are ignored,
+    because the purpose is to find blocking calls, and they make none.
     """
     frames = []
     while frame is not None and not _module_name(frame).startswith(("ycsbpy.", "asyncio.")):

@@ -73,9 +73,9 @@ def _sync_read_modify_write(driver: SyncDriver, phase: PhaseState) -> Callable[[
 
 
 def _make_latency_recorder(phase: PhaseState) -> Callable[[Operation, OpKind, Result, int, int], None]:
-    """Return a function that records the latency of a read-modify-write's read or update.
+    """Return a function that records the latency of one half of a read-modify-write: the read or the update.
 
-    As in YCSB, response times start when the whole operation was due.
+    As in YCSB, the response time of either half is measured from the scheduled start of the whole operation.
     """
     schedule, recorder = phase.dispenser.schedule, phase.inner_recorder
 

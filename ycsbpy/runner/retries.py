@@ -1,16 +1,18 @@
-"""Retries failed operations of clients in Python.
+"""Retries the failed operations of clients that run in Python. There are two policies.
 
-By default, only a load retries. It retries transient errors with a backoff, until the phase gives up (``run_monitor``).
-The native engine gets the same errors and pauses as data.
+By default, a load retries transient errors with a backoff until ``run_monitor`` aborts the phase, and a run retries
+nothing. The native engine is given the same list of errors and pauses.
 
-YCSB's ``core_workload_insertion_retry_limit`` replaces that default: inserts are retried after any error, in runs too.
-A load also retries an insert of unknown outcome: it writes the same record again, and no other operation changes the
-record. A run does not. After the second attempt is acknowledged, another client may change the record, and the first
-attempt could arrive later and overwrite that change. If an attempt of unknown outcome is followed by a failure, the
-outcome of the insert is ``UNKNOWN``.
+With YCSB's ``core_workload_insertion_retry_limit``, both loads and runs retry inserts after any error. They differ only
+for an insert that may have been applied:
 
-The report counts an insert as one operation, from the first attempt to the last, including pauses. Attempts are counted
-separately.
+- A load retries it. That is safe, because no other operation changes the record. If the retry fails, the outcome
+  remains ``UNKNOWN``.
+- A run does not retry it. After a successful retry, another client could update the record, and the delayed first
+  attempt could then overwrite that update.
+
+The report counts a retried insert as one operation, whose latency includes all attempts and pauses. Attempts are
+counted separately.
 """
 
 from __future__ import annotations

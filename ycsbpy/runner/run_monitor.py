@@ -44,8 +44,11 @@ STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
 """How long a phase may go without a successful operation before ycsbpy checks for unreachable TiKV stores."""
 
 LOW_RATE_MIN_FAILURES, LOW_RATE_MIN_MISSES, LOWER_STOP_THRESHOLDS_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
-"""The thresholds for stopping a broken phase that runs few operations per second. After 3 seconds, 3 script errors or
-10 missing records suffice; reaching the usual thresholds would take too long."""
+"""The lower thresholds for aborting a broken phase once it has run for 3 seconds: 3 script errors, or 10 missing
+records.
+
+At a low operation rate, the usual thresholds would take too long to reach.
+"""
 
 INTERRUPT_TIMEOUT_NS = 5 * NS_PER_SECOND
 """After Ctrl-C, operations in flight are abandoned if none succeeds for this long. This leaves time for the report
@@ -147,10 +150,10 @@ class PhaseMonitor:
             self._stop.request(reason)
 
     def _measure_stall(self, now_ns: int, ended: Accounting, started_operations: int) -> None:
-        """Update the length of the current stall: the time in which operations were in flight or failed, but none
-        succeeded.
+        """Update how long the database has been stalled. Any successful operation resets this time to 0.
 
-        Idle time does not count, because a low target rate leaves gaps between operations.
+        The time grows only while operations are in flight or failing, so the idle gaps of a low target rate are not
+        mistaken for a stall.
         """
         succeeded, errors = ended.ok + ended.not_found, ended.failed + ended.unknown
         if succeeded > self._succeeded:
@@ -162,10 +165,10 @@ class PhaseMonitor:
         self._in_flight = started_operations - ended.done
 
     def _probe_unreachable_stores(self) -> list[LostStore]:
-        """Return the TiKV stores that cannot be reached, if the phase has stalled.
+        """Return the TiKV stores that do not respond to a direct probe. Stores are probed only while no operation
+        succeeds.
 
-        The stores are probed directly. Their Regions may have no leader, in which case failed operations do not show
-        which store is down.
+        The operations' errors are not enough: if a Region has no leader, they do not name the store that is down.
         """
         if self._probe is None or self._stalled_ns < STALL_THRESHOLD_NS:
             return []

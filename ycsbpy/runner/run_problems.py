@@ -116,8 +116,7 @@ _MISSED_TARGET_REASON_BY_PROBLEM: dict[str, str] = {
     ProblemKind.ENDED_EARLY: "a shard that ended early did not send its share",
     ProblemKind.NOT_TOGETHER: "the shards did not run at the same time",
 }
-"""The explanation to show for a missed target rate when a load generator was lost, missing or out of step, by the kind
-of that problem."""
+"""Maps each kind of worker or shard failure to the text that explains why the target rate was missed."""
 
 MAX_SCHEDULE_LAG_FRACTION = 0.02
 MAX_SCHEDULE_LAG_NS = 100_000_000
@@ -178,8 +177,11 @@ def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
 
 
 def _counts_without_lost_workers(summary: Summary) -> Accounting:
-    """Return the outcome counts, excluding the unknown outcomes estimated for lost workers. A lost worker is reported
-    separately."""
+    """Return the outcome counts of only those operations that were actually reported.
+
+    When a worker dies, the summary also counts the operations that it may have sent, as unknown. These are excluded,
+    because the lost worker is reported as a problem of its own.
+    """
     return replace(summary.accounting, unknown=sum(outcomes.unknown for outcomes in summary.by_kind.values()))
 
 
@@ -247,8 +249,8 @@ def failed_operations_problem(
 ) -> Problem | None:
     """Return a problem if more operations failed than ``--allow-errors`` permits.
 
-    With ``calls``, a scenario's database call statistics, the message includes advice on transaction conflicts. With
-    ``is_running``, the message is shortened for live output.
+    - ``calls``: a scenario's database call statistics. If given, the message can advise on transaction conflicts.
+    - ``is_running``: whether to use the short message for live output.
     """
     if plan.allowed_errors.allows(outcomes.failed + outcomes.unknown, outcomes.done):
         return None
@@ -293,10 +295,10 @@ def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
 
 
 def describe_top_error(errors: Sequence[ErrorCount], calls: Mapping[str, CallCounts] | None = None) -> str:
-    """Return a message suffix that names the most frequent error, ignoring interruptions; empty without errors.
+    """Return a message suffix like ``; the most frequent error: timeout``, or an empty string without errors.
 
-    The suffix includes advice, or the source line of a scenario's exception. Advice on transaction conflicts is given
-    only with ``calls``, the scenario's database call statistics.
+    Interrupted operations are ignored. A scenario's exception is shown with its source line, and a known error with
+    advice. Advice on transaction conflicts needs ``calls``, the scenario's database call statistics.
     """
     first = commonest_error(count for count in errors if count.error != INTERRUPTED_ERROR_NAME)
     if first is None:

@@ -30,10 +30,12 @@ class ScriptErrorWatch:
         calls could still succeed, so they must finish before the phase is stopped."""
 
     def should_stop(self, failures: Mapping[str, int], begun: int, min_failures: int) -> bool:
-        """Whether there are enough script errors to stop the phase.
+        """Whether bugs in the scenario have failed enough operations to stop the phase.
 
-        ``failures`` has the failure count of each operation that has never succeeded, ``begun`` counts all started
-        operations, and ``min_failures`` is the minimum number of failures.
+        - ``failures``: the failure count of each scenario function that has never succeeded.
+        - ``min_failures``: the phase never stops with fewer failures than this.
+        - ``begun``: the number of operations started. A run, unlike a load, stops only if a significant fraction of
+          them failed.
         """
         in_flight, failed = self._in_flight(), 0
         for name, count in failures.items():

@@ -38,10 +38,10 @@ __all__ = ["run_threads"]
 
 
 async def run_threads(phase: PhaseState) -> ClientsResult:
-    """Run the clients of a phase and return when all have ended.
+    """Run each client of a phase on its own thread, and return when all have ended.
 
-    A blocking call cannot be cancelled. After a second stop, calls in flight are counted as interrupted, and each of
-    their threads ends when its call returns.
+    A forced stop (a second Ctrl-C) does not wait for driver calls in flight, and counts them as interrupted. Blocking
+    calls cannot be cancelled, so their threads live on until the calls return.
     """
     loop = asyncio.get_running_loop()
     done = loop.create_future()

@@ -156,8 +156,8 @@ class OperationQueue {
             return TakeResult::one;
         }
 
-        /// Whether an earlier operation on the same key blocks the client. If so, `take_unblocked` returns the client
-        /// later.
+        /// Whether the client must wait for an earlier operation on the same key. If so, the client is registered as a
+        /// waiter, and `take_unblocked` returns it once the key is free.
         [[nodiscard]] bool must_wait(std::uint32_t index) {
             ClientPosition& position = _positions[index];
             if (!std::exchange(position.may_have_to_wait, false)) [[likely]] {

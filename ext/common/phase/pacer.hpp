@@ -41,8 +41,10 @@ class Pacer {
     [[nodiscard]] std::uint64_t dropped() const noexcept { return _dropped; }
 
   private:
-    /// Reserve a start time for an overdue operation, so that all threads together clear the backlog at twice the
-    /// scheduled rate. The time may be slightly in the past, to compensate for timers that fire late.
+    /// Reserve a start time for an overdue operation, so that the backlog is sent at twice the target rate.
+    ///
+    /// `gap` is the scheduled time between two operations. Reservations are at least `gap / 2` apart, across all
+    /// threads. The result may be slightly in the past, so that timers that fire late do not lower the rate.
     [[nodiscard]] std::int64_t reserve_catch_up_start_ns(std::int64_t gap, std::int64_t now) noexcept {
         std::int64_t last = _shared.last_catch_up_start_ns.load(std::memory_order_relaxed);
         std::int64_t start = 0;
