@@ -37,8 +37,8 @@ _MAX_BATCH_RECORDS = 1000
 _MIN_BATCHES_PER_LOAD = 256
 _TXN_SIZE_DIVISOR_ON_CONFLICT = 8
 _CLEAN_TXNS_BEFORE_DOUBLING = 100
-"""The number of conflict-free transactions after which a load doubles its records per transaction. This undoes the
-shrinking that a conflict causes."""
+"""A load makes its transactions smaller after a conflict. After this many conflict-free transactions, it doubles their
+size again."""
 _MAX_TXN_SIZE_HALVINGS = 4
 """Each retry of a failed batch halves the records per transaction, up to this many times. Smaller transactions are less
 likely to time out."""
@@ -202,11 +202,12 @@ class BatchLoader:
         return range(first, min(first + self.batch_size, self.record_range.stop))
 
     async def _reload_log_after_txn_ends(self, session: Any, log: CommittedBatchLog, first: int) -> CommittedBatchLog:
-        """Find out which records are committed after a transaction of the load has failed, and return the refreshed
-        progress log.
+        """Wait for a failed load transaction to end on the server, and return a fresh copy of the log of committed
+        batches.
 
-        The server may still be running that transaction, so this first waits for it to end. To wait, it inserts the
-        same log row (for record ``first``) as the failed transaction did, which blocks on the row lock.
+        The server may still commit a transaction that failed for the client, so reading the log at once could miss it.
+        That transaction inserted a log row for its first record, ``first``. This method waits by inserting the same
+        row, which blocks on the row lock, and then rolls its own insert back.
         """
         transaction = session.begin()
         try:

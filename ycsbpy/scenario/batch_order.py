@@ -17,14 +17,14 @@ _GOLDEN_RATIO = 0.618
 
 
 class StripedBatchOrder:
-    """Reorders a load's batches so that concurrent writes are spread over the key space.
+    """Reorders a load's ``count`` batches so that concurrent writes are spread over the key space.
 
     The key space is cut into contiguous ranges (stripes), and batches are taken from them round-robin.
 
-    - ``count``: the number of batches.
-    - ``shards``: the number of processes that share the load.
-    - ``keeps_shards``: if true, each process writes the same batches as without reordering. If false, each process gets
-      whole stripes, so that a slow process leaves no holes in the others' stripes.
+    ``shards`` is the number of processes that share the load. ``keeps_shards`` selects how they divide the batches:
+
+    - True: every batch stays with its original process. This is needed if each process resumes its own batches.
+    - False: each process gets whole stripes, so a slow process leaves no holes in the stripes of the others.
     """
 
     def __init__(self, count: int, shards: int, *, keeps_shards: bool) -> None:

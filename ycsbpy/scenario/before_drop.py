@@ -1,9 +1,12 @@
 """Runs a scenario's ``before_drop`` cleanup hooks and drops its tables.
 
-The hooks remove SQL objects that ycsbpy does not track itself (see ``script_guard.py``), such as those created by an
-earlier release. No fixed order works for these objects: a function that returns a table's rows must be dropped before
-the table, and a column's type after it. So the hooks run first, and statements that fail on a dependency are retried
-after the tables are dropped. A statement whose object is missing is skipped.
+The hooks drop SQL objects that ycsbpy does not track (see ``script_guard.py``), such as those created by an earlier
+release. Some objects must be dropped before the tables, such as a function that returns a table's rows. Others must be
+dropped afterwards, such as a column's type. So there are three steps:
+
+1. Run the hooks, skipping any statement whose object does not exist.
+2. Drop the tables.
+3. Retry the hooks' statements that failed because their object was still in use.
 """
 
 from __future__ import annotations
@@ -50,8 +53,11 @@ class _BlockedStatement(NamedTuple):
 
 
 class _DbForBeforeDropHooks(Db):
-    """The ``db`` for ``before_drop`` hooks. Defers statements that fail on a dependency, and skips those whose object
-    is missing."""
+    """The ``db`` passed to a scenario's ``before_drop`` cleanup hooks. It tolerates two errors:
+
+    - If another object still depends on the object to drop, the statement is saved for a later retry.
+    - If the object to drop does not exist, the statement is skipped.
+    """
 
     def __init__(self, table: object, calls: object) -> None:
         """Create the empty lists of statements to retry and of skipped statements. The arguments are handled by the
@@ -67,8 +73,11 @@ class _DbForBeforeDropHooks(Db):
         return self._track_multi_call_helper(self._send_command(words), 0)
 
     async def _send_script(self, text: str, values: tuple[object, ...]) -> Rows:
-        """Send a script's statements one by one, so that each can be retried alone. Each is prefixed with the earlier
-        ``SET`` and ``USE`` statements."""
+        """Send the statements of an SQL script one by one, so that each can be retried alone.
+
+        The script's earlier ``SET`` and ``USE`` statements are resent with each statement, so that a retry has the same
+        session settings.
+        """
         statements = self.split_script((text, values)) if hasattr(self._calls, "sql") else None
         if statements is None:
             return await self._send_statement(text, values)
@@ -160,10 +169,10 @@ async def drop_with_hooks(
 async def _drop_with_retries(
     drop_tables: Callable[[], Awaitable[None]], retry_blocked: Callable[[], Awaitable[bool]]
 ) -> None:
-    """Drop the tables, and retry the ``before_drop`` statements that failed because of dependent objects.
+    """Drop the tables, and retry the cleanup statements that failed because their object was still in use.
 
-    The two alternate as long as they make progress, because dependencies can form a chain: a view uses a function,
-    which uses a table, which uses a type.
+    ``retry_blocked`` retries those statements once, and returns whether it made progress. Several rounds may be needed,
+    because dependencies can form a chain: a view uses a function, which uses a table, which uses a type.
     """
     while True:
         try:

@@ -1,9 +1,10 @@
-"""Gives each built-in scenario a stable checksum, so that its file can change without invalidating stored results.
+"""Gives each built-in scenario a fixed checksum, so that its file can change without invalidating stored results.
 
-Sweeps and comparisons recognise a user's scenario by the checksum of its file. A built-in scenario declares its
-checksum here instead, and keeps it as long as the same settings produce the same requests. It may therefore gain faster
-code, and new parameters and operations whose defaults change nothing. ``test_model_identity.py`` records each
-scenario's requests.
+Sweeps and comparisons identify a scenario by a checksum, which is normally computed from its file. The checksums of
+built-in scenarios are declared here instead.
+
+Change a checksum only if the same settings now produce different requests; ``test_model_identity.py`` records them.
+Faster code needs no new checksum, nor does a parameter or operation that has no effect by default.
 """
 
 from __future__ import annotations
@@ -37,11 +38,11 @@ class BuiltinScenarioIdentity(NamedTuple):
     """The fixed id under which this scenario's results are saved. Change it when the scenario starts to send different
     requests. Until 0.5.0, it was computed from the source file."""
     manifest_parameters: tuple[str, ...] = ()
-    """The names of the scenario's original load parameters, which every ycsbpy release saves in a loaded table's
-    metadata (its manifest).
+    """The load parameters that the scenario has had since its first release, and that every table's manifest therefore
+    contains.
 
-    Do not add new parameters here: old manifests lack them. For a parameter that is not listed, a missing value is
-    taken from ``legacy_parameter_values`` or from the default.
+    Do not add newer parameters. If an old manifest lacks a newer parameter, ycsbpy assumes its value in
+    ``legacy_parameter_values``, or else its default.
     """
     legacy_checksum_0_4: str = ""
     """The checksum under which ycsbpy 0.4.0 saved this scenario's results, which are still comparable. Empty if there

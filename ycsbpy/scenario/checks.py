@@ -28,8 +28,11 @@ _FIRST_PROGRESS_DELAY_S = 10.0
 async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, notify: Callable[[str], None]) -> str:
     """Run all of a scenario's consistency checks, and return a one-line summary.
 
-    Raises ``DataIntegrityError`` if a check fails, ``ClusterError`` if the data cannot be read, and ``RunError`` if a
-    check raises another exception. An empty table proves nothing, so it fails too.
+    Raises:
+
+    - ``DataIntegrityError`` if a check fails, or if the table is empty, so that a pass would prove nothing.
+    - ``ClusterError`` if the data cannot be read.
+    - ``RunError`` if a check has a bug.
     """
     passed: list[str] = []
     errors: list[YcsbpyError] = []
@@ -73,11 +76,13 @@ class _EmptyTableError(Exception):
 
 
 async def _run_check_on_nonempty_table(db: Db, check: Function) -> object:
-    """Run a scenario's consistency check and return its result. Raises ``_EmptyTableError`` if the key-value table is
-    empty, because the check would then prove nothing.
+    """Run a scenario's consistency check and return its result.
 
-    A check that sends only SQL or commands does not use that table. So on databases that offer those, the table is
-    tested afterwards, and only if the check made key-value calls.
+    A check of an empty key-value table proves nothing, so it raises ``_EmptyTableError``. When emptiness is tested
+    depends on the database:
+
+    - With only the key-value API: before the check.
+    - With ``db.sql`` or ``db.command`` too: after the check, and only if the check used the key-value table.
     """
     if not db._table.has_sessions:  # noqa: SLF001  hidden from users
         await _raise_if_table_empty(db)

@@ -16,10 +16,10 @@ TOTAL_CLIENT_COUNT = ContextVar("all_clients", default=0)
 
 @contextmanager
 def override_client_count(count: int) -> Iterator[None]:
-    """Override the ``threadcount`` that scenario functions receive, within the ``with`` block.
+    """Make scenario functions receive ``count`` as their ``threadcount``, within the ``with`` block.
 
-    A phase, such as a step of a capacity search, can have more clients than configured, and ``db.client`` must stay
-    below ``threadcount``.
+    Scenarios rely on ``db.client < threadcount``. The configured value would break this rule when a phase, as in a
+    capacity search, runs more clients.
     """
     token = TOTAL_CLIENT_COUNT.set(count)
     try:

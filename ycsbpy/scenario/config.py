@@ -47,8 +47,10 @@ _SUPPORTED_PROPERTIES = {
     "workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
     "recordcount", "insertstart", "insertcount", "allowmisses", "batch.size",
 }  # fmt: skip
-"""The YCSB workload properties that also apply to scenarios. Setting another one causes a warning, unless the scenario
-uses it."""
+"""The YCSB workload properties that apply to every scenario.
+
+Setting any other workload property causes a warning, unless one of the scenario's functions takes it as an argument.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -64,8 +66,11 @@ class ScenarioConfig(LoadConfig):
         return load_scenario(self.source) if isinstance(self.source, Script) else self.source
 
     def _after_load_item_providers(self) -> list[Step]:
-        """Return the ``for_each=`` callbacks of all ``after_load`` hooks that the scenario declares, even hooks that
-        will be skipped. Each callback lists the items, such as table names, for which its hook is called."""
+        """Return the ``for_each=`` callbacks of the scenario's ``after_load`` hooks.
+
+        Such a callback lists items, such as table names, and its hook runs once per item. Hooks that this configuration
+        skips are included.
+        """
         return [step._for_each for step in self._declared_scenario._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
 
     def adapt_scenario(self, scenario: Scenario) -> Scenario:
@@ -85,8 +90,10 @@ class ScenarioConfig(LoadConfig):
         return [name for name in names if name in scenario.parameters]
 
     def schema_properties(self) -> Sequence[str]:
-        """Return the names of the scenario's schema parameters, such as an index option. These affect what a load
-        creates, but the functions that write the records do not take them as arguments."""
+        """Return the names of the scenario parameters that affect only the schema, such as an index option.
+
+        These are the parameters of the load, minus those that its record-writing functions take as arguments.
+        """
         load_arguments = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
         return [name for name in self.table_properties() if name not in load_arguments]
 
@@ -206,8 +213,12 @@ def load_config_with_scenario(
 def upgrade_legacy_settings(settings: Mapping[str, str]) -> dict[str, str]:
     """Update the settings of a result from an earlier release, so that it can be compared with new results.
 
-    This affects only built-in scenarios whose requests have not changed. Their old checksum is replaced by the current
-    one, and newer parameters and weights are filled in with values that reproduce the old behaviour.
+    If the result is from a built-in scenario that still sends the same requests:
+
+    - The scenario's old checksum is replaced by its current one.
+    - Parameters and weights added since then get the values that reproduce the old behaviour.
+
+    The settings of any other result are returned unchanged.
     """
     if (builtin := find_builtin_by_checksum(settings.get(CHECKSUM_PROPERTY, ""))) is None:
         return dict(settings)

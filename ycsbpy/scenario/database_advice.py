@@ -26,10 +26,10 @@ _GENERIC_ADVICE = "it needs PostgreSQL, MySQL, Redis or MongoDB"
 
 
 def suggest_compatible_databases(script: Script | None, config: Config) -> str:
-    """Suggest databases that can run the scenario, with an example command line.
+    """Return advice that names the databases that can run the scenario, with an example command line.
 
-    The choice is based on the first statement or command in a dry run. The dry run needs a fresh import of the
-    scenario, so a scenario without a file gets generic advice.
+    The scenario's file is imported again and dry-run, and its first statement or command determines the databases. If
+    there is no file (``script`` is ``None``), the advice is generic.
     """
     if script is None:
         return _GENERIC_ADVICE

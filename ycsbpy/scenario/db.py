@@ -115,8 +115,10 @@ class Db(DbCalls):
     __slots__ = ()
     _table: TableHandle
     _failure: AccessError | None
-    """The first error of this operation's database calls. An error listed in ``expect=`` is stored only if it aborted
-    the transaction."""
+    """The first database error in the current operation, if any.
+
+    Errors that the operation declares with ``expect=`` are ignored, unless they abort its transaction.
+    """
 
     @property
     def client(self) -> int:
@@ -169,9 +171,12 @@ class Db(DbCalls):
             start, end = (start, last) if reverse else (last + b"\0", end)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
-        """Send a custom command and return the response. For Redis, pass the command's words, or a list of commands to
-        send as one pipeline; the response consists of ``bytes``, numbers, lists and ``None``. For MongoDB, pass a
-        command document; the response is a document."""
+        """Send a Redis or MongoDB command, and return the response.
+
+        - Redis: pass the command and its arguments, as in ``db.command("GET", key)``, or a list of commands to send as
+          one pipeline. The response consists of ``bytes``, numbers, lists and ``None``.
+        - MongoDB: pass a command document. The response is a document.
+        """
         try:
             command = self._calls.command
         except AttributeError:
@@ -225,11 +230,10 @@ class Db(DbCalls):
     # -- called by the native part
 
     def _record_call_site(self, locations: set[str], count: int) -> bool:
-        """Add the file and line of the current database call to ``locations``, so that the report can show where a
-        statement comes from.
+        """Add the file and line of the current database call to ``locations``, for the report.
 
-        Return whether later calls should be recorded too, which is true until ``count``, the number of calls so far,
-        reaches a limit.
+        Only the first ``MAX_CALL_SITE_SAMPLES`` calls are sampled. ``count`` is the number of calls so far, and the
+        result is whether to keep sampling.
         """
         record_call_site(locations)
         return count < MAX_CALL_SITE_SAMPLES
@@ -293,10 +297,10 @@ class Db(DbCalls):
 
 
 async def _back_off(table: TableHandle, error: AccessError, conflicts: int, elapsed_s: float) -> bool:
-    """Sleep for a random backoff before retrying a conflict, and return True.
+    """Return whether to retry a failed transaction. If so, first sleep for a random backoff.
 
-    Return False at once if the error is not a conflict, or if the retry count or the elapsed time has reached its
-    limit.
+    Only conflicts are retried, and only within ``table.max_retries`` and ``table.timeout_s``. ``conflicts`` is the
+    number of retries so far.
     """
     if not error.is_conflict or conflicts == table.max_retries or elapsed_s > table.timeout_s:
         return False
@@ -365,11 +369,10 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
 
 
 async def _run_without_rollback_support(work: Awaitable[ResultT]) -> ResultT:
-    """Await the body of a ``db.transaction`` call without beginning a transaction. A ``Rollback`` cannot be honoured,
-    so it becomes a ``UsageError``.
+    """Await the body of a ``db.transaction`` call that cannot have a transaction of its own.
 
-    This is used if the database is in non-transactional mode, or if a load has already opened one transaction for many
-    records.
+    This happens in a database's non-transactional mode, and inside a load's batch, which is already one transaction.
+    The body's writes cannot be undone separately, so raising ``Rollback`` causes a ``UsageError``.
     """
     try:
         return await work
@@ -380,8 +383,8 @@ async def _run_without_rollback_support(work: Awaitable[ResultT]) -> ResultT:
 def result_if_database_failed(db: Db, error: AccessError | None = None) -> Result | None:
     """Return the result to record for an operation whose database call failed, or ``None`` if no call failed.
 
-    ``error`` is the transaction's error, if any. The outcome is ``UNKNOWN`` if some of the operation's writes may have
-    been applied.
+    The result describes ``error`` if given, or else the first error on ``db``. Its outcome is ``UNKNOWN`` if any of the
+    operation's writes may have been applied.
     """
     failure = error or db._failure
     if failure is None:

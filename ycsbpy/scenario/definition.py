@@ -216,8 +216,8 @@ class Scenario:
         """Declare a parameter, which ``-p NAME=VALUE`` sets. The parameter has the type of its default, and is passed
         to each function that has an argument of this name.
 
-        If the load uses the parameter, runs and checks must use the same value. ``subset`` also allows them a lower
-        value. Use ``subset`` for a parameter that counts parts of the data, such as warehouses.
+        If the load uses the parameter, later runs and checks must use the same value. With ``subset=True``, they may
+        also use a lower value: for example, load 100 warehouses and run on 10 of them.
         """
         _check_name(name, "a parameter")
         if find_property(name.lower()) is not None:
@@ -241,10 +241,11 @@ class Scenario:
 
     def derive(self, name: str, function: Callable[..., object]) -> None:
         """Declare a value that is computed from parameters before the measurement starts. The value is passed to each
-        function that has an argument of this name.
+        function that has an argument called ``name``.
 
-        ``function`` is a plain function or a class that takes parameters by name. It is called several times, and can
-        raise ``UsageError`` to reject the parameters.
+        ``function`` computes the value, as in ``lambda warehouses: 10 * warehouses``. It is a plain function or a class
+        whose arguments are named after parameters. It may be called more than once, and can raise ``UsageError`` to
+        reject the parameters.
         """
         _check_name(name, "a derived value")
         if name in ("db", "draw") or name in self._derived or find_property(name.lower()) is not None:
@@ -379,12 +380,14 @@ class Scenario:
     def after_load(
         self, function: Function | None = None, /, *, for_each: Callable[..., Iterable[object]] | None = None
     ) -> Callable[..., Any]:
-        """Finish the load, for example by building indexes. Decorate ``async def NAME(db)``, which is called once after
-        the load steps, outside a transaction. The load is complete only when the function has succeeded; until then,
-        ``--resume`` calls it again.
+        """Declare a hook that finishes the load, for example by building indexes.
 
-        ``for_each`` is a function that takes parameters by name and returns items, such as table names. Then decorate
-        ``async def NAME(db, item)``. Up to ``threadcount`` items, and at most 16, are processed in parallel.
+        Decorate ``async def NAME(db)``, which is called once after the load steps, outside a transaction. If the hook
+        fails, the load is incomplete, and ``--resume`` calls the hook again.
+
+        To call the hook once per item, such as a table name, decorate ``async def NAME(db, item)`` and pass
+        ``for_each``. That function takes parameters by name and returns the items. Up to ``min(threadcount, 16)`` items
+        are processed in parallel.
         """
 
         def add(function: Function) -> Function:
@@ -405,12 +408,13 @@ class Scenario:
     @overload
     def before_run(self, /, *, writes: bool = False) -> Callable[[Decorated], Decorated]: ...
     def before_run(self, function: Function | None = None, /, *, writes: bool = False) -> Callable[..., Any]:
-        """Declare a hook that fetches data for the operations, such as the ids of customers. Decorate ``async def
-        NAME(db)``, which is called before the measurement starts. Its result is passed to each operation that has an
-        argument ``NAME``.
+        """Declare a hook that fetches data for the operations, such as the ids of customers.
 
-        With ``writes``, the function may change the data, for example to reset them. It is then called before the
-        read-only functions, and only once per run, regardless of the number of workers.
+        Decorate ``async def NAME(db)``, which is called before the measurement starts. Its result is passed to each
+        operation that has an argument ``NAME``.
+
+        Pass ``writes=True`` for a hook that changes the database, for example to reset a table. Such a hook runs before
+        the read-only hooks, and only once per run, regardless of the number of workers.
         """
 
         def add(function: Function) -> Function:
@@ -423,11 +427,12 @@ class Scenario:
         return add if function is None else add(function)
 
     def before_drop(self, function: Decorated, /) -> Decorated:
-        """Remove objects that ``drop`` does not track, such as a role. Decorate ``async def NAME(db)``, which is called
-        only when ycsbpy deletes the scenario's data.
+        """Declare a hook that removes objects that ``ycsbpy drop`` would leave behind, such as a role.
 
-        If a table still blocks a statement, the statement is retried after the tables are dropped. A statement is
-        skipped if its object does not exist or belongs to someone else.
+        Decorate ``async def NAME(db)``, which is called only when ycsbpy deletes the scenario's data.
+
+        If the hook cannot drop an object because a table depends on it, the statement is retried after the tables are
+        dropped. If the object does not exist or belongs to someone else, the statement is skipped.
         """
         _add_step(self._drop_steps, _make_step(function, ("db",), "", transaction=False))
         return function
@@ -465,25 +470,31 @@ class Scenario:
         tpmc: str = "",
         validate: Callable[..., Sequence[str] | None] | None = None,
     ) -> None:
-        """Declare what ycsbpy cannot tell from the scenario's functions. Call this once, at the end of the file. The
-        functions among the arguments take parameters by name.
+        """Declare optional hints about the scenario that ycsbpy cannot infer from its code.
 
-        - ``stateless``: the functions depend only on their arguments, and change nothing but the database. ycsbpy then
-          uses ``workers=auto``, and finds the SQL to prepare by calling the operations with made-up results.
-        - ``external``: the parameters that select another tool's tables if they differ from their defaults. Such
-          tables are never loaded or dropped.
-        - ``find_size``: ``async def NAME(db, given)`` returns the parameter values that describe tables without a
-          manifest. ``given`` has the names that the user has set, and those keep their values.
-        - ``key_ranges``: returns, for each large table, the highest value of each primary key column; the values
-          begin at 1. It enables ``--pre-split``, and spreads the batches of a load over the key space.
-        - ``batch_sizes``: the default number of records per batch, by load step. Over 16 clients get smaller batches.
-        - ``partial_load``: the parameter values with which a load needs no ``after_load``, so that ``--shard`` or
-          ``insertstart`` can divide it.
-        - ``growing``: the operations that add rows, after which a sweep reloads. By default, all do.
+        Call this once, at the end of the file. Each callback below can also take the scenario's parameters as named
+        arguments.
+
+        - ``stateless``: whether the scenario's functions depend only on their arguments, and change nothing but the
+          database. If so, ycsbpy uses ``workers=auto``, and calls the operations with made-up results to find the SQL
+          to prepare.
+        - ``external``: the parameters that point the scenario at another tool's tables. If one differs from its
+          default, ycsbpy never loads or drops the tables.
+        - ``find_size``: a callback ``async def NAME(db, given)`` that measures existing tables that have no manifest,
+          and returns the matching parameter values. ``given`` names the parameters that the user has set, which keep
+          their values.
+        - ``key_ranges``: a callback that returns, for each large table, the highest value of each primary key column;
+          the values begin at 1. It enables ``--pre-split``, and spreads the batches of a load over the key space.
+        - ``batch_sizes``: the default number of records per batch, by load step. With more than 16 clients, batches are
+          smaller.
+        - ``partial_load``: the parameter values to use when ``--shard`` or ``insertstart`` divides the load. Such a
+          load cannot run ``after_load`` hooks, so the values must make the hooks unnecessary.
+        - ``growing``: the operations that add rows. A sweep reloads the data after running them. The default is all
+          operations.
         - ``shrinking``: the operations that delete rows which later runs need.
         - ``tpmc``: the operation whose throughput per minute is reported as tpmC.
-        - ``validate``: ``def NAME(command)`` gets ``"load"`` or ``"run"``, and returns warnings or raises
-          ``UsageError``.
+        - ``validate``: a callback ``def NAME(command)`` that checks the settings for ``"load"`` or ``"run"``. It
+          returns warnings or raises ``UsageError``.
         """
         batch_sizes, partial_load = batch_sizes or {}, partial_load or {}
         for names, declared, noun in (
@@ -572,8 +583,10 @@ def validate_table_names(tables: object) -> tuple[str, ...]:
 
 
 def _add_step(steps: dict[str, Step], step: Step) -> None:
-    """Register a step by name. A duplicate is an error in a file, but replaces the earlier step in a notebook, where
-    cells are rerun."""
+    """Register a scenario function under its name. Raises ``UsageError`` if a file defines the name twice.
+
+    In a notebook, the new function replaces the old one, so that cells can be rerun.
+    """
     if step.name in steps and "__file__" in getattr(step.function, "__globals__", ()):
         raise UsageError(f"{step.name} is defined twice")
     steps[step.name] = step

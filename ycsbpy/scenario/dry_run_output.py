@@ -43,10 +43,12 @@ def dry_run_lines(
     supported_apis: Collection[str],
     check_command: CommandCheck | None,
 ) -> Iterator[str]:
-    """Yield the dry-run output for ``load``, ``run`` or both. ``supported_apis`` names the APIs that the database
-    supports.
+    """Simulate a scenario, and yield the lines that ``--dry-run`` prints.
 
-    Raises ``RunError`` after the last line if an operation failed.
+    ``commands`` contains ``"load"``, ``"run"`` or both. ``supported_apis`` lists which of ``keys``, ``sql`` and
+    ``command`` the real database supports.
+
+    Raises ``RunError`` after the last line if a simulated operation failed.
     """
     weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
     yield from _format_header(scenario, config, workload, supported_apis)

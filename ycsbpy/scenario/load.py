@@ -62,7 +62,8 @@ class _LoadStepTask:
 class _RecordLoader(StepExecutor):
     """Runs a load step without batching, one record per operation.
 
-    If a failed attempt may have written the record, its retry is restricted to idempotent key-value calls.
+    A failed attempt may still have written its record, for example after a timeout. To avoid applying a write twice,
+    the retry of such an attempt may make only idempotent key-value calls.
     """
 
     def __init__(self, step: Step, function: Function, table: TableHandle, seed: int) -> None:
@@ -189,8 +190,10 @@ class ScenarioLoad(ScenarioWorkload):
             await self.compact_batch_log()
 
     async def compact_batch_log(self) -> None:
-        """Shrink the load's progress log in the database by merging adjacent ranges of committed records. If several
-        processes share the load, only the first does this. Database errors and timeouts are ignored."""
+        """Shrink the database's log of committed batches by merging adjacent record ranges.
+
+        Only shard 0 does this. Compaction is optional, so database errors and timeouts are ignored.
+        """
         if self._committed_batch_log is not None and self._shard.index == 0:
             with suppress(ClusterError, TimeoutError):
                 async with asyncio.timeout(_LOG_COMPACTION_TIMEOUT_S):
@@ -221,19 +224,21 @@ class ScenarioLoad(ScenarioWorkload):
         )
 
     def _count_leading_successful_operations(self) -> int:
-        """Count the load operations that this process has completed without a gap, from the lowest key up to the first
-        failed or unfinished operation."""
+        """Return how many of this process's load operations ``--resume`` could skip.
+
+        These are the operations, in key order, before the first one that failed or is unfinished.
+        """
         return self._shard.operations_in_shard(self._operation_count_to_checkpoint(self._first_unfinished_operation()))
 
     def _first_unfinished_operation(self) -> int:
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
     def _operation_count_to_checkpoint(self, operations: int) -> int:
-        """Return how many operations ``--resume`` may safely skip, given that the first ``operations`` have succeeded.
+        """Return how many operations ``--resume`` may skip, given that the first ``operations`` have succeeded.
 
-        Normally that is all of them. But a checkpoint promises that all earlier records exist, which is false midway
-        through a load step that writes out of key order. The count is then rounded down to the start of that step,
-        whose committed batches are logged separately.
+        Normally the result is ``operations``. The exception is a half-finished load step that writes its batches out of
+        key order, because a single count cannot describe which of its records exist. The result is then the start of
+        that step, and ``--resume`` finds the step's progress in the log of committed batches.
         """
         striped = (task.operation_numbers for task in self._tasks if task.batch_order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)

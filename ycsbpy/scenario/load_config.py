@@ -22,8 +22,8 @@ __all__ = ["LoadConfig"]
 _MAX_CLIENTS_AT_FULL_BATCH_SIZE = 16
 """The highest client count at which a load uses the scenario's declared batch sizes.
 
-With more clients, batches shrink to as little as a tenth. Otherwise the rows in flight would take gigabytes, and the
-batches would time out.
+With more clients, full-size batches would take gigabytes of memory and time out. So the batches shrink in proportion,
+down to a tenth of their size.
 """
 
 
@@ -44,8 +44,11 @@ class LoadConfig(ConfigWithWorkload):
 
     @abstractmethod
     def adapt_scenario(self, scenario: Scenario) -> Scenario:
-        """Return the scenario specialised for these settings: steps that need not run are removed, and each
-        ``transaction=`` callback is replaced by its result."""
+        """Return the scenario adapted to this configuration.
+
+        - Load steps and hooks that need not run are removed.
+        - If a ``transaction=`` option is a function of parameters, it is evaluated.
+        """
 
     def load_step_ranges(self) -> list[LoadStepRange]:
         """Return the load steps in order, with their record ranges. Raises ``UsageError`` if a ``count`` function
@@ -86,9 +89,9 @@ class LoadConfig(ConfigWithWorkload):
     def batch_size_of(self, numbered: LoadStepRange) -> int:
         """Return the number of records per batch for one load step.
 
-        An explicit ``batch.size`` applies to every step. Otherwise the steps keep their relative sizes, scaled so that
-        the largest equals ``batch.size``. For example, sizes of 1000 and 100 become 500 and 50 if ``batch.size``
-        defaults to 500.
+        - If the user set ``batch.size``, every step uses that value.
+        - If not, each step uses its own default size. When ycsbpy lowers ``batch.size`` because there are many clients,
+          all steps shrink by the same factor: for example, from 1000 and 100 to 500 and 50.
         """
         size = self.integer("batch.size")
         if self.has_explicit_batch_size():
@@ -102,10 +105,10 @@ class LoadConfig(ConfigWithWorkload):
         return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.record_numbers))
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
-        """Return the records per batch that the scenario declares, by the name of the load step.
+        """Return the scenario's ``batch_sizes`` hint: the records per batch, by the name of the load step.
 
-        The result is empty if the command loads only some records, as with ``--shard``. Such loads use the default
-        sizes, so that they divide the records in the same way as earlier ycsbpy releases.
+        If the load is divided among several commands, as with ``--shard``, the hint is ignored and the result is empty.
+        The batch size decides which records each command loads, and that must stay as in earlier ycsbpy releases.
         """
         return {} if self.setting_that_limits_load_range() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 

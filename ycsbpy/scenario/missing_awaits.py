@@ -1,8 +1,8 @@
-"""Detects a missing ``await`` on a user's coroutine, and reports it to the operation that created the coroutine.
+"""Detects a missing ``await`` in a scenario, and attributes it to the operation that created the coroutine.
 
-When a coroutine is discarded without being started, CPython calls a function in ``warnings``. Replacing that function
-is the only way to see every case, because a warning is shown once per line and can be filtered. The function is
-replaced only while a scenario's code runs. A Python that lacks it gives only its usual warning.
+Catching Python's "never awaited" warning would miss cases, because warnings are shown once per line and can be
+filtered. So while scenario code runs, this module replaces the private function that issues the warning,
+``warnings._warn_unawaited_coroutine``. If a Python version lacks that function, users get only the usual warning.
 """
 
 from __future__ import annotations

@@ -40,10 +40,15 @@ class ScenarioModules:
 
     @contextmanager
     def isolate_imports(self, script: ModuleType) -> Iterator[None]:
-        """Set up ``sys.path`` and ``sys.modules`` for executing the scenario's file within the ``with`` block.
+        """Let a scenario's file import modules from its own folder, within the ``with`` block.
 
-        The scenario's folder is searched after the installed packages, but before the program's folder and the working
-        directory, even if the program has already imported a module of the same name from there.
+        The search order is:
+
+        1. Installed packages.
+        2. The scenario's folder.
+        3. The main program's folder and the working directory.
+
+        A module already imported from (3) is hidden temporarily if the scenario's folder has one of the same name.
         """
         self._make_current()
         path, keeps_bytecode = list(sys.path), sys.dont_write_bytecode

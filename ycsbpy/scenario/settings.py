@@ -27,8 +27,8 @@ class DatabaseCallSettings(NamedTuple):
     """The transaction, retry and timeout settings for a scenario's calls on one database."""
 
     is_raw_kv_mode: bool
-    """Whether the database is used in raw (non-transactional) mode, where a transaction's calls run one by one. Only
-    pure key-value databases have this mode."""
+    """Whether a key-value database is used in raw (non-transactional) mode. Code that asks for a transaction still
+    runs, but each of its calls takes effect separately."""
     pessimistic: bool
     retries: int
     timeout_s: float

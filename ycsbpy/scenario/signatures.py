@@ -20,8 +20,11 @@ __all__ = ["check_signature"]
 
 _POSITIONAL_ARGUMENTS = ("db", "draw")
 _DB_ARGUMENT_ALIASES = ("table", "target")
-"""Other names that a scenario function may give its first argument, ``db``. They are also property names, so they would
-otherwise be reported as misplaced parameters."""
+"""Accepted alternative names for the ``db`` argument of a scenario function, as in ``async def read(table, draw)``.
+
+ycsbpy also has properties with these names. Without this list, the signature check would conclude that the function
+takes the property and has forgotten ``db``.
+"""
 
 
 def check_signature(step: Step, scenario: Scenario) -> None:

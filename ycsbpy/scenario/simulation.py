@@ -177,9 +177,11 @@ class _CallRecordingProxy:
     check_command: CommandCheck | None
     is_pessimistic: bool = False
     is_in_load_batch: bool = False
-    """Whether the simulated calls belong to a batch of a load. A batch is already one transaction, so
-    ``Db.transaction`` must not begin another; it detects a batch by the ``end_record`` attribute, which this flag
-    exposes."""
+    """Whether the simulated calls belong to a load's batch, which is already one transaction.
+
+    If true, the proxy has an ``end_record`` attribute, as a real batch does. ``Db.transaction`` checks for that
+    attribute to avoid beginning a nested transaction.
+    """
 
     def begin(self, *, pessimistic: bool) -> _CallRecordingProxy:
         self.calls.append(RecordedCall("begin", (), {"pessimistic": pessimistic}))

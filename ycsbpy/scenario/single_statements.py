@@ -1,9 +1,11 @@
 """Lets the native engine run the built-in tests whose operation is one SQL statement, such as ``point_select``.
 
-A coroutine for each operation would double the client's CPU time. So Python calls the operation's function in advance
-with a ``db`` that only records the statement, and the engine sends it. That is correct only for a stateless function
-that at most checks whether its result has a row. This cannot be detected automatically, so the operations are listed
-here. ``test_single_statements.py`` compares both paths for each of them.
+Python calls the operation's function in advance, with a fake ``db`` that records the statement. The engine then sends
+the statement. This takes half the CPU time of running each operation as a coroutine.
+
+The function never sees the real result. So it must be stateless, and may use the result only to check that a row was
+found. The operations that qualify are listed here by hand. ``test_single_statements.py`` runs each of them with and
+without this shortcut.
 """
 
 from __future__ import annotations

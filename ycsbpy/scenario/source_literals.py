@@ -51,8 +51,10 @@ def collect_literals(steps: Iterable[Step]) -> list[str]:
 
 
 def literals_checksum(steps: Iterable[Step]) -> str:
-    """Return a checksum of the literals that the steps use, ignoring comments, layout and variable names; empty without
-    literals."""
+    """Return a checksum of the SQL and other literals in the given scenario functions, to detect later edits.
+
+    Comments, layout and variable names do not affect the checksum. It is empty if there are no literals.
+    """
     tokens = [token for text in collect_literals(steps) for token in _TOKEN_OR_COMMENT_PATTERN.findall(text) if token]
     return hashlib.sha256(json.dumps(tokens).encode()).hexdigest()[:12] if tokens else ""
 
@@ -81,9 +83,10 @@ class _LiteralCollector:
                 yield from (text for item in value for text in self.visit_value(item))
 
     def _read_files(self, path: Path) -> Iterator[str]:
-        """Yield the contents of the SQL, JSON or Lua files that match a path or glob.
+        """Yield the contents of the SQL, JSON or Lua files that match a path or glob from the scenario's source.
 
-        If none match, subfolders are searched too, because the scenario may prepend a folder at run time.
+        If nothing matches, the direct subfolders are searched. The literal may be only the end of the real path, as in
+        ``folder / "schema.sql"``.
         """
         if not _FILE_NAME_PATTERN.fullmatch(path.name):
             return
@@ -132,8 +135,8 @@ class _LiteralCollector:
     def _visit_variable(self, name: str, value: object) -> list[str]:
         """Return the literals in a variable that a scenario function refers to.
 
-        Only upper-case constants, functions and variables that contain SQL are included. Other variables may hold
-        changing state, such as a counter.
+        The variable counts only if its name is upper-case, or its value is callable or contains SQL. Any other variable
+        gives an empty list, because it may hold changing state, such as a counter.
         """
         texts = list(self.visit_value(value))
         if name.isupper() or callable(value) or any(map(_STATEMENT_PATTERN.search, texts)):

@@ -29,8 +29,11 @@ SCENARIOS_IGNORING_ROW_VALUES = (BUILTIN_IDENTITIES["oltp"], BUILTIN_IDENTITIES[
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
 _MAX_REPEAT_CALLS_PER_STATEMENT = 40
-"""The number of repeats, per known SQL statement, after which statement discovery stops. For example, with 3 statements
-found, it stops after 120 consecutive calls that reveal no new statement."""
+"""Limits how long an operation is simulated to discover its SQL statements.
+
+The simulation stops when it has seen no new statement for this many database calls per statement found: for example,
+for 120 calls if it has found 3.
+"""
 _MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
 """Hard limits for statement discovery: consecutive calls without a new statement, and statements found."""
 _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
@@ -39,8 +42,11 @@ _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
     "SUM(ol_amount)": (Decimal("1.00"),),
     **{f"s_dist_{district:02}": ("text",) for district in range(1, 11)},
 }
-"""The column values that the fake database returns while discovering TPC-C's SQL statements. TPC-C's next statement or
-parameter type depends on these columns; all other columns are returned as 1."""
+"""The values that the fake database returns for certain TPC-C columns while SQL statements are being discovered.
+
+Most columns are simply returned as 1. These need realistic values, because they determine which statement TPC-C sends
+next, or the types of its parameters.
+"""
 
 
 async def find_statements(operations: Iterable[Function]) -> list[ExampleStatement]:

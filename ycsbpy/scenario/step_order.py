@@ -1,7 +1,10 @@
 """Runs a scenario's load steps one after another, although many clients load concurrently.
 
-All steps belong to one phase, so a client can receive an operation of the next step early. That client waits, untimed,
-until the job starts the step. The waiting reuses the ``KeyOrder`` interface of trace replays.
+A client may take an operation of the next step while other clients are still finishing the current step. It then waits
+until the job starts the next step, and the wait does not count as latency.
+
+The barrier implements ``KeyOrder``, the interface through which the runner already makes clients wait in a trace
+replay.
 """
 
 from __future__ import annotations

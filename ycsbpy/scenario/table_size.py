@@ -21,9 +21,11 @@ __all__ = ["with_detected_table_size"]
 
 
 async def with_detected_table_size(config: LoadConfig, driver: DriverBase) -> Config:
-    """Fill in unset size parameters from the existing tables, using the scenario's ``find_size`` function.
+    """Return the configuration with unset size parameters filled in by the scenario's ``find_size`` function, which
+    queries the existing tables.
 
-    Raises ``RunError`` or ``ClusterError`` if another tool's tables cannot be read.
+    If the query fails on tables that another tool created, ``RunError`` or ``ClusterError`` is raised. If it fails on
+    the scenario's own tables, the configuration is returned unchanged, and a later check reports the missing tables.
     """
     scenario = config.scenario
     step = scenario._traits.table_size_detector

@@ -73,10 +73,10 @@ def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
 
 
 def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
-    """Return the scenario without the steps that this configuration does not need.
+    """Return the scenario without the functions that this configuration does not need.
 
-    An ``after_load`` hook is removed if its ``for_each`` yields nothing. The schema and the load are removed if another
-    tool created the tables.
+    - If the scenario uses another tool's tables, all functions that create or load tables are removed.
+    - An ``after_load`` hook that runs once per item (``for_each=``) is removed if there are no items.
     """
     if external_tables_parameter(scenario, config):
         scenario = copy(scenario)
@@ -95,9 +95,9 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
 def adjust_for_partial_load(config: LoadConfig) -> Config:
     """Return the configuration adjusted for loading only a subset of the records, as with ``--shard``.
 
-    Such a command cannot know when the other records are loaded, so it cannot run final work (``after_load`` hooks)
-    such as building indexes. The scenario's ``partial_load`` trait supplies parameter values that avoid this work, for
-    example by creating the indexes first.
+    A partial load cannot run ``after_load`` hooks, because it cannot tell when the other shards have finished. So this
+    applies the parameter values in the scenario's ``partial_load`` trait, which make the hooks unnecessary. For
+    example, they may create the indexes before the load instead of after it.
     """
     if not config.setting_that_limits_load_range() or not config.has_sequential_steps or config.is_resumed_load():
         return config
@@ -111,10 +111,11 @@ def adjust_for_partial_load(config: LoadConfig) -> Config:
 
 
 def partial_load_parameters(config: Config) -> list[str]:
-    """Return the names of the parameters that ycsbpy overrode because the command loads only a subset of the records,
-    as with ``--shard``.
+    """Return the names of the parameters that ycsbpy set automatically for a partial load, such as one with
+    ``--shard``.
 
-    The overrides work with any fully loaded table, so they need not match the settings stored for an existing table.
+    When records are added to a fully loaded table, the schema check allows these parameters to differ from the table's
+    manifest.
     """
     return [name for name in config.settings if config.origin(name) is Origin.PARTIAL_LOAD]
 

@@ -27,8 +27,11 @@ class _WorkersProperty(Property):
 
 
 def workers_property(*, is_stateless: bool) -> Property:
-    """Create the ``workers`` property. It defaults to ``auto`` only for a stateless scenario, because processes do not
-    share globals."""
+    """Create the ``workers`` property, which sets the number of processes that run a scenario.
+
+    The default is ``auto`` for a stateless scenario. For any other it is 1, because the scenario may rely on global
+    variables, which processes do not share.
+    """
     return _WorkersProperty(
         WORKERS_PROPERTY, Kind.TEXT, AUTO_WORKERS if is_stateless else "1", _WORKERS_HELP, affects_result=False
     )

@@ -200,8 +200,10 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     @property
     def load_uses_key_value_api(self) -> bool:
-        """Whether the scenario's load writes through the key-value API, judging by a dry run of a few records. False
-        for a scenario without a source file, which is not dry-run."""
+        """Whether the scenario's load writes through the key-value API, judging by a dry run of a few records.
+
+        The dry run needs the scenario's source file. Without a file, the result is False.
+        """
         return any(operation.written_pairs for operation in self._small_load_sample)
 
     def load_keys(self) -> Sequence[bytes]:
@@ -231,11 +233,11 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     @cached_property
     def _scenario_for_simulation(self) -> Scenario:
-        """A separately imported copy of the scenario, so that a dry run cannot disturb the original's state, such as an
-        open file.
+        """A separately imported copy of the scenario for dry runs, so that they cannot disturb the original's state,
+        such as an open file.
 
-        A scenario without a source file cannot be copied, so the original is returned. Such a scenario is dry-run only
-        if ``--pre-split`` needs its keys.
+        If the scenario has no source file to import, this is the original. Callers then avoid dry runs, except to
+        sample keys for ``--pre-split``.
         """
         return self.config.adapt_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
 

@@ -60,11 +60,12 @@ class Call:
 class ScriptedDriver(Driver):
     """An in-memory driver that injects scripted delays and failures.
 
-    - ``script``: selects the ``Step`` for each call. It is a mapping by call number, or a function of the call's number
-      and kind.
-    - ``delay_ns``: the duration of calls without a step.
-    - ``calls``: all calls so far, in order.
+    - ``script``: gives the ``Step`` (delay and outcome) for each driver call. It is a mapping from call numbers to
+      steps, or a function of the call's number and kind.
+    - ``delay_ns``: the duration of calls that the script does not cover.
     - ``open_error``: an exception for ``open`` to raise.
+
+    The attribute ``calls`` lists all calls so far, in order.
     """
 
     name = "scripted"

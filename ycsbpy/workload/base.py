@@ -53,10 +53,10 @@ class Workload(ABC):
     """Whether to reject a run on a table that was never loaded. Set this if the run's operations would appear to
     succeed on an empty table."""
     absent_share: float = 0.0
-    """The fraction of reads that deliberately request a nonexistent key; ``asks_for_absent`` identifies them.
+    """The fraction of reads that deliberately request a nonexistent key. For these reads, "not found" is a success.
 
-    For these reads, "not found" counts as a success. They are reported separately, under the last name in
-    ``kind_names``.
+    If you set this, implement ``asks_for_absent`` to identify these reads. Also append a name such as ``"READ_ABSENT"``
+    to ``kind_names``; the report lists the reads under that name.
     """
     blind_updates: bool = False
     """Whether an update replaces the record without reading it, like an insert."""
@@ -67,10 +67,10 @@ class Workload(ABC):
     runs inserted.
     """
     describes_table: bool = False
-    """Whether a load stores metadata in the database: the record count and format for later runs, and its progress for
-    ``--resume``.
+    """Whether a load stores metadata about its table in the database.
 
-    If so, the load's first operation must write record ``insertstart``, and ``loaded_operations`` must be implemented.
+    Later runs read the record count and format from the metadata, and ``--resume`` reads the load's progress. If you
+    set this, implement ``loaded_operations``, and make the load begin with record ``insertstart``.
     """
     checks_table: bool = False
     """Whether ``check_table`` is implemented, which ``verify data`` and ``chaos`` then call."""
@@ -89,8 +89,11 @@ class Workload(ABC):
     _ycsbpy_tpmc_operation: str = ""
     """The operation whose rate per minute is reported as tpmC."""
     _ycsbpy_generates_on_demand: bool = False
-    """Whether a client waits for an operation's scheduled time before generating it. This ensures that every generated
-    operation is sent. By default, a client generates first and then waits. Cannot be combined with ``key_order``."""
+    """Whether each operation is generated only when it is due, rather than in advance.
+
+    An operation that is generated in advance is never sent if the phase ends first. Set this if every generated
+    operation must be sent. It cannot be combined with ``key_order``.
+    """
 
     @classmethod
     def from_config(cls, config: Config, seed: int) -> Self:
@@ -106,8 +109,8 @@ class Workload(ABC):
     def draw(self, phase: Phase, number: int) -> Operation:
         """Generate operation ``number`` (from 0) of a phase.
 
-        For reproducible runs, the operation must depend only on the seed, the phase and the number. The exception is
-        the key of an insert, which may be assigned in call order.
+        For reproducible runs, the operation must depend only on the seed, the phase and the number. As an exception,
+        inserts may take their keys from a counter.
         """
 
     def draw_as(self, kind: OpKind, phase: Phase, number: int) -> Operation:

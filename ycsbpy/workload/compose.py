@@ -126,8 +126,11 @@ class _ZipfKeys(Keys):
 
 @dataclass(frozen=True, slots=True)
 class ZipfianKeys(_ZipfKeys):
-    """YCSB's Zipfian key distribution, with the hot records scattered over the table. An ``exponent`` other than 0.99
-    selects the exact Zipfian distribution."""
+    """YCSB's Zipfian key distribution, with the hot records scattered over the table.
+
+    YCSB's algorithm is used only for its standard ``exponent`` of 0.99. Any other exponent gives the exact Zipfian
+    distribution.
+    """
 
     law: ClassVar[str] = "zipfian"
 
@@ -293,9 +296,12 @@ class KeyNames:
 
 @dataclass(frozen=True, slots=True)
 class Fields:
-    """The layout of a record: ``count`` fields, each named ``prefix`` plus a number, with value sizes from ``length``.
+    """The layout of a record's fields.
 
-    With ``checked``, values are derived from the key and the field name, so that reads can be verified.
+    - ``count``: the number of fields.
+    - ``length``: the distribution of value sizes.
+    - ``prefix``: the start of each field name, as in ``field0``, ``field1``, ….
+    - ``checked``: whether values are derived from the key and the field name, so that reads can be verified.
     """
 
     count: int = 10

@@ -15,10 +15,11 @@ __all__ = ["RecordGap", "RecordGaps"]
 
 
 class RecordGap(NamedTuple):
-    """A range ``[start, stop)`` of record numbers, of which up to ``max_missing`` may be missing from the table.
+    """A range ``[start, stop)`` of records that may be missing, because their inserts were not acknowledged.
 
-    ``is_exact`` means that every insert in the range went unacknowledged. Otherwise the range may also contain
-    acknowledged records, and only reading them shows which are missing.
+    - ``max_missing``: the most records of the range that can be missing.
+    - ``is_exact``: True if the range contains only unacknowledged inserts. False if it may also span acknowledged ones,
+      for example after two separate ranges were merged.
     """
 
     start: int
@@ -121,6 +122,9 @@ class RecordGaps:
 
 
 def _should_merge(gap: RecordGap, later: RecordGap) -> bool:
-    """Whether two ranges of possibly missing records should become one. Overlapping ranges always do. Adjacent ranges
-    do only if neither contains an acknowledged insert, so that no precision is lost."""
+    """Whether to merge two ranges of possibly missing records.
+
+    Overlapping ranges are always merged. Ranges that merely touch are merged only if both are exact, meaning that they
+    contain only unacknowledged inserts. Merging an exact range with an inexact one would lose that information.
+    """
     return later.start < gap.stop or (later.start == gap.stop and gap.is_exact and later.is_exact)

@@ -33,8 +33,8 @@ class InsertSequenceSettings(NamedTuple):
 class InsertTracker:
     """Tracks the records that may be missing because their inserts were not acknowledged.
 
-    A workload shares this object with its copies, such as those for the steps of a capacity search. Only the newest
-    copy inserts.
+    All copies of a workload share one tracker; a capacity search, for example, makes a copy for each step. The tracker
+    follows one copy at a time, so only the newest copy may insert.
     """
 
     def __init__(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
@@ -89,10 +89,10 @@ class InsertTracker:
         )
 
     def mark_unsent_records_missing(self, end: int) -> None:
-        """Record as missing the records below ``end`` that this process was assigned but never tried to insert.
+        """Mark as missing the records below ``end`` that this process was assigned but never tried to insert.
 
-        Processes that share a run insert interleaved record numbers, so a slower process leaves holes below the highest
-        record of a faster one.
+        Processes that share a run insert interleaved record numbers. For example, if one inserts 0, 2, 4 and the other
+        stops after 1, record 3 is missing.
         """
         self.fetch_insert_results()
         first = self.source.issued_insert_count
@@ -106,8 +106,11 @@ class InsertTracker:
         return self.source.records_of_inserts(insert, insert + 1)[0].start
 
     def exclude_reinserted(self, gaps: RecordGaps) -> RecordGaps:
-        """Return ``gaps`` (ranges of possibly missing records) without the records that this run has since tried to
-        insert again. Any new attempt that failed is tracked separately."""
+        """Return ``gaps`` (ranges of possibly missing records) without the records that this run has tried to insert
+        again.
+
+        A record is removed even if its new insert failed, because it is then listed among this run's own gaps.
+        """
         return gaps.exclude_range(self._finished_records)
 
     def unacked_ranges_of_this_job(self) -> RecordGaps:

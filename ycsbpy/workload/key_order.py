@@ -56,8 +56,10 @@ class KeyOrderSlot:
         self._entry: _KeyQueueEntry | None = None
 
     def take(self, operation: Operation) -> None:
-        """Queue the client's next operation behind earlier operations on its key, and dequeue the client's previous
-        operation. Calls must be made in the order of the operation numbers."""
+        """Mark the client's previous operation as finished, and add ``operation`` to the queue for its key.
+
+        Across all clients, operations must be added in the order of their numbers.
+        """
         self.leave()
         key, reads, last = operation.key, operation.kind in _READ_KINDS, self._order.last
         before = last.get(key)

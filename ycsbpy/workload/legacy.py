@@ -50,10 +50,11 @@ _METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
     "operation_names": ((Phase.RUN,), Collection),
     "load_bytes": ((), Real),
 }
-"""The expected return types of ``Workload`` methods, as ``name: (arguments for a trial call, type)``.
+"""The expected return types of some ``Workload`` methods, as ``name: (arguments, return type)``.
 
-An old plugin may have an unrelated method of the same name. Such a method is ignored if a trial call returns another
-type. Only methods that every job calls anyway are listed.
+An old plugin may happen to have an unrelated method of the same name. To find out, ycsbpy calls the method with these
+arguments, and ignores it if the result has another type. The test call is safe, because every job calls these methods
+anyway.
 """
 _METHODS_RETURNING_COPIES = ("for_thread", "with_seed", "with_inserts_from")
 _WORKLOAD_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}

@@ -1,5 +1,10 @@
-"""Finds the workload that the ``workload`` property names: ``core``, its class name in Java, ``closedeconomy``, an
-entry point of ``ycsbpy.workloads``, or ``module:Class``."""
+"""Finds the workload that the ``workload`` property names. The value is one of:
+
+- ``core``, or the Java class name of YCSB's CoreWorkload
+- ``closedeconomy``
+- the name of a plugin in the entry point group ``ycsbpy.workloads``
+- ``module:Class``
+"""
 
 from __future__ import annotations
 

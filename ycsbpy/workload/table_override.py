@@ -1,7 +1,8 @@
 """Points a custom workload at the table that the user chose, by overwriting its ``table`` attribute.
 
-``--table``, ``-p`` and API arguments always override the workload's table. A property file does so only if the workload
-declares no table, because many workloads may share one file and must still find their own data.
+- A table from ``--table``, ``-p`` or an API argument always applies.
+- A table from a property file applies only if the workload declares none. Several workloads can thus share one file and
+  keep their own tables.
 """
 
 from __future__ import annotations
@@ -84,10 +85,10 @@ def copy_table_override(original: Workload, copy: Workload) -> Workload:
 
 
 def with_default_table(config: Config, table: str, origin: str) -> Config:
-    """Return the configuration with ``table`` as its table name.
+    """Return the configuration with a table name that ycsbpy has chosen, such as a sweep's generated name.
 
-    The new name overrides a workload's own ``table`` attribute only if the user had already chosen a table explicitly,
-    as with ``--table``.
+    The name is normally only a default, so a workload class that declares its own table keeps it. But if the name
+    replaces an explicit choice, such as ``--table``, it overrides the class's table just as that choice did.
     """
     changed = config.with_value("table", table, origin)
     if _is_table_explicit(config):

@@ -51,12 +51,15 @@ def generate_trace_lines(
     notify: Callable[[str], None] = lambda _: None,
     record_bytes: int = 0,
 ) -> Iterator[str]:
-    """Yield operations ``first`` to ``first + count - 1`` of a phase as trace lines. ``due_ns`` gives their due times,
-    if the phase has a schedule.
+    """Yield ``count`` operations of a phase as trace lines, starting with operation number ``first``.
 
-    An insert's key depends on all earlier inserts. If the workload inserts records, the operations before ``first`` are
-    therefore generated too, and the workload cannot be used again. Raises ``UsageError`` if generating them would take
-    minutes, as estimated from ``record_bytes``.
+    ``due_ns``, if given, maps an operation number to its scheduled time.
+
+    If a run inserts records, each new key depends on all earlier inserts. So for such a workload:
+
+    - The operations before ``first`` are generated and discarded. ``UsageError`` is raised if that would take minutes
+      for records of ``record_bytes`` bytes.
+    - The workload object counts the inserts as done, and must not be reused.
     """
     names = workload.operation_names(phase)
     inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)
@@ -78,9 +81,11 @@ def generate_trace_lines(
 class ReplayWorkload(Workload):
     """A workload that replays a recorded trace, starting over when it reaches the end.
 
-    If the trace records a value's size but not its content, random bytes are written to the first field. Operations
-    come from ``store``, or directly from the files if ``stream`` is given; ``store`` then holds only the first
-    operations.
+    Normally ``store`` holds the whole trace. If ``stream`` is given, the trace is read from its files during the
+    replay, and ``store`` holds only its beginning.
+
+    Some traces give only the size of a written value. The replay then writes that many random bytes to the record's
+    first field.
     """
 
     key_order: KeyOrder

@@ -95,11 +95,16 @@ class TraceStore:
         return self._times
 
     def keys_to_preload(self, *, keep_misses: bool) -> tuple[DiskList, int, int]:
-        """Find the keys that must be loaded before a replay, because the trace accesses them without inserting them
-        first.
+        """Find the keys that must be loaded before a replay, because the trace uses them without inserting them first.
 
-        Returns three values: the ``(key, value size or None)`` pairs in order of first use, their total bytes, and the
-        number of unknown sizes. With ``keep_misses``, a key whose first read was a miss is not loaded.
+        With ``keep_misses``, a key is excluded if its first use was a read that found nothing, so that the replayed
+        read misses too.
+
+        Return a tuple of:
+
+        - the ``(key, value size)`` pairs in order of first use, with ``None`` for an unknown size
+        - the total bytes of these keys and their known values
+        - the number of keys whose value size is unknown
         """
         with self._temporary_operations_table(with_details=False):
             self._file.query(

@@ -62,8 +62,10 @@ _MAX_OP_COUNT = 1_000_000
 _MAX_CACHED_CELLS, _MAX_CACHED_CELL_LENGTH = 4096, 32
 _Number = TypeVar("_Number")
 _KEY_PADDING_BYTE = b"."
-"""The byte appended to a trace's keys to reach their recorded size. Appending "0", as CacheLib does, would make the
-keys "1" and "10" identical."""
+"""The byte that pads a key to the key size given in the trace.
+
+CacheLib pads with "0", but that would make the keys "1" and "10" identical.
+"""
 
 
 def detect_csv_format(line: str) -> CacheCsvFormat | None:

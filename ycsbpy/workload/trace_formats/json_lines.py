@@ -1,8 +1,12 @@
-r"""Reads and writes ycsbpy's trace format, which has one JSON object per line.
+"""Reads and writes ycsbpy's trace format, which has one JSON object per line.
 
-Each line that ycsbpy writes includes the format version, so any subset of the lines is a valid trace. Strings are
-UTF-8, and ``\udc80`` to ``\udcff`` stand for other bytes. Version 1 wrote each byte as one character; its lines are
-ASCII and have a ``number``, which distinguishes them from hand-written lines.
+Each line that ycsbpy writes includes the format version, so any subset of the lines is a valid trace.
+
+Keys and values are bytes, stored as JSON strings in one of two encodings:
+
+- UTF-8, with Python's ``surrogateescape`` for invalid bytes. Version 2 and hand-written lines use this.
+- Latin-1, which ycsbpy wrote in version 1. Hand-written lines count as version 1 too, so Latin-1 is assumed only if the
+  line is pure ASCII and has ycsbpy's ``number`` field.
 """
 
 from __future__ import annotations

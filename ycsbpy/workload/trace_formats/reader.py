@@ -140,8 +140,10 @@ class _TraceFile:
     def _detect_format(self, table: str) -> tuple[list[LineFormat], list[tuple[int, str]]]:
         """Detect the trace format from the file's first lines.
 
-        Return ``(parsers, lines)``: the parser in a list, which is empty for an empty file, and the lines already read
-        that still need parsing. Unrelated text is allowed only before a CSV header or YCSB's output.
+        Return ``([parser], lines)``, or ``([], [])`` for an empty file. ``lines`` are the ``(line number, text)`` pairs
+        that detection has consumed and the caller must still parse.
+
+        A preamble of unrelated text is skipped if a CSV header or YCSB's output follows it.
         """
         other: list[tuple[int, str]] = []
         size = 0
