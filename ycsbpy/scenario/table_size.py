@@ -24,8 +24,11 @@ async def with_detected_table_size(config: LoadConfig, driver: DriverBase) -> Co
     """Return the configuration with unset size parameters filled in by the scenario's ``find_size`` function, which
     queries the existing tables.
 
-    If the query fails on tables that another tool created, ``RunError`` or ``ClusterError`` is raised. If it fails on
-    the scenario's own tables, the configuration is returned unchanged, and a later check reports the missing tables.
+    Raises ``ClusterError`` if the database fails. Other failures, such as a missing table, depend on who creates the
+    tables:
+
+    - Another tool: ``RunError`` is raised.
+    - The scenario: the configuration is returned unchanged, and a later check reports the missing tables.
     """
     scenario = config.scenario
     step = scenario._traits.table_size_detector
