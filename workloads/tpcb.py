@@ -32,8 +32,8 @@ TELLERS_PER_BRANCH = 10
 async def create_tables(db: Db, prefix: str, *, index_first: bool) -> None:
     """Create the four pgbench tables.
 
-    MySQL and TiDB store rows in primary key order, so the accounts table needs its key before the load. Only these
-    databases execute the SQL inside /*! … */.
+    On MySQL and TiDB, accounts always gets its primary key before the load, because they store rows in key order.
+    PostgreSQL skips /*! PRIMARY KEY */ as a comment.
     """
     key = "PRIMARY KEY" if index_first else "NOT NULL /*! PRIMARY KEY */"
     await db.sql(f"""

@@ -253,9 +253,10 @@ class OrderLine(NamedTuple):
 
 
 def choose_warehouse(db: Db, draw: Draw, warehouses: int, clients: int, random_warehouse: bool) -> int:
-    """Choose a transaction's warehouse among those assigned to this client, or among all with random_warehouse.
+    """Choose one of this client's warehouses for a transaction.
 
-    Warehouses are assigned round-robin, so a client gets several if they outnumber the clients.
+    With 2 clients and 4 warehouses, the first client has warehouses 1 and 3. With random_warehouse, any client may use
+    any warehouse.
     """
     if random_warehouse:
         return draw.between(1, warehouses)

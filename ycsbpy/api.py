@@ -302,7 +302,9 @@ def drop(
     """Delete the table named by the property ``table``, and its manifest, without asking for confirmation.
 
     Keys that merely share the table's prefix are kept, and the result counts them. ``all_keys`` deletes them too.
-    Raises ``ClusterError`` if there is no cluster or the cluster fails. Call ``drop`` again to delete the rest.
+
+    Raises ``ClusterError`` if there is no cluster or the cluster fails. If a drop fails halfway, call ``drop`` again to
+    finish it.
     """
     from ycsbpy.commands import drop as dropping
 

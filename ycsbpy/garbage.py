@@ -18,9 +18,10 @@ _DEFAULT_GC_THRESHOLD = gc.get_threshold()[0]
 
 
 def suppress_gc() -> None:
-    """Suppress garbage collection during startup and exit. Call this first in a process.
+    """Suppress garbage collection during startup and exit, to save CPU time. Call this first in a process.
 
-    At exit, threads are still joined, ``atexit`` handlers run, and the standard streams are flushed.
+    The rest of Python's shutdown is unaffected: it still joins threads, runs ``atexit`` handlers and flushes the
+    standard streams.
     """
     gc.set_threshold(_STARTUP_GC_THRESHOLD)
     atexit.register(gc.freeze)

@@ -94,8 +94,8 @@ def is_exception_error_name(name: str) -> bool:
 class Phase(enum.IntEnum):
     """A phase of a job: the load inserts the records, the run is measured, and the warm-up is an unmeasured run.
 
-    Each phase has its own random numbers (``ext/common/generators/drawing.md`` 1), so a warm-up does not change the
-    operations of the run.
+    Each phase has its own stream of random numbers, so a warm-up does not change the operations of the run. See section
+    1 of ``ext/common/generators/drawing.md``.
     """
 
     LOAD = DOMAIN_LOAD

@@ -1,8 +1,9 @@
-"""Distinguishes a plugin's overrides from attributes whose names merely collide with members of its base class.
+"""Keeps old plugins working when one of their attributes has the name of a member added to the base class later.
 
-A plugin written before a member was added may use that name for something else, such as ``self.catalog = "main"``. So a
-member added after the first release counts as overridden only if the type or signature matches. New members start with
-``_ycsbpy_``, which no plugin uses.
+For example, an old driver may set ``self.catalog = "main"`` without meaning to override ``Driver.catalog``. So such an
+attribute counts as an override only if its type or signature matches the base class's member.
+
+To avoid further collisions, new members start with ``_ycsbpy_``.
 """
 
 from __future__ import annotations

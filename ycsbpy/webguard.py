@@ -1,8 +1,12 @@
-"""Protects the HTTP servers of playgrounds from web pages.
+"""Protects the HTTP servers of playgrounds from requests by foreign web pages.
 
-Any web page can make the browser on this machine send requests to 127.0.0.1. Such a request names the page's own site:
-in ``Origin``, or in ``Host`` if the site has pointed its name at 127.0.0.1 (DNS rebinding). Both are checked here.
-Curl, Prometheus, Grafana and ``pd-ctl`` send no ``Origin`` and call the server by its IP address or by a local name.
+Any web page can make the user's browser send requests to 127.0.0.1. Two headers reveal such a request:
+
+- ``Origin`` names the foreign site in an ordinary cross-site request.
+- ``Host`` names the foreign site if its domain was pointed at 127.0.0.1 (DNS rebinding).
+
+Curl, Prometheus, Grafana and ``pd-ctl`` pass both checks, because they send no ``Origin`` and use an IP address or a
+local host name.
 """
 
 from __future__ import annotations

@@ -74,10 +74,10 @@ class Baseline:
         return replace(document, problems=(*document.problems, *problems)), lines
 
     def redirect_failed_report(self, document: Document, json_file: str) -> tuple[Document, str]:
-        """Choose where to save a run's report, so that a failed run never becomes part of the baseline.
+        """Keep a failed run's report from being saved as part of the baseline. Return the report and its path.
 
-        Otherwise the next run would be compared with the failed one, and pass. Return the report and its path. If the
-        path had to change, the report has a warning about it.
+        A failed run in the baseline would let the next, equally bad run pass. So if ``json_file`` belongs to the
+        baseline, a failed run gets another path, and a warning is added to its report.
         """
         if not document.exit_code or not json_file or not self._is_baseline_path(json_file):
             return document, json_file

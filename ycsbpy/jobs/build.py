@@ -66,8 +66,11 @@ def build_run_job(make_job: Callable[[Config], Job], database: str, config: Conf
 def build_resume_job(database: str, config: Config, *, driver: DriverBase | None = None) -> Job:
     """Build the job that resumes the table's interrupted load.
 
-    Building or running the job raises ``LoadAlreadyComplete`` if nothing is left to load, and ``UsageError`` if there
-    is no checkpoint or the configuration contradicts the original load.
+    The checkpoint is usually read only when the job connects, so these errors can come from this call or from running
+    the job:
+
+    - ``LoadAlreadyComplete``: nothing is left to load.
+    - ``UsageError``: there is no checkpoint, or the configuration contradicts the original load.
     """
     if not uses_table_metadata(database, config, driver):
         if isinstance(config, ConfigWithWorkload):
@@ -99,10 +102,13 @@ async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config:
 def _build_provisional_job(
     deferred: DeferredConfig, placeholders: Mapping[str, str], database: str, driver: DriverBase | None
 ) -> Job:
-    """Build a provisional job, whose configuration is completed from the table's manifest after connecting.
+    """Build a job that can be validated offline, before the table's manifest has completed its configuration.
 
-    If required properties such as ``recordcount`` are unset, use the values in ``placeholders`` for now. If the job
-    still cannot be built, read the manifest at once on a separate connection.
+    The first of these configurations that gives a valid job is used:
+
+    1. the user's properties alone;
+    2. the same, with dummy values from ``placeholders`` for unset properties such as ``recordcount``;
+    3. the complete configuration, for which the manifest is read now on a separate connection.
     """
     config = deferred.config
     try:

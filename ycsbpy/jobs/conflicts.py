@@ -25,7 +25,8 @@ _CONFLICT_ERRORS = (WRITE_CONFLICT, "deadlock")
 def with_txn_conflicts_as_warning(job: Job, document: Document) -> Document:
     """In go-ycsb mode, downgrade a run's failure to a warning if all its errors are transaction conflicts.
 
-    This does not apply if the user has set ``allowerrors``. A load still fails, because its records would be missing.
+    The report is unchanged if the user has set an error limit with ``allowerrors``. It is also unchanged for a load,
+    where a conflict leaves records missing.
     """
     if not job.config.as_go_ycsb or job.command != "run" or job.config.was_set("allowerrors") or not document.phases:
         return document

@@ -91,8 +91,8 @@ def run_and_close_loop(loop: asyncio.AbstractEventLoop, work: Awaitable[T]) -> T
 def run_blocking(work: Coroutine[Any, Any, T], interrupt: Callable[[], object] | None = None) -> T:
     """Run a coroutine on a helper thread and return its result. This also works inside a running event loop.
 
-    Ctrl-C calls ``interrupt`` on the coroutine's loop. Without ``interrupt``, it cancels the coroutine and is
-    re-raised.
+    By default, Ctrl-C cancels the coroutine and raises ``KeyboardInterrupt``. If ``interrupt`` is given, Ctrl-C instead
+    calls that function on the helper thread, and the wait for the result continues.
     """
     loop = JobEventLoop()
     task = loop.create_task(work)
@@ -113,7 +113,7 @@ def run_blocking(work: Coroutine[Any, Any, T], interrupt: Callable[[], object] |
 def stop_on_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, notify: Notify) -> Iterator[None]:
     """Turn Ctrl-C, SIGTERM and SIGHUP into stop requests within the context. Under ``nohup``, SIGHUP stays ignored.
 
-    The context must cover the event loop's startup and shutdown, which an exception from a signal handler would break.
+    Start and close ``loop`` inside the context, so that no ``KeyboardInterrupt`` can break off either step.
     """
     if threading.current_thread() is not threading.main_thread():
         yield

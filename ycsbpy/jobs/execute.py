@@ -53,8 +53,11 @@ def run_job(
 ) -> Document:
     """Run a job on a new event loop and return its report. The calling thread must not be running an event loop.
 
-    On the main thread, Ctrl-C, SIGTERM and SIGHUP stop the job; on other threads, use ``stop``. The report then has the
-    results so far. ``executor`` defaults to ``run_job_async``. Raises ``YcsbpyError`` if the job cannot start.
+    - ``stop``: ends the job early, with a report of the results so far. On the main thread, Ctrl-C, SIGTERM and SIGHUP
+      do the same.
+    - ``executor``: the coroutine function that runs the job, by default ``run_job_async``.
+
+    Raises ``YcsbpyError`` if the job cannot start.
     """
     stop, loop = stop or StopSignal(), JobEventLoop()
     if (start_ns := job.settings.start_at_ns) is not None and start_ns > time.time_ns():

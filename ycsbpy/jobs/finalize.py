@@ -87,8 +87,8 @@ def finalize_report(
 
     Return the report with any new problems, and the comparison as text.
 
-    ``is_printed_later`` means that the caller will print the report. If no report file was written, the crash recovery
-    journal is then kept as a backup, and the caller must delete it after printing.
+    Set ``is_printed_later`` if you will print the report, and delete the job's crash recovery journal after printing.
+    Until then, the journal stays on disk as a backup, unless a report file was written.
     """
     document = with_txn_conflicts_as_warning(job, with_resume_advice(job, with_consistency_check_hint(job, document)))
     comparison: list[str] = []
@@ -122,9 +122,10 @@ def with_resume_advice(job: Job, document: Document) -> Document:
 
 
 def _save_reports(job: Job, document: Document, *, is_delivered: bool) -> Document:
-    """Save the JSON and HTML reports, and delete the crash recovery journal once the result is safe.
+    """Save the JSON and HTML reports, and delete the crash recovery journal if either was written.
 
-    The result is safe if a report was written, or if the user receives it in another way (``is_delivered``).
+    With ``is_delivered``, the journal is always deleted, because the user gets the result in another way, such as a
+    return value.
     """
     for file, write in ((job.json_file, write_document), (job.html_file, _write_html)):
         if file:

@@ -23,9 +23,9 @@ _UPDATE_OPERATION_NAMES = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
 
 
 def seed_value_generator(job: Job, workload: Workload) -> None:
-    """Seed the generator of field values, from ``valueseed`` or at random.
+    """Seed the generator of field values with the ``valueseed`` property, or with a random number if that is unset.
 
-    Once per job is enough, because each phase generates different values from the same seed.
+    Call this once per job. The warm-up and the run share the seed, but still generate different values.
     """
     chosen = job.config.optional_integer("valueseed")
     workload._ycsbpy_seed_values(secrets.randbits(64) if chosen is None else chosen)  # noqa: SLF001

@@ -139,7 +139,8 @@ class Job:
     ) -> Job:
         """Build a job from a configuration, choosing a random seed if none is set.
 
-        ``paced`` means that the command sets the operation rate itself. Raises ``UsageError`` for invalid settings.
+        Set ``paced`` if the caller will choose target rates later, as a capacity search does. Raises ``UsageError`` for
+        invalid settings.
         """
         if config.text("history"):
             config = check_history_settings(config)
@@ -232,10 +233,10 @@ class Job:
 
     @property
     def config_describes_records(self) -> bool:
-        """Whether ``config`` gives the true table name, count and format of the records that the workload writes.
+        """Whether ``config`` matches the table name, record count and record format that the workload really uses.
 
-        This can be false for a custom ``Workload`` with its own settings. A load saves ``config`` in the database for
-        later commands only if it is true.
+        A custom ``Workload`` may use settings of its own instead. Its load then stores no manifest, because a manifest
+        made from ``config`` would mislead later commands.
         """
         if self.has_workload_object and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)

@@ -119,7 +119,8 @@ async def run_phases(
 async def _store_final_checkpoint(running: RunningJob, summary: Summary, idempotency_guard: IdempotencyGuard) -> None:
     """Save in the database how far a load got, so that ``--resume`` can continue it.
 
-    A load that keeps no checkpoints saves nothing. It only warns of possibly lost records if connections broke.
+    If the load has no checkpointer, nothing is saved. Such a load is not checked for lost records either, so a warning
+    is added if any connection broke.
     """
     if (checkpointer := running.checkpointer) is not None:
         await checkpointer.store_final_checkpoint(summary)
@@ -173,8 +174,8 @@ async def _run_unmeasured_phase(
 async def _start_checkpointing(running: RunningJob, workload: Workload, table: Table | None) -> Checkpointer | None:
     """Start saving a load's progress in the database, so that ``--resume`` can continue it after an interruption.
 
-    Store the load's settings and first checkpoint, and return the object that stores the later checkpoints. Return
-    ``None`` unless the job loads a persistent table.
+    The manifest and the first checkpoint are stored now, and the returned ``Checkpointer`` stores the later
+    checkpoints. Return ``None`` if the job is not a load, has no persistent table, or cannot store a manifest.
     """
     job = running.job
     if job.command != "load" or not job.config_describes_records or table is None:

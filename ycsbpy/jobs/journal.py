@@ -44,8 +44,10 @@ _LATE_OPERATION_GRACE_NS = 50_000_000
 class RecoveryJournal(NullObserver):
     """Periodically saves a running benchmark's partial results to disk, for recovery after a crash.
 
-    A background thread does the writing, so that a slow disk delays no operation. The argument ``report`` is the path
-    of the job's final report. Pass an empty string if there is no report file, or ``None`` to disable the journal.
+    A background thread does the writing, so that a slow disk delays no operation.
+
+    ``report`` is the path of the job's final report, from which the journal's location is derived. An empty string
+    selects a default location, and ``None`` disables the journal.
     """
 
     def __init__(self, report: str | None = None) -> None:
@@ -66,10 +68,10 @@ class RecoveryJournal(NullObserver):
     def attach_to_phase(
         self, sinks: Sinks, plan: PhasePlan, document: Document, notify: Callable[[str], None]
     ) -> Sinks:
-        """Subscribe the crash recovery journal to the measurements of a phase.
+        """Subscribe the crash recovery journal to a phase's measurements, and return the extended ``sinks``.
 
-        Return ``sinks``, the receivers of the measurements, with the journal added. ``document`` is the job's report so
-        far.
+        - ``sinks``: the existing receivers of the measurements.
+        - ``document``: the job's report so far, to which the journal adds the phase's partial results.
         """
         if not self._candidate_paths:
             return sinks

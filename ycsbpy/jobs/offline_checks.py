@@ -38,8 +38,10 @@ def check_job(
 ) -> DatabaseUnderTest:
     """Validate a job without connecting, and return its ``DatabaseUnderTest``.
 
-    ``is_local`` is false if remote workers run the job. ``is_worker`` is true if this process is a worker. Raises
-    ``UsageError``, or ``DriverError`` if the driver cannot be imported.
+    - ``is_local``: whether the clients run on this machine. If so, its memory must suffice for the records.
+    - ``is_worker``: whether this process is a worker, which needs no ``--start-at`` to start with the others.
+
+    Raises ``UsageError`` if the job is invalid, and ``DriverError`` if the driver cannot be imported.
     """
     database = make_database(job.database, job.database_config, job.driver)
     capabilities, settings = database.capabilities, job.settings
@@ -145,7 +147,8 @@ def _require_start_at_for_inserts(job: Job) -> None:
 def _check_data_limits(job: Job, limits: DataLimits) -> None:
     """Raise ``NotSupportedError`` if the database cannot handle the workload's scans, key length or record size.
 
-    If a custom workload does not declare these, the check passes, and unsupported operations fail during the run.
+    A custom workload may not declare its operations and sizes in advance. It then passes this check, and any
+    unsupported operation fails during the run.
     """
     workload, database = job.workload, job.database
     names = workload.operation_names(Phase.RUN)

@@ -86,10 +86,9 @@ def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:
 
 
 def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
-    """Return a load's plan with the workload's ordered steps, such as "customers, then orders", and their total record
-    count.
+    """Return a copy of a load's ``plan`` that lists the workload's steps, such as "customers, then orders".
 
-    The plan is unchanged if the workload defines no steps.
+    The copy's record count is the sum over all steps. If the workload has no steps, return ``plan`` itself.
     """
     if (steps := workload._ycsbpy_load_steps) is None:  # noqa: SLF001  ours
         return plan

@@ -39,8 +39,9 @@ async def prepared_table(
 ) -> AsyncIterator[None]:
     """Create the job's table on entry, and check it for lost records on exit.
 
-    In between, a heartbeat in the database shows other commands that the table is in use. A stop request cuts the setup
-    short, but the ``with`` body still runs.
+    Within the context, a heartbeat in the database shows other commands that the table is in use.
+
+    The ``with`` body runs even if the job is stopped during setup, so the table may not be ready in that case.
     """
     async with AsyncExitStack() as stack:
         heartbeat = await running.stop.unless_requested(_prepare_table(running, database, resources, stack))

@@ -35,9 +35,12 @@ _MAX_LIVENESS_PROBES = 20
 class LivenessProber(NullObserver):
     """Checks whether the server is alive whenever operations get no response for a whole measurement interval.
 
-    A probe tries both the monitoring connection and a new connection, and either response is enough. Both are needed: a
-    lock may block the monitoring connection, and a full connection pooler may block a new connection. ``new_driver`` is
-    ``None`` if the user supplied the driver.
+    The server counts as alive if it responds on either of two connections:
+
+    - the monitoring connection of ``watcher``, which works even if a connection pooler is full;
+    - a new connection from ``new_driver``, which works even if a lock blocks the monitoring connection.
+
+    ``new_driver`` is ``None`` if the user supplied the driver, because ycsbpy cannot create another one.
     """
 
     def __init__(self, watcher: Watcher, new_driver: Callable[[], Driver | SyncDriver] | None) -> None:

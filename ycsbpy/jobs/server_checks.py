@@ -130,9 +130,12 @@ async def _open_job_resources(job: Job, database: DatabaseUnderTest) -> JobResou
 async def check_server(
     running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
 ) -> JobResources:
-    """Validate the job against the live server. Return ``resources`` with the workload's key range fitted to the table.
+    """Validate the job against the live server, and start the safety monitoring.
 
-    Safety monitoring starts too, and lasts until ``stack`` closes. It stops the job if a disk fills up, for example.
+    The monitoring stops the job if it endangers the server, for example by filling a disk. It lasts until ``stack``
+    closes.
+
+    Return ``resources``, with a run's workload adjusted to the records that the table currently has.
     """
     job, driver, table = running.job, resources.driver, resources.table
     intent = summarize_job_for_driver(job, running.warn_once, is_new=resources.is_new_database)
@@ -159,8 +162,8 @@ async def check_server(
 async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncDriver) -> None:
     """Check that the server accepts one connection for every client, before a load changes the table.
 
-    The check is skipped if the load is split over several processes. Each process would connect at a different time,
-    and a load balancer might then spread the connections unevenly.
+    A load with several processes skips this check. Their test connections would open at different times, which could
+    make a load balancer spread the clients unevenly over the servers.
     """
     job = running.job
     if job.settings.shard.is_unsharded:
@@ -172,8 +175,8 @@ async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncD
 async def _read_metadata(table: Table, *, is_needed: bool) -> None:
     """Read the table's metadata from the database.
 
-    If ``is_needed`` is false, errors and timeouts are ignored, and the job continues without metadata. An outage then
-    shows up as failed operations.
+    A failed read raises an error only if ``is_needed`` is set. Other jobs continue without metadata; if the database is
+    really down, their operations will fail and report it.
     """
     try:
         async with asyncio.timeout(None if is_needed else _TABLE_READ_TIMEOUT_S):

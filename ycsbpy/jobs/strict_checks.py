@@ -58,12 +58,11 @@ def workload_from_write_logs(
 ) -> tuple[CoreWorkload, Config]:
     """Build a workload that verifies a table against the logs of acknowledged writes from earlier commands.
 
-    Return the workload, and ``config`` with a record count that covers all logged records.
+    ``gaps`` are the record ranges whose inserts were not acknowledged. The workload requires a record to exist if it
+    precedes the first gap, or if a log shows that it was written.
 
-    ``gaps`` are the ranges of record numbers whose inserts were not acknowledged. All records before the first gap must
-    exist. A later record may be missing, unless a log shows that it was written.
-
-    Raises ``UsageError`` if the table was not loaded with ``dataintegrity=strict``, or if a log is incomplete.
+    Return the workload, and a copy of ``config`` whose record count covers all logged records. Raises ``UsageError`` if
+    the table was not loaded with ``dataintegrity=strict``, or if a log is incomplete.
     """
     if config.text("dataintegrity") != "strict":
         raise UsageError("--log: the table was not loaded with dataintegrity=strict, so its records have no stamps")

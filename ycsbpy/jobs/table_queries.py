@@ -42,11 +42,12 @@ Default = TypeVar("Default")
 def fetch_table_config(
     database: str, config: Config, *, driver: DriverBase | None = None, on_workers: bool = False
 ) -> Config:
-    """Return the configuration with unset properties filled in from the settings that the table's load stored.
+    """Return ``config`` with its unset properties filled in from the table's manifest.
 
-    Raises ``PropertyError`` if a user's value contradicts a stored one, and ``ClusterError`` or ``DriverError`` if the
-    cluster is unreachable. With ``on_workers``, an unreachable cluster only causes a warning, because remote workers
-    may still reach it.
+    Raises ``PropertyError`` if a user's value contradicts the manifest.
+
+    An unreachable database raises ``ClusterError`` or ``DriverError``. Set ``on_workers`` to get only a warning: remote
+    workers may reach a database that this machine cannot.
     """
     if not needs_settings_from_table(database, config, driver):
         return config

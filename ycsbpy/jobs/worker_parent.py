@@ -61,10 +61,14 @@ class StartedWorkers(Protocol):
 async def connect_if_possible(
     running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
 ) -> JobResources | None:
-    """Connect the parent process to the database, in a job whose workers run on other machines.
+    """Connect the parent of remote workers to the database, to read the table's manifest or to drop the table.
 
-    The parent needs a connection only to read the table's stored settings or to drop the table, and otherwise returns
-    ``None``. If the database is unreachable, a load raises an error, while a run warns and returns ``None``.
+    Return ``None`` without connecting if the job needs neither.
+
+    The database may be reachable only from the workers' machines. If the connection fails:
+
+    - for a run, add a warning and return ``None``, so that the run continues without the manifest;
+    - for a load, raise the error.
     """
     job = running.job
     if job.deferred_config is None and not job.drops_table:
@@ -82,10 +86,10 @@ async def connect_if_possible(
 async def prepare_for_workers(
     running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
 ) -> None:
-    """Before the workers load, drop the table if requested, and check that the server accepts enough connections.
+    """Do the parts of a load's setup that must happen in the parent process, before the workers start.
 
-    The parent process must do both. If a worker dropped the table, it could delete rows that other workers had loaded.
-    And no single worker opens enough connections to test the server's limit.
+    - Drop the table, if requested. A worker doing so could delete rows that other workers have loaded.
+    - Check that the server accepts a connection for every client. A worker could test only its own clients.
     """
     job = running.job
     if job.drops_table and resources.table is not None:

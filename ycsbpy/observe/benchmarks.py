@@ -109,8 +109,10 @@ def _with_gaps_between_benchmarks(samples: Sequence[tuple[str, _MetricSample]]) 
 
 
 def _sample_times(samples: Sequence[_MetricSample | None], started_at: float) -> list[float]:
-    """Return each sample's position on the time axis. A ``None``, which breaks the chart line, is placed just after the
-    preceding sample."""
+    """Return each sample's position on the chart's time axis, in seconds since ``started_at``.
+
+    A ``None`` in ``samples`` marks a gap in the line. It has no time, so it is placed 0.1 s after the preceding sample.
+    """
     positions: list[float] = []
     for second in samples:
         positions.append(second[0] - started_at if second else positions[-1] + 0.1)

@@ -10,8 +10,11 @@ _Value = TypeVar("_Value")
 
 
 class DownsampledList(list[_Value]):
-    """A list of bounded length for a time series. Whenever it gets too long, its resolution is halved for both old and
-    future values. The first and the newest value are always kept."""
+    """A time series that stays within ``max_length`` values by lowering its resolution.
+
+    When the list gets too long, every second value is removed, and new values are kept half as often as before. The
+    first and the newest value are always kept.
+    """
 
     def __init__(self, max_length: int) -> None:
         super().__init__()

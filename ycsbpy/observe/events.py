@@ -1,8 +1,10 @@
 """Records cluster events during a job: splits, leader changes, moved replicas, and store failures.
 
 PD is polled once a second, alternating between stores and Regions. In a large cluster only the stores are read, because
-listing all Regions would cost PD too much. The load generator notices an unresponsive store first; PD needs 10 s or
-more.
+listing all Regions would cost PD too much.
+
+PD needs 10 s or more to notice an unresponsive store, so the first sign of a store failure comes from the benchmark's
+own requests.
 """
 
 from __future__ import annotations

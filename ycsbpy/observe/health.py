@@ -1,13 +1,17 @@
-"""Judges from a snapshot whether every Region is replicated and whether the cluster is balanced, and explains why not.
+"""Checks from a snapshot whether a TiKV cluster is replicated and balanced, and explains any failure.
 
-*Replicated* means: each Region has the number of voters that PD is set to keep, on different stores that are Up. One of
-them is the leader, none lags or is down, and there is no extra learner or unfinished membership change. Together, the
-Regions cover each key exactly once. If placement rules ask for more than a number of voters, PD says whether the
-Regions fit them. Replicas must also be as far apart as the isolation level demands.
+A cluster is *replicated* if:
 
-*Balanced* means balanced by PD's rules, not equal counts: no store is left empty, everything is replicated, and PD may
-move Regions but has no operator running. PD balances by its own score and tolerates some difference, so the spread is
-reported but is only a failure if the caller sets a tolerance. Whether the state lasts is checked in ``waiting``.
+- the Regions cover each key exactly once;
+- each Region has a leader and the configured number of voters, on different stores that are Up;
+- no replica lags or is down, and there is no extra learner or unfinished membership change;
+- PD reports that any further placement rules are satisfied;
+- replicas are as far apart as the isolation level demands, for example in different zones.
+
+A replicated cluster is *balanced* if no store is empty, and PD is allowed to move Regions but is moving none. PD
+balances by its own score, so unequal Region counts fail the check only if they exceed a tolerance set by the caller.
+
+``waiting.py`` checks whether these states last.
 """
 
 from __future__ import annotations
@@ -229,8 +233,8 @@ def _replica_isolation_problems(snapshot: Snapshot) -> Iterator[Finding]:
 def _check_regions(snapshot: Snapshot) -> tuple[list[Finding], list[int]]:
     """Check that the Regions cover each key exactly once, and that their replicas are healthy.
 
-    Return the problems, and the ids of the Regions with a witness (a replica without data). All is done in one loop,
-    because each pass over a large cluster takes seconds.
+    Return a pair: the problems, and the ids of the Regions that have a witness (a replica without data). The witnesses
+    are collected here to save a second pass over the Regions, which takes seconds on a large cluster.
     """
     regions, findings, witnesses = snapshot.regions, [], []
     wrong: dict[tuple[str, str], tuple[list[int], set[int]]] = {}

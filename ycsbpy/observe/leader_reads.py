@@ -1,14 +1,16 @@
 """Reads one key of every Region through its leader. This detects dead stores that PD still reports as Up.
 
-With API V2, raw reads work only in the raw key space. Regions outside it get a transactional read instead. That read
-uses timestamp 1, so that no lock can block it.
+For each store:
 
-All reads for a store share one BatchCommands stream, so 100,000 Regions take seconds. A store that leads no Region gets
-one read, to check that it responds. If a read is rejected after a split or a leader change, the Region is looked up in
-PD and read again.
+1. One read is sent alone, to find out the API version. If several reads with the wrong version arrived together, TiKV
+   would merge them and never respond.
+2. The other reads share one BatchCommands stream, so 100,000 Regions take only seconds.
+3. A read that is rejected after a split or a leader change is retried with the Region's new location from PD.
 
-The first read for each store is sent alone, to find out the API version. TiKV merges normal-priority gets that arrive
-together, and never responds to merged gets that have the wrong version.
+A store that leads no Region still gets one read, to check that it responds.
+
+API V2 allows raw reads only in the raw key space. Other Regions get a transactional read at timestamp 1, which no lock
+can block.
 """
 
 from __future__ import annotations
@@ -44,7 +46,11 @@ __all__ = ["probe_region_leaders"]
 READ_TIMEOUT_S = 20.0
 """The timeout for reading one group of Regions."""
 REGIONS_PER_PROBE_GROUP = 20_000
-"""The number of adjacent Regions that are read as a group. This bounds the memory and the cost of a retry."""
+"""The maximum number of Regions whose leaders are tested with a read in one round.
+
+A larger cluster takes several rounds. This limits memory use, and the number of Regions that a retry must fetch from PD
+again.
+"""
 RETRY_TIMEOUT_S = 5.0
 """How long Regions that split or change leaders are retried."""
 RETRY_PAUSE_S = 0.3
@@ -65,9 +71,10 @@ def probe_region_leaders(
 ) -> LeaderReads:
     """Read one key of each Region through its leader, to prove that all leaders serve requests.
 
-    Before a retry, ``fetch_snapshot`` fetches the current Regions of a key range from PD. Regions are read in large
-    groups; if a store does not respond, the remaining groups are skipped. Raises ``ClusterError`` if PD does not
-    respond.
+    Regions may split or move meanwhile. So before rejected reads are retried, ``fetch_snapshot(start_key, end_key)`` is
+    called to get the current Regions from PD. Raises ``ClusterError`` if PD does not respond.
+
+    A large cluster is probed in rounds, and probing ends after the first round in which a store does not respond.
     """
     reader, regions = _RegionLeaderProber(tls), iter(snapshot.regions)
     read, without_key, seconds, refused = 0, 0, 0.0, dict[int, str]()
@@ -131,10 +138,10 @@ class _RegionLeaderProber:
             self.probe_remaining_regions(snapshot, timeout_s)
 
     def _group_by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:
-        """Map each store id to the Regions that the store leads and that still need a test read, each with a key to
-        read.
+        """Group the pending test reads by the store that leads each Region: ``{store id: [(Region, key to read), …]}``.
 
-        A store that holds voters but leads no such Region maps to an empty list.
+        Every store with a voting replica is included, even with an empty list, so that the caller can check that it
+        responds.
         """
         voters = {peer.store_id for region in snapshot.regions for peer in region.peers if peer.role == "Voter"}
         region_keys: dict[int, list[tuple[RegionFacts, bytes]]] = {

@@ -64,8 +64,10 @@ def answer_or(ask: Callable[[], T], otherwise: Default) -> T | Default:
 class PdHttp:
     """An HTTP client for the PD members at the given addresses (host:port).
 
-    The first member that responds is preferred from then on. All errors are ``ClusterError``, including invalid
-    certificates. ``date`` is PD's time in its last response.
+    Once a member has responded, later requests try that member first. Every failure raises ``ClusterError``, even an
+    invalid certificate.
+
+    The attribute ``date`` holds the time on PD's clock at its latest response.
     """
 
     def __init__(self, endpoints: Sequence[str], timeout_s: float = TIMEOUT_S, tls: TlsFiles | None = None) -> None:

@@ -68,8 +68,10 @@ class Rule:
 def read_rules(pd: PdHttp) -> tuple[Rule, ...]:
     """Fetch the placement rules for TiKV stores.
 
-    If any rule has an isolation level, the rules are sorted in PD's order of application. If placement rules are
-    disabled, return one rule that is equivalent to PD's replication settings.
+    If placement rules are disabled, return one rule that is equivalent to PD's replication settings.
+
+    The order matters only for checking replica isolation. So the rules are sorted as PD applies them only if one of
+    them has an isolation level.
     """
     settings = pd.get("/config/replicate")
     if str(settings.get("enable-placement-rules", "false")).lower() == "false":
@@ -92,8 +94,11 @@ def read_rules(pd: PdHttp) -> tuple[Rule, ...]:
 
 
 def uniform_voter_count(rules: Sequence[Rule]) -> int:
-    """Return the number of voting replicas that the placement rules require of every Region, or 0 if the rules are too
-    complex for a single number."""
+    """Return the number of voting replicas that the placement rules require of every Region.
+
+    Return 0 if one number cannot describe the rules, because they use key ranges, overrides, learners or several
+    groups.
+    """
     special = any(rule.start or rule.end or rule.overrides or rule.role == "learner" for rule in rules)
     return 0 if special or len({rule.group for rule in rules}) > 1 else sum(rule.count for rule in rules)
 
@@ -132,10 +137,10 @@ def _parse_rule(raw_rule: Any, *, overrides_groups: bool) -> Rule:
 
 
 def _isolation_labels(level: str | None, labels: Sequence[str]) -> tuple[str, ...]:
-    """Return the store labels that keep replicas apart, in lower case.
+    """Return the location labels from the top of the hierarchy down to PD's isolation ``level``, in lower case.
 
-    For the labels zone, rack, host and PD's isolation level "rack", the result is ("zone", "rack"). As in PD, an
-    unknown level selects only the first label.
+    For example, ``labels=["zone", "rack", "host"]`` and ``level="rack"`` give ``("zone", "rack")``: any two replicas
+    must differ in zone or rack. As in PD, an unknown level selects only the first label.
     """
     if not level:
         return ()

@@ -79,8 +79,8 @@ class StoreFacts:
     def _is_scored_by_free_space(self) -> bool:
         """Whether the store is so low on disk space that PD's balance score reflects free space instead of data size.
 
-        This is inferred from the score: it is normally at most 257 times the data size, and a lack of space adds
-        millions.
+        A normal score is at most 257 times the data size in MiB, and PD adds millions when space is low. So a score
+        above 1,000 times the data size indicates low space.
         """
         return self.score * self._weight > 1000 * (self.size_mib + 1)
 

@@ -48,11 +48,14 @@ def verify_replication(
     progress: Callable[[Snapshot, Verdict], None] = lambda _picture, _verdict: None,
     notify: Callable[[str], None] = lambda _line: None,
 ) -> VerificationResult:
-    """Check that every Region has max-replicas voters on different stores that are Up, and a leader that answers reads.
+    """Check that every Region is fully replicated, and that its leader serves reads.
 
-    PD reports where the replicas are. Then one key of each Region is read through its leader (``verdict.reads``).
-    ``pd`` is a playground's ``endpoints`` or the addresses (host:port) of any PD. The check is repeated for up to
-    ``timeout_s`` seconds until it passes; 0 checks once. ``notify`` receives the progress on a large cluster.
+    PD must report ``max-replicas`` voters for each Region, on different stores that are Up. Then one key of each Region
+    is read through its leader (``verdict.reads``).
+
+    - ``pd``: a playground's ``endpoints``, or the addresses (host:port) of any PD.
+    - ``timeout_s``: how long to retry a failing check; 0 checks once.
+    - ``notify``: receives progress messages on a large cluster.
     """
     http = _pd_client(pd)
     fetch_snapshot = partial(take_snapshot, http, notify=notify)

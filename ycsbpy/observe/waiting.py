@@ -24,8 +24,10 @@ __all__ = ["VerificationResult", "wait_for"]
 
 SNAPSHOT_INTERVAL_S = 2.0
 BUSY_SNAPSHOT_INTERVAL_S = 15.0
-"""The interval between fetches of all Regions while PD is still moving some. It is long, because a balance check cannot
-pass during moves, and the data only serve to show progress."""
+"""The interval between full cluster snapshots while PD is moving Regions.
+
+A balance check cannot pass until the moves end, so these snapshots only show progress and can be infrequent.
+"""
 MIN_PAUSE_TO_FETCH_TIME_RATIO = 10
 """The minimum pause between two fetches of all Regions, as a multiple of the last fetch's duration. This limits the
 load on PD."""
@@ -37,7 +39,8 @@ class VerificationResult:
 
     - ``stable``: whether the check kept passing for the required time.
     - ``waited_s``: the seconds spent waiting for the result.
-    - ``at_rest_s``: the seconds without a Region move that made the verification give up early, or 0 if it did not.
+    - ``at_rest_s``: normally 0. If the verification gave up early because PD had stopped moving Regions, the seconds
+      since the last move.
     """
 
     snapshot: Snapshot
@@ -75,16 +78,16 @@ def wait_for(
     sleep: Callable[[float], object] = time.sleep,
     glance: Callable[[Snapshot], Snapshot] | None = None,
 ) -> VerificationResult:
-    """Poll a cluster until a check passes and keeps passing, or until ``timeout_s`` has elapsed.
+    """Poll a cluster until a check has passed for long enough, or until ``timeout_s`` has elapsed.
 
-    - ``look``: fetches a full snapshot of the cluster. The result always comes from a full snapshot.
+    - ``look``: fetches a full snapshot of the cluster.
+    - ``glance``: cheaply updates a snapshot's stores and operators, without listing the Regions. If given, it replaces
+      ``look`` in most polls.
     - ``judge``: checks a snapshot. It runs at least once.
     - ``stable_s``: how long the check must keep passing with no Region moving.
     - ``rest_s``: give up early if the check fails and PD has been idle for this long.
-    - ``glance``: a cheap alternative to ``look`` that refreshes only stores and operators. If given, it is used for
-      most polls, and for every poll while the check passes and nothing moves.
 
-    Raises ``ClusterError`` if PD does not respond at the timeout.
+    The result always comes from a full snapshot. Raises ``ClusterError`` if PD is unreachable when the time is up.
     """
     begun = moved_at = now()
     good_since: float | None = None
