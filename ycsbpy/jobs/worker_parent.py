@@ -86,7 +86,7 @@ async def connect_if_possible(
 async def prepare_for_workers(
     running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
 ) -> None:
-    """Do the parts of a load's setup that must happen in the parent process, before the workers start.
+    """Do the setup that must happen in the parent process, before the workers load any records.
 
     - Drop the table, if requested. A worker doing so could delete rows that other workers have loaded.
     - Check that the server accepts a connection for every client. A worker could test only its own clients.
