@@ -276,8 +276,8 @@ class HashSession final : public Session {
         if (!is_partly_written(sent)) {
             return sent.call->on_error({sent.row, 1}, code, message);
         }
-        const servers::ErrorClass& classify_server_error = _common.context.classify_server_error(code, message);
-        sent.call->fail(*sent.row, Outcome::unknown, classify_server_error.name, classify_server_error.detail);
+        const servers::ErrorClass& error_class = _common.context.classify_server_error(code, message);
+        sent.call->fail(*sent.row, Outcome::unknown, error_class.name, error_class.detail);
     }
 
     [[nodiscard]] static bool is_partly_written(const PendingCommand& sent) noexcept {

@@ -126,10 +126,10 @@ class Call {
     ///
     /// The outcome "unknown" means that a write may have been applied. Reads and unsent writes get "failed" instead.
     void on_error(Rows some, std::string_view code, std::string_view message) {
-        const ErrorClass& classify_server_error = _context->classify_server_error(code, message);
-        _after = std::max(_after, classify_server_error.connection_action);
+        const ErrorClass& error_class = _context->classify_server_error(code, message);
+        _after = std::max(_after, error_class.connection_action);
         for (Row& row : some) {
-            Outcome outcome = std::min(classify_server_error.outcome, std::max(row.outcome, Outcome::failed));
+            Outcome outcome = std::min(error_class.outcome, std::max(row.outcome, Outcome::failed));
             if (outcome == Outcome::not_found) {  // the table does not exist
                 if (verb != Verb::insert) {
                     mark_not_found(row);
@@ -137,7 +137,7 @@ class Call {
                 }
                 outcome = Outcome::failed;
             }
-            fail(row, outcome, classify_server_error.name, classify_server_error.detail);
+            fail(row, outcome, error_class.name, error_class.detail);
         }
     }
 
