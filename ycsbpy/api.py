@@ -4,7 +4,10 @@
 
     driver = ycsbpy.MemoryDriver()
     ycsbpy.load("workloada", driver=driver, recordcount=10_000)
-    summary = ycsbpy.run("workloada", driver=driver, recordcount=10_000, operationcount=100_000, threadcount=16)
+    summary = ycsbpy.run(
+        "workloada", driver=driver, recordcount=10_000,
+        operationcount=100_000, threadcount=16,
+    )
     print(ycsbpy.table(summary))
 
 Pass properties as keyword arguments, or in ``properties={"tikv.pd": "10.0.1.5:2379"}`` if their name contains a dot.

@@ -157,13 +157,24 @@ def _format_class(node: ast.ClassDef) -> Iterator[str]:
     bases = f"({', '.join(map(ast.unparse, node.bases))})" if node.bases else ""
     yield f"```python\nclass {node.name}{bases}\n```\n"
     yield f"{ast.get_docstring(node) or ''}\n"
-    members = list(_format_members(node.body))
-    if members:
-        yield "\n".join(members) + "\n"
+    if attributes := list(_format_attributes(node.body)):
+        yield "\n".join(attributes) + "\n"
+    for member in node.body:
+        if (
+            isinstance(member, Function)
+            and member.name[0] != "_"
+            and not _has_decorator(member, "property", "overload")
+        ):
+            yield f"### {node.name}.{member.name}\n"
+            yield from _format_function(member)
 
 
-def _format_members(body: Iterable[ast.stmt]) -> Iterator[str]:
-    """List the fields, properties and methods with their docstrings."""
+def _has_decorator(node: Function, *names: str) -> bool:
+    return any(ast.unparse(decorator) in names for decorator in node.decorator_list)
+
+
+def _format_attributes(body: Iterable[ast.stmt]) -> Iterator[str]:
+    """Yield a list item for each public field and property, with its docstring."""
     nodes = [*body]
     for index, node in enumerate(nodes):
         text: str | None = None
@@ -172,14 +183,12 @@ def _format_members(body: Iterable[ast.stmt]) -> Iterator[str]:
             if isinstance(following, ast.Expr) and isinstance(following.value, ast.Constant):
                 text = str(following.value.value)
             signature = ast.unparse(node)
-        elif isinstance(node, Function) and "overload" not in map(ast.unparse, node.decorator_list):
+        elif isinstance(node, Function) and _has_decorator(node, "property"):
             text = ast.get_docstring(node)
-            is_property = any(ast.unparse(decorator) == "property" for decorator in node.decorator_list)
-            returns = ast.unparse(node.returns) if node.returns else "None"
-            signature = f"{node.name}: {returns}" if is_property else _format_signature(node).replace("\n", " ")
+            signature = f"{node.name}: {ast.unparse(node.returns) if node.returns else None}"
         else:
             continue
-        if not signature.removeprefix("async ").removeprefix("def ").startswith("_"):
+        if not signature.startswith("_"):
             yield f"- `{' '.join(signature.split())}`" + (f": {' '.join(text.split())}" if text else "")
 
 

@@ -132,7 +132,7 @@ class Breakdown:
         """Return the summed mean time of the named latency components, in nanoseconds.
 
         As a special case for backward compatibility, ``of("server")`` returns all time spent in database calls, not
-        only the ``server`` component.
+        only the ``server`` component. This does not apply to a run directly on TiKV.
         """
         if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_STORE_WAIT_COMPONENTS)):
             parts = (
