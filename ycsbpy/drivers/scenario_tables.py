@@ -80,7 +80,7 @@ class ScenarioOwnedObjects(NamedTuple):
     tables: Sequence[str]
     """The tables in ``tables=`` that certainly belong to the scenario."""
     objects: Sequence[DatabaseObject]
-    """The objects that the scenario owns in addition to ``tables=``."""
+    """The views, types and other objects that the load created, apart from those in ``Scenario(tables=…)``."""
     replaceable_objects: Sequence[DatabaseObject]
     """The objects that are protected from ``ycsbpy drop``, but not from the scenario's own SQL.
 

@@ -26,7 +26,7 @@ inline constexpr int kTimeShift = 13;  // 8.192 µs
 inline constexpr std::uint64_t kMaxLogTime = (std::uint64_t{1} << 40) - 1;
 inline constexpr std::uint64_t kNeverEnds = std::numeric_limits<std::uint64_t>::max();
 
-/// The most recently started write to a record that the database acknowledged. The write's id, start time and end time
+/// Among a record's acknowledged writes, the one that started last. The write's id, start time and end time
 /// are packed into 16 bytes. The id is 0 if there is no such write.
 class LastWrite {
   public:

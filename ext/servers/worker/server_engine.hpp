@@ -33,7 +33,7 @@ struct ServerPlan : engine::PhasePlan {
 /// Create a TLS context. Throws std::runtime_error if a file is invalid, or if the engine was built without TLS.
 [[nodiscard]] std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsOptions& rules);
 
-/// A non-blocking socket, optionally with TLS, through which Python authenticates or sends a scenario's requests. If
+/// A non-blocking socket, optionally with TLS. Python uses it to log in, and to send a scenario's requests. If
 /// the connection is lost, the methods inherited from `ByteStream` return an error, and the others throw
 /// std::runtime_error.
 class Wire final : public ByteStream {

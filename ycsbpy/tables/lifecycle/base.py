@@ -41,7 +41,7 @@ class DataLifecycle:
     runs_custom_ddl = False
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
     lacks_record_lookup = False
-    """Whether records cannot be read back by number to verify a load. True for scenarios, which choose their own keys.
+    """True for scenarios: they choose their own keys, so ycsbpy cannot verify a load by reading its records back.
 
     A scenario's load therefore needs other evidence that it is complete: either the database has logged every batch as
     committed, or no failover occurred.

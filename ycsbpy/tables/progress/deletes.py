@@ -62,7 +62,7 @@ class DeletedRanges:
     certainly_deleted: tuple[range, ...] = ()
     possibly_deleted: tuple[range, ...] = ()
     suggests_data_loss: bool = False
-    """Whether more records are missing than the delete rate of a killed run can explain."""
+    """Whether records seem lost. A killed run does not record its last deletes, but too many are missing for that."""
 
     def __bool__(self) -> bool:
         return bool(self.certainly_deleted or self.possibly_deleted)

@@ -223,11 +223,11 @@ async def resolve_unacknowledged_inserts(
     max_reads: int = MAX_COUNT,
     notify: Callable[[str], None] = lambda _: None,
 ) -> RecordGaps:
-    """Return the ranges within ``records`` to skip because their inserts were never acknowledged.
+    """Return the ranges within ``records`` that readers must skip, because their inserts were never acknowledged.
 
-    The metadata describes some ranges only approximately, as in "at most 3 of these 100 records are missing". The 100
-    records are then read, and the first 3 missing ones are returned. A fourth missing record would be data loss, so it
-    must not be skipped.
+    The table's metadata describes some ranges only approximately, as in "at most 3 of these 100 records are missing".
+    The 100 records are then read, and the first 3 missing ones are returned. A fourth missing record would be data
+    loss, so it must not be skipped.
     """
     known = insert_tracker(workload).possibly_missing_records().clip_to_range(records)
     all_reads = min(max_reads, known.record_count - known.gaps_with_no_acked_inserts().record_count)

@@ -59,7 +59,7 @@ class ScriptAnalyzer:
     """Analyses one connection's statements in order, tracking the session settings that affect parsing."""
 
     def __init__(self, syntax: Syntax, state: SessionState, routines: dict[str, Sequence[str]]) -> None:
-        """Start from the session ``state``. ``routines`` maps the routines defined so far to their tokens."""
+        """``state`` is the SQL session's state before the script. ``routines`` has the tokens of each known routine."""
         self._syntax, self._state, self._routines = syntax, state, routines
         self._search_path: tuple[str, ...] | None = state.search_path
         self._nonstandard_escape_quotes = state.nonstandard_escape_quotes
