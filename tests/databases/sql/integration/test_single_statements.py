@@ -96,7 +96,8 @@ def test_both_paths_send_and_report_the_same(server, model, test):
 def test_a_rejected_statement_is_the_same_programming_error(server):
     load_with_holes(server, "oltp")
     server.sql("ALTER TABLE oltp_rows DROP COLUMN c; ALTER TABLE oltp_rows2 DROP COLUMN c")
-    native, python = (invoke(server, "run -P oltp_point_select", 1, engine=each, seed=1) for each in ENGINES)
+    # With two tables, the statement that failed most often would depend on when the run stops.
+    native, python = (invoke(server, "run -P oltp_point_select", 1, engine=each, seed=1, tables=1) for each in ENGINES)
     assert "oltp.py:" in native.stderr
     assert native.stderr == python.stderr
 
