@@ -203,7 +203,7 @@ def test_the_doctor_reports_missing_native_modules(tmp_path: Path) -> None:
     import shutil
     import subprocess
 
-    source = Path(doctor_checks.__file__).parents[1]
+    source = Path(doctor_checks.__file__).parents[2]
     shutil.copytree(source, tmp_path / "ycsbpy", ignore=shutil.ignore_patterns("*.so", "__pycache__"))
     for arguments, code in ((["--version"], 0), (["doctor"], 1), (["load", "memory"], 1)):
         done = subprocess.run(
