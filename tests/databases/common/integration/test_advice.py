@@ -134,6 +134,7 @@ def test_a_pooler_without_free_connections_has_not_stopped(table, engine, tmp_pa
             pooler, "run -P workloadd --threads 2", **properties, operationcount=10, engine=engine
         )  # with its checks
         properties |= READS | {"threadcount": 8, "target": 0, "operationcount": 100, "pg.timeout": "4s"}
+        properties["native.threads"] = 1  # a thread that finishes early would free its connection for the others
         invoke(pooler, f"run --json {path}", 1, **properties, engine=engine)
     assert_is_alive(path)
 
