@@ -29,7 +29,7 @@ class Origin(StrEnum):
     DEFAULT_BATCH_SIZE = "the size of the load"
     """A ``batch.size`` that was chosen automatically."""
     DETECTED_SIZE = "the contents of the tables"
-    """The value is a data size that the workload script detected by inspecting the existing tables."""
+    """The value is a data size that the scenario detected by inspecting the existing tables."""
     PARTIAL_LOAD = "a load in parts"
     """The value is a default for loading a table with several ``ycsbpy load`` commands, each writing a range of
     records."""

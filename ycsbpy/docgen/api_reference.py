@@ -77,7 +77,7 @@ def _page_sections(page: ApiPage, documented: list[tuple[str, ast.ClassDef | Fun
 
 
 def _public_module(module: str) -> str | None:
-    """Return the path by which users import a module's names, or ``None`` if they only receive its objects."""
+    """Return the public import path of a module's names, or ``None`` if the module is internal."""
     if module == "ycsbpy.measure.count_types":
         return "ycsbpy.measure.summary"
     return module if any(module in page.sources for page in TASK_PAGES) else None
@@ -158,7 +158,7 @@ def _format_class(node: ast.ClassDef) -> Iterator[str]:
     yield f"```python\nclass {node.name}{bases}\n```\n"
     yield f"{ast.get_docstring(node) or ''}\n"
     if attributes := list(_format_attributes(node.body)):
-        yield "\n".join(attributes) + "\n"
+        yield "\n".join(["**Attributes**\n", *attributes]) + "\n"
     for member in node.body:
         if (
             isinstance(member, Function)
