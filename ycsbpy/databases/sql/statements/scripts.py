@@ -70,9 +70,9 @@ def split_sql(text: str, dialect: str) -> list[str]:
         raise UsageError(f'split_sql: the dialect must be "postgres" or "mysql", not {dialect!r:.40}')
     syntax = _SYNTAX_BY_DIALECT[dialect]
     try:
-        segments = list(_split_at_delimiters(text, syntax, [], keeps_hints=True))
+        segments = list(_split_at_delimiters(text, syntax, [], caller="split_sql", keeps_hints=True))
     except ScriptRefusedError as error:
-        raise UsageError(f"split_sql: {str(error).removeprefix('db.sql: ')}") from None
+        raise UsageError(str(error)) from None
     if not segments:
         raise UsageError("split_sql: the text contains no statement")
     return [step.text for step in _join_segments(text, segments, syntax)]
@@ -82,7 +82,7 @@ def split_script(text: str, syntax: Syntax) -> list[ScriptStatement] | None:
     """Split a script into statements, or return ``None`` if the text is a single plain statement. Raises
     ``UsageError``."""
     commands: list[str] = []
-    steps = _join_segments(text, list(_split_at_delimiters(text, syntax, commands)), syntax)
+    steps = _join_segments(text, list(_split_at_delimiters(text, syntax, commands, caller="db.sql")), syntax)
     is_from_file = text.startswith(_BYTE_ORDER_MARK) or any(step.text.startswith("/*") for step in steps)
     return steps if commands or is_from_file or len(steps) > 1 else None
 
@@ -131,11 +131,12 @@ def _token_pattern(syntax: Syntax, delimiter: str, *, has_commands: bool = True)
 
 
 def _split_at_delimiters(
-    text: str, syntax: Syntax, commands: list[str], *, keeps_hints: bool = False
+    text: str, syntax: Syntax, commands: list[str], *, caller: str, keeps_hints: bool = False
 ) -> Iterator[_StatementFragment]:
     """Yield the script's segments between delimiters, and append client commands such as DELIMITER to ``commands``.
 
     With ``keeps_hints``, a segment can begin with an optimizer hint, which is where pg_hint_plan expects one.
+    ``caller`` is the public function that error messages name.
     """
     delimiter, offset, depth = ";", 0, 0
     start: int | None = None
@@ -145,7 +146,7 @@ def _split_at_delimiters(
         if token_match["unended"]:
             line = text.count("\n", 0, token_match.start()) + 1
             raise ScriptRefusedError(
-                f"db.sql: line {line} of the SQL: no end is found for {printable(token_match[0], 30)}"
+                f"{caller}: line {line} of the SQL: no end is found for {printable(token_match[0], 30)}"
             )
         if token_match["command"] and syntax.is_mysql and words:  # it is a column of that name
             offset = token_match.start("delimiter")
@@ -154,7 +155,7 @@ def _split_at_delimiters(
             delimiter = token_match["delimiter"]
         elif token_match["command"]:
             commands.append(token_match[0])
-            _check_psql_command(token_match[0], text.count("\n", 0, token_match.start()) + 1)
+            _check_psql_command(token_match[0], text.count("\n", 0, token_match.start()) + 1, caller)
         elif token_match["end"] and (depth <= 0 or syntax.is_mysql):
             if start is not None:
                 yield _StatementFragment(
@@ -175,11 +176,11 @@ def _is_comment(token_match: re.Match[str], syntax: Syntax) -> bool:
     return token_match[0].startswith(("--", "/*"))
 
 
-def _check_psql_command(text: str, line: int) -> None:
+def _check_psql_command(text: str, line: int, caller: str) -> None:
     if not _IGNORED_PSQL_COMMAND_PATTERN.match(text):
         command = printable(text, 60)
         advice = "dump it with --schema-only" if text.startswith(("\\.", "\\N")) else "take that line out"
-        raise ScriptRefusedError(f"db.sql: line {line} of the script has {command}, which only psql can do; {advice}")
+        raise ScriptRefusedError(f"{caller}: line {line} of the script has {command}, which only psql can do; {advice}")
 
 
 def _last_segment_index(segments: Sequence[_StatementFragment], first: int, *, is_mysql: bool) -> int:
