@@ -54,6 +54,8 @@ class ServerAdapter(EngineAdapter):
     failover_errors: ClassVar[frozenset[str]] = frozenset()
     """Additional error names that indicate a failover, and so trigger a reconnect."""
 
+    product_name: str
+    """The database's name in messages, such as ``mysql`` or ``TiDB``."""
     server_label: str
     """The server's name in messages, such as ``mysql at 127.0.0.1:3306``."""
     call_timeout_s: float
@@ -133,8 +135,7 @@ class ServerAdapter(EngineAdapter):
 
     def server_label_of(self, wire: Wire) -> str:
         """Return the name of the server that ``wire`` is connected to, for messages."""
-        database, _, addresses = self.server_label.partition(" at ")
-        return f"{database} at {wire.address or addresses}"
+        return f"{self.product_name} at {wire.address}" if wire.address else self.server_label
 
     def on_connection_lost(self, pool: int) -> None:
         """Handle a lost connection or a failed reconnect in this pool."""

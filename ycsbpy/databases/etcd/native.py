@@ -44,6 +44,7 @@ class EtcdAdapter(ServerAdapter):
         self._members = members
         self._config = config
         self._serializable = config.boolean("etcd.serializable_reads") and not must_read_leader()
+        self.product_name = "etcd"
         self.server_label = "etcd at " + ",".join(member.address for member in members.connectors)
         self.call_timeout_s = config.number("etcd.timeout")
         self.connect_timeout_s = (

@@ -72,6 +72,7 @@ class MongoAdapter(ServerAdapter):
     failover_errors = frozenset(NOT_PRIMARY_CODES.values())
 
     def __init__(self, config: Config, connector: MongoConnector, databases: DatabaseLocator) -> None:
+        self.product_name = "mongodb"
         self.server_label, self.call_timeout_s = connector.server_label, config.number("mongodb.timeout")
         self._config, self._connector, self._client = config, connector, connector.client
         self._databases = databases

@@ -39,6 +39,7 @@ class RedisAdapter(ServerAdapter):
     codec = "redis"
 
     def __init__(self, config: Config, settings: RedisSettings, router: Router) -> None:
+        self.product_name = "redis"
         self.server_label = router.masters()[0].connector.server_label
         self.reconnects = router.renewals
         self.call_timeout_s, self.connect_timeout_s = settings.call_timeout_s, settings.connect_timeout_s

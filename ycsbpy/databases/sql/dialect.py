@@ -184,7 +184,7 @@ class Dialect(Connector[SqlConnection]):
 
     def set_display_name(self, name: str) -> None:
         """Set the server's product name for messages."""
-        self._name, self.server_label = name, f"{name} at {self.address}"
+        self.product_name, self.server_label = name, f"{name} at {self.address}"
 
     def connection_count_for(self, clients: int) -> int:
         """Return the number of connections to open, normally one per client. If one process runs the whole benchmark,
@@ -221,7 +221,7 @@ class Dialect(Connector[SqlConnection]):
         return connection
 
     def server_label_at(self, host: str, port: int) -> str:
-        return f"{self._name} at {self.socket or format_address(host, port)}"
+        return f"{self.product_name} at {self.socket or format_address(host, port)}"
 
     def server_label_of(self, connection: SqlConnection) -> str:
         return connection.server_label

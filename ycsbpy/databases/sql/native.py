@@ -32,6 +32,7 @@ class SqlAdapter(ServerAdapter):
 
     def __init__(self, driver: SqlDriver) -> None:
         self._driver, self._dialect = driver, driver.dialect
+        self.product_name = self._dialect.product_name
         self.server_label, self.call_timeout_s = self._dialect.server_label, self._dialect.login.timeout_s
         self.connect_timeout_s = self._dialect.connect_timeout_s
         self.reconnects = self._dialect.reconnects

@@ -56,6 +56,7 @@ class StatementAdapter(ServerAdapter):
             syntax,
         )
         self.codec = f"{record_adapter.codec} statements"
+        self.product_name = record_adapter.product_name
         self.server_label, self.call_timeout_s = record_adapter.server_label, record_adapter.call_timeout_s
         self.connect_timeout_s, self.reconnects = record_adapter.connect_timeout_s, record_adapter.reconnects
         self.dedicated_threads_per_core = record_adapter.dedicated_threads_per_core
