@@ -249,6 +249,8 @@ class Child:
     ) -> None:
         self.name = name
         self.log = log
+        self.startup_error = ""
+        """The error message that the child sent instead of ``ready``. ``wait_ready`` sets it."""
         self._lock = threading.Lock()
         self._received = b""
         self._stop_signal = stop_signal
@@ -302,7 +304,8 @@ class Child:
                 text, _, self._received = self._received.partition(b"\n")
                 line = json.loads(text)
                 if "error" in line:
-                    raise of_exit_code(line.get("exit_code"), f"{self.name}: {line['error']}")
+                    self.startup_error = line["error"]
+                    raise of_exit_code(line.get("exit_code"), f"{self.name}: {self.startup_error}")
                 if "ready" in line:
                     ready: dict[str, Any] = line["ready"]
                     self._received = text + b"\n"  # a later call returns the same data

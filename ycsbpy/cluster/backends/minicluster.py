@@ -68,9 +68,8 @@ class MiniClusterBackend(ProcessBackend):
     def _startup_error(self, child: Child) -> str:
         try:
             child.wait_ready(0.0)
-        except ClusterError as error:
-            text = str(error).removeprefix(f"{child.name}: ")
-            return text if text != str(error) else ""
+        except ClusterError:
+            return child.startup_error
         return ""
 
 
