@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import re
 from dataclasses import asdict, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
@@ -45,10 +45,22 @@ _AUTOLINK_PATTERN = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
 """
 
 
+class ComparisonHeadline(NamedTuple):
+    """One conclusion of a comparison, such as ``new.json: slower (READ p99 +20%)``."""
+
+    summary: str
+    verdict: Speed
+    changed_metrics: str = ""
+
+    @property
+    def text(self) -> str:
+        return f"{self.summary} ({self.changed_metrics})" if self.changed_metrics else self.summary
+
+
 def format_comparison_text(comparison: Comparison) -> list[str]:
     """Format a comparison as lines of at most 80 characters."""
     above = [
-        *(text for text, _ in comparison_headlines(comparison)),
+        *(headline.text for headline in comparison_headlines(comparison)),
         *(f"! {warning}" for warning in comparison.warnings),
     ]
     below = [
@@ -77,20 +89,20 @@ def comparison_markdown(comparison: Comparison) -> str:
         rows.append(f"| {' | '.join((_escape_markdown(name), *metrics))} |")
     below = [*(text for text, _ in describe_fail_on_results(comparison)), *comparison.notes]
     warnings, notes = ([f"- {_escape_markdown(text)}" for text in texts] for texts in (comparison.warnings, below))
-    sentences = _escape_markdown("; ".join(text for text, _ in comparison_headlines(comparison)))
+    sentences = _escape_markdown("; ".join(headline.text for headline in comparison_headlines(comparison)))
     return "\n\n".join("\n".join(part) for part in ([f"**{sentences}**"], warnings, rows, notes) if part)
 
 
 def comparison_json(comparison: Comparison) -> dict[str, Any]:
     """Convert a comparison to JSON data. An unbounded end of an interval is ``None``."""
-    _, verdict = next(comparison_headlines(comparison))
+    verdict = next(comparison_headlines(comparison)).verdict
     old_label, new_label = comparison.labels
     return {
         "format": "ycsbpy comparison",
         "version": 1,
         "verdict": verdict.value,
         "exit_code": comparison.exit_code,
-        "headlines": [text for text, _ in comparison_headlines(comparison)],
+        "headlines": [headline.text for headline in comparison_headlines(comparison)],
         "old": {"label": old_label, "reports": list(comparison.old)},
         "new": {"label": new_label, "reports": list(comparison.new)},
         "figures": [_metric_change_to_json(row) for row in comparison.rows],
@@ -118,10 +130,10 @@ def _metric_change_to_json(row: ComparisonRow) -> dict[str, Any]:
     }
 
 
-def comparison_headlines(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
+def comparison_headlines(comparison: Comparison) -> Iterator[ComparisonHeadline]:
     """Yield sentences on what failed, got slower or got faster in the new runs, each with its verdict."""
     worse = [*comparison.failed, *comparison.behind]
-    yield from ((str(problem), Speed.SLOWER) for problem in worse)
+    yield from (ComparisonHeadline(str(problem), Speed.SLOWER) for problem in worse)
     new = comparison.new
     _, new_label = comparison.labels
     names = new_label or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
@@ -130,13 +142,13 @@ def comparison_headlines(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
         if not rows[speed]:  # otherwise the overall rows would only repeat the change
             rows[speed] = [row for row in comparison.overall if row.change.speed is speed]
         if metrics := ", ".join(f"{row.name} {format_percent_change(row.change.change)}" for row in rows[speed]):
-            yield f"{names}: {speed.value} ({metrics})", speed
+            yield ComparisonHeadline(f"{names}: {speed.value}", speed, metrics)
     if worse or rows[Speed.SLOWER] or rows[Speed.FASTER]:
         return
     if rows[Speed.UNKNOWN]:
-        yield f"{names}: inconclusive (no change is proven, but there may be one)", Speed.UNKNOWN
+        yield ComparisonHeadline(f"{names}: inconclusive (no change is proven, but there may be one)", Speed.UNKNOWN)
     else:
-        yield (
+        yield ComparisonHeadline(
             f"{names}: no difference above {format_largest_plausible_change(*(row.change for row in comparison.rows))}",
             Speed.SAME,
         )

@@ -42,12 +42,12 @@ def comparison_report(
     comparison: Comparison, old: Sequence[NamedDocument] = (), new: Sequence[NamedDocument] = ()
 ) -> str:
     """Render a comparison as an HTML page, with the latency curves of these runs."""
-    (title, speed), *more = comparison_headlines(comparison)
-    kind = _CSS_CLASS_BY_VERDICT.get(speed, "good")
-    lines = [(_CSS_CLASS_BY_VERDICT.get(speed, "warn"), text) for text, speed in more]
-    if len(title) > _MAX_HEADLINE_CHARS and title.endswith("%)"):  # the metrics follow in small print
+    first, *others = comparison_headlines(comparison)
+    title, kind = first.text, _CSS_CLASS_BY_VERDICT.get(first.verdict, "good")
+    lines = [(_CSS_CLASS_BY_VERDICT.get(headline.verdict, "warn"), headline.text) for headline in others]
+    if len(title) > _MAX_HEADLINE_CHARS and first.changed_metrics:  # the metrics follow in small print
         lines.insert(0, (kind, title))
-        title, _, _ = title.rpartition(" (")
+        title = first.summary
     lines += [(_CSS_CLASS_BY_RESULT[result], text) for text, result in describe_fail_on_results(comparison)]
     before, now = (escape(", ".join(names)) for names in (comparison.old, comparison.new))
     subject = format_report_title(ReportTitle.from_document(each.document) for each in (*old, *new))

@@ -75,10 +75,10 @@ def sweep_report(result: SweepResult) -> str:
         headline = "Unfinished sweep"
     elif len(verdicts) == 1 and len(verdicts[0]) <= _MAX_TITLE_CHARS:
         headline, verdicts = verdicts[0], []
-    elif len(verdicts) == 1:
-        without_names, _, _ = verdicts[0].rpartition(" (")  # the names follow in small print
-        if 0 < len(without_names) <= _MAX_TITLE_CHARS:
-            headline = without_names
+    elif len(verdicts) == 1:  # the whole verdict follows in small print
+        decisions = result._winner_decisions  # noqa: SLF001  not part of the public API
+        summaries = (decision.summary for decision in decisions if decision.text in verdicts)
+        headline = next((summary for summary in summaries if len(summary) <= _MAX_TITLE_CHARS), subject)
     parts = [
         f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}: {size}</p>',
         render_heading(subject, headline, kind),

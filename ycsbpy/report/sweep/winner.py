@@ -31,14 +31,21 @@ _NUMBER_WITH_UNIT_PATTERN = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kKMGT])i?B?|([^\d
 class WinnerDecision(NamedTuple):
     """The outcome of ranking the sweep variants that ran the same workload.
 
-    ``best`` is the winner, or ``None`` if no variant is significantly ahead. ``text`` explains the outcome.
+    ``best`` is the winner, or ``None`` if no variant is significantly ahead.
     """
 
     best: Variant | None
-    text: str
+    summary: str
+    """The outcome in words, such as ``Best throughput: threadcount=32``."""
+    detail: str = ""
+    """The winner's lead, or the names of the variants that prevented a decision."""
     notes: tuple[str, ...] = ()
     inconclusive_comparisons: Sequence[Change] = ()
     """The differences between the leading variant and each other one. Set only if the lead was not significant."""
+
+    @property
+    def text(self) -> str:
+        return f"{self.summary} ({self.detail})" if self.detail else self.summary
 
 
 def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
@@ -96,10 +103,10 @@ def _pick_winner(
                 None, f"No best {subject}: the client limited all variants, so each {title} is {bound}"
             )
         text = f"the client limited {len(limited)} of {len(rivals)} variants, whose {title} is {bound}"
-        return WinnerDecision(None, f"No best {subject}: {text} ({format_truncated_list(map(name, limited))})")
+        return WinnerDecision(None, f"No best {subject}: {text}", format_truncated_list(map(name, limited)))
     if unbounded := [each for each in others if any(run.at_least for run in each.estimates(metric))]:
         text = f"a search that ends below the database's limit gives {bound}"
-        return WinnerDecision(None, f"No best {subject}: {text} ({format_truncated_list(map(name, unbounded))})")
+        return WinnerDecision(None, f"No best {subject}: {text}", format_truncated_list(map(name, unbounded)))
     changes = [
         compare(each.estimates(metric), first.estimates(metric), level, more_is_faster=by_rate, shared=noise)
         for each in others
@@ -110,10 +117,10 @@ def _pick_winner(
     if select_client_limited_variants([first]):
         best += f"; the client limited it, so its {title} is {bound}"
     if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
-        text = f"Best {subject}: too close to call ({format_truncated_list(map(name, [first, *close]))})"
-        return WinnerDecision(None, text, inconclusive_comparisons=changes)
-    text = f"Best {subject}: {best} ({format_percent_change(changes[0].change)} against {name(others[0])})"
-    return WinnerDecision(first, text, tuple(_suggest_wider_sweep_ranges(first, rivals)))
+        names = format_truncated_list(map(name, [first, *close]))
+        return WinnerDecision(None, f"Best {subject}: too close to call", names, inconclusive_comparisons=changes)
+    lead = f"{format_percent_change(changes[0].change)} against {name(others[0])}"
+    return WinnerDecision(first, f"Best {subject}: {best}", lead, tuple(_suggest_wider_sweep_ranges(first, rivals)))
 
 
 def _metric_title(metric: str) -> str:
