@@ -116,6 +116,10 @@ class Config:
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
+    _unknown_property_warnings: Mapping[str, str] = dataclasses.field(
+        default_factory=dict, compare=False, repr=False, kw_only=True
+    )
+    """The warning about each unknown property, by the property's name."""
 
     def value(self, name: str) -> Value | None:
         """Return the value of a property, or None if it is unset."""
@@ -522,21 +526,21 @@ def _build_config(
         register_secrets(declared.name, declared.default or "", secret=declared.secret)
     for item in raw:
         register_secrets(item.name, item.text, secret=item.name.lower() in secrets)
-    unknown = {}
+    unknown, unknown_warnings = {}, {}
     for name, item in last_by_name.items():
         entry = find_property(printable(name), in_lower_case)
         if entry is None:
             unknown[item.name] = item.text
+            warning: str
             if name.partition(".")[0] in foreign:
-                warnings.append(
-                    no_effect_warning(printable(item.name), "it is for another database", where=item.origin)
-                )
+                warning = no_effect_warning(printable(item.name), "it is for another database", where=item.origin)
             elif name not in variables:
-                warnings.append(
-                    _report_unknown_property(
-                        item, table, extra, lenient=lenient, with_hint=len(warnings) < _MAX_WARNINGS
-                    )
-                )
+                with_hint = len(warnings) < _MAX_WARNINGS
+                warning = _report_unknown_property(item, table, extra, lenient=lenient, with_hint=with_hint)
+            else:
+                continue
+            warnings.append(warning)
+            unknown_warnings[item.name] = warning
         elif entry.ignored:
             warnings.extend(_ignored_property_warnings(entry, item))
         else:
@@ -553,7 +557,9 @@ def _build_config(
     if len(warnings) > _MAX_WARNINGS:
         warnings[_MAX_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MAX_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
-    return Config(table, settings, tuple(warnings), unknown, _unused=unused)
+    return Config(
+        table, settings, tuple(warnings), unknown, _unused=unused, _unknown_property_warnings=unknown_warnings
+    )
 
 
 def _property_from_wildcard(wildcard: Property, item: _RawSetting) -> Property:

@@ -467,8 +467,9 @@ def _build_variant(
     config = configure(
         database, [*files, Placed(texts[_FILE_VARIABLE], "--vary file")] if _FILE_VARIABLE in texts else files, flags
     )
-    for_others = [f": {name}: " for name in config.unknown if name in driver_property_names]
-    config = replace(config, warnings=tuple(text for text in config.warnings if not any(map(text.count, for_others))))
+    unknown_warnings = config._unknown_property_warnings  # noqa: SLF001  not part of the public API
+    for_other_drivers = {text for name, text in unknown_warnings.items() if name in driver_property_names}
+    config = replace(config, warnings=tuple(text for text in config.warnings if text not in for_other_drivers))
     secret = config.secret_names()
     shown = {name: MASK if name in secret else printable(masked(name, text)) for name, text in texts.items()}
     try:
