@@ -51,7 +51,8 @@ def test_an_older_replay_is_known_by_its_command_line(tmp_path) -> None:
 
 
 def test_several_subjects_are_listed() -> None:
-    first, second = ReportTitle("workload A", "TiKV", "8 clients"), ReportTitle("workload B", "Redis 8.0", "8 clients")
+    first = ReportTitle("workload A", "TiKV", "8 clients", "A")
+    second = ReportTitle("workload B", "Redis 8.0", "8 clients", "B")
     assert format_report_title([first, second]) == "Workloads A and B on TiKV and Redis 8.0, 8 clients"
     assert format_report_title([first, first._replace(clients="1 client")]) == "Workload A on TiKV"
     assert format_report_title(first._replace(work=f"scenario {number}") for number in range(7)).startswith(

@@ -38,16 +38,17 @@ class ReportTitle(NamedTuple):
     work: str
     database: str
     clients: str
+    workload_name: str = ""
+    """The name alone, such as ``A`` for ``workload A``. Empty for loads, traces and scenarios."""
 
     @classmethod
     def from_document(cls, document: Document) -> ReportTitle:
-        work, database = (
-            printable(text, _MAX_NAME_CHARS) for text in (_describe_workload(document), _describe_database(document))
-        )
+        texts = (*_describe_workload(document), _describe_database(document))
+        work, workload_name, database = (printable(text, _MAX_NAME_CHARS) for text in texts)
         clients = document.everything.get("threadcount", "")
         if document.capacity is not None or not clients.isdecimal():  # a capacity search varies the clients
-            return cls(work, database, "")
-        return cls(work, database, format_count(int(clients), "client"))
+            return cls(work, database, "", workload_name)
+        return cls(work, database, format_count(int(clients), "client"), workload_name)
 
 
 def format_report_title(subjects: Iterable[ReportTitle]) -> str:
@@ -57,8 +58,8 @@ def format_report_title(subjects: Iterable[ReportTitle]) -> str:
         return ""
     works = sorted({each.work for each in found})
     work = join_names(works, "workload")
-    if 1 < len(works) <= _MAX_NAMES_SHOWN and all(each.startswith("workload ") for each in works):
-        work = "workloads " + join_names((each.removeprefix("workload ") for each in works), "workload")
+    if 1 < len(works) <= _MAX_NAMES_SHOWN and all(each.workload_name for each in found):
+        work = "workloads " + join_names(sorted(each.workload_name for each in found), "workload")
     text = f"{work[:1].upper()}{work[1:]} on {join_names((each.database for each in found), 'database')}"
     clients = {each.clients for each in found}
     if len(clients) == 1 and found[0].clients:
@@ -74,22 +75,23 @@ def join_names(names: Iterable[str], noun: str) -> str:
     return f"{', '.join(first)} and {last}" if first else last
 
 
-def _describe_workload(document: Document) -> str:
+def _describe_workload(document: Document) -> tuple[str, str]:
+    """Return a phrase for what a report measured, and the workload's name if any: ``("workload A", "A")``."""
     properties = document.everything
     workload = str(document.environment.get("workload_class") or properties.get("workload", CORE_WORKLOAD_NAMES[0]))
     command = document.environment.get("arguments", ())[:1]  # only this shows a replay in an older report
     if workload == "ReplayWorkload" or "replay" in command:
-        return "a trace"
+        return "a trace", ""
     if document.command == "load":
-        return "a load" if workload in CORE_WORKLOAD_NAMES else f"the load of {workload}"
+        return ("a load" if workload in CORE_WORKLOAD_NAMES else f"the load of {workload}"), ""
     if workload not in CORE_WORKLOAD_NAMES:
-        return workload if workload.startswith("scenario ") else f"workload {workload}"
+        return (workload, "") if workload.startswith("scenario ") else (f"workload {workload}", workload)
     shares = {kind: share for kind in _OPERATION_KINDS if (share := properties.get(f"{kind}proportion", "0")) != "0"}
     for letter, definition in _YCSB_WORKLOADS.items():
         if definition == (properties.get("requestdistribution"), shares):
-            return f"workload {letter}"
+            return f"workload {letter}", letter
     kinds = sorted(glance.name for phase in document.phases[-1:] for glance in phase.glances())
-    return join_names(kinds, "operation") if kinds else "a run"
+    return (join_names(kinds, "operation") if kinds else "a run"), ""
 
 
 def _describe_database(document: Document) -> str:
