@@ -35,7 +35,11 @@ def check_batch_support(driver: DriverBase | type[DriverBase], workload: Workloa
 
 
 def generate_batch(workload: Workload, phase: Phase, number: int, size: int, count: int | None) -> list[Operation]:
-    """Generate the operations of batch ``number``. ``count`` is the phase's record count, or ``None`` for no limit."""
+    """Generate the ``size`` single-record operations that make up batch ``number``.
+
+    ``count``, if given, is the total number of records in the phase. The last batch is shortened so as not to exceed
+    it.
+    """
     first = number * size
     end = first + size if count is None else min(first + size, count)
     leading = workload.draw(phase, first)
@@ -76,7 +80,8 @@ class BatchedWorkload(Workload):
         return self._rows[operation.number]
 
     def record_results(self, operation: Operation, results: Sequence[Result]) -> Result:
-        """Keep the result of each record until ``completed`` is called, and return the result of the batch."""
+        """Combine a batch's per-record results into one result. The individual results are saved, to be passed to the
+        wrapped workload later."""
         self._results[operation.number] = results
         if self._workload.absent_share:
             is_absent, rows = self._workload.asks_for_absent, self.operations_in_batch(operation)

@@ -1,6 +1,6 @@
 """Estimates whether more clients would raise the throughput, and how many are needed.
 
-The early warning, the explanation of a missed target rate and the diagnosis all use this module.
+All "too few clients" advice comes from here, both during a run and in its report.
 
 Busy clients alone prove nothing, because any other bottleneck also keeps them busy. More clients help only if
 operations neither compete for keys nor queue in the cluster.
@@ -66,15 +66,17 @@ _HIGH_USER_CODE_TIME_FRACTION = 0.75
 """If a scenario's own code and sleeps take this fraction of its operation time, the script counts as the bottleneck,
 rather than the database."""
 _SLOW_WRITE_EXTRA_LATENCY_NS = 4_000_000
-"""A write that takes this much longer than a read may be waiting for a slow disk or replica."""
+"""Writes are classified as slow if their median latency exceeds that of reads by this much. That suggests a slow disk
+or replica."""
 _HIGH_WRITE_WAIT_FRACTION = 0.4
 """Slow writes count as the likely bottleneck if they cause more than this fraction of the total latency.
 
-More clients may not help with slow writes, so the diagnosis then advises more only if server metrics explain the delay.
+In that case, adding clients may not help. ycsbpy therefore does not recommend it, unless it has server metrics for the
+writes.
 """
 _MIN_CALLS_PER_HEAVY_OPERATION = 20
-"""The mean number of database calls or keys per operation from which the early "too few clients" warning is suppressed.
-With so much work per operation, the client count may not be the real bottleneck."""
+"""The live "too few clients" warning is suppressed if the average operation makes this many database calls, or reads
+this many keys. Such large operations may be slow for other reasons."""
 _MAX_MEAN_LAG_NS = 100_000_000
 _QUEUEING_LATENCY_RATIO, _QUEUEING_LATENCY_RATIO_IF_SERVER_IDLE = 2, 6
 """Requests are assumed to be queueing in the database if the median latency is at least 2 times the minimum. If the
@@ -90,7 +92,7 @@ def clients_needed(rate: float, service_ns: float) -> int:
 
 
 def records_per_call(summary: Summary) -> float:
-    """Return the number of records per batch. A scenario's load has several batch sizes, so their mean is returned."""
+    """Return the number of records per batch. If the phase used several batch sizes, return the mean."""
     records = sum(summary.records_by_kind.values()) + skipped_records(summary.calls, summary.records_by_kind)
     return records / summary.accounting.ok if records and summary.accounting.ok else summary.batch
 
@@ -98,9 +100,10 @@ def records_per_call(summary: Summary) -> float:
 def diagnose_too_few_clients(
     summary: Summary, stores: int = 1, *, has_headroom: bool | None = None, has_write_metrics: bool = False
 ) -> Finding | None:
-    """Return a finding that advises more clients, if there is evidence that they would help.
+    """Return a recommendation to add clients, or ``None`` if there is no evidence that more would help.
 
-    Do not call this if the load generator was CPU-bound, or if the target rate was met.
+    The caller must first rule out two cases in which more clients are useless: the load generator was CPU-bound, or the
+    target rate was already met.
 
     - ``stores``: the number of storage nodes.
     - ``has_headroom``: True if server metrics show no queueing, False if they show some, ``None`` without metrics.
@@ -178,7 +181,8 @@ class TooFewClientsDetector:
     """Warns once, early in a phase, if there are too few clients to reach the peak target rate."""
 
     def __init__(self, plan: PhasePlan, observer: Observer, current_summary: Callable[[], Summary]) -> None:
-        """Set up the check. ``current_summary`` returns a summary of the phase up to now."""
+        """Prepare to check whether a phase has enough clients for its target rate. The callback ``current_summary``
+        returns the phase's results so far."""
         self._plan = plan
         self._observer = observer
         self._current_summary = current_summary
@@ -228,10 +232,10 @@ class TooFewClientsDetector:
 
 
 def _may_have_other_bottleneck(summary: Summary) -> bool:
-    """Whether a scenario may be limited by locks, scans or many calls per operation, rather than by its client count.
+    """Whether a scripted workload may be slowed by locks, scans or many calls per operation, rather than by a lack of
+    clients.
 
-    If so, the early "too few clients" warning is suppressed, because only the diagnosis after the run can find the
-    cause.
+    If so, no advice on the client count is given during the run. Only the analysis after the run can find the cause.
     """
     counts = sum(summary.calls.values(), CallCounts())
     if counts.own_ns - counts.own_in_transactions_ns >= _HIGH_USER_CODE_TIME_FRACTION * _total_service_ns(summary):
@@ -253,6 +257,7 @@ def _may_be_queueing_in_cluster(summary: Summary, stores: int, *, has_headroom: 
     """Whether requests may be queueing in the database, judging by how far the median latency exceeds the minimum.
 
     The minimum approximates the latency without queueing, because the queues are empty when a phase starts.
+    ``has_headroom`` is whether the server's own metrics show spare capacity, or ``None`` without metrics.
     """
     if summary.clients <= max(1, stores):
         return False

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 __all__ = ["CommonStart", "format_start_time"]
 
 PAUSE_AFTER_WARMUP_NS = NS_PER_SECOND
-"""The time between a warm-up and the measured phase, in which each load generator ends its last operations and connects
-again."""
+"""The pause between a warm-up and the measured phase when several load generators run together. It gives each one time
+to finish its warm-up operations and open the next phase's connections."""
 
 
 class CommonStart:
@@ -39,7 +39,8 @@ class CommonStart:
 
     @classmethod
     def at_wall_time(cls, wall_ns: int) -> CommonStart:
-        """Create a common start at a wall-clock time. The machines' clocks must be synchronized."""
+        """Schedule all load generators to start at the given wall-clock time. The machines' clocks must be
+        synchronized."""
 
         async def first(clock: Clock) -> int:
             return clock.now_ns() + wall_ns - clock.wall_ns()
@@ -47,9 +48,10 @@ class CommonStart:
         return cls(first)
 
     async def all_workers_ok(self, is_ok: bool) -> bool:
-        """Wait for all workers, and return whether ``is_ok`` is true for all of them.
+        """Wait for all worker processes, and return whether every one of them passed ``is_ok=True``.
 
-        Shards that were started separately cannot communicate, so each gets its own ``is_ok`` back.
+        This base implementation just returns ``is_ok``. It serves processes that were launched separately and cannot
+        communicate.
         """
         return is_ok
 
@@ -58,10 +60,11 @@ class CommonStart:
         return value
 
     async def wait_to_connect(self) -> None:
-        """Wait until all workers have prepared their table and are ready to connect their clients.
+        """Wait until all worker processes have finished their setup, so that they open their client connections
+        together.
 
-        This helps a load balancer spread the clients evenly over the servers. If a slow worker were still opening setup
-        connections, these would take turns in the balancer's rotation.
+        A round-robin load balancer then spreads the clients evenly over the servers. Setup connections opened in
+        between would skew that distribution.
         """
         await self.all_workers_ok(is_ok=True)
 

@@ -35,7 +35,8 @@ _FIRST_PROGRESS_DELAY_S = 5.0
 
 @dataclass(slots=True)
 class ConnectedClients:
-    """The connected clients of a phase, in the native engine or in Python, and their source of operations."""
+    """Holds a phase's database connections and workload, ready to run. The clients run either in the C++ engine or in
+    Python."""
 
     plan: PhasePlan
     workload: Workload
@@ -60,7 +61,8 @@ class ConnectedClients:
             await self.stop.unless_requested(_notify_driver_of_client_count(driver, self.plan.active_client_count))
 
     async def start_engine_for_python_clients(self) -> EngineCountsReader | None:
-        """Start a native engine that sends the requests of the Python clients, if the driver supports this."""
+        """Start the C++ engine as the network layer for clients whose logic runs in Python. Return ``None`` if the
+        driver does its own networking."""
         if self.engine_adapter is None:
             return None
         from ycsbpy.runner.engine import start_engine_as_transport
@@ -84,7 +86,8 @@ async def connected_clients(
 ) -> AsyncIterator[ConnectedClients]:
     """Connect a phase's clients to the database for the duration of the ``with`` block.
 
-    Pass ``prefill=False`` to test the connections only: no operations are then generated for the clients to run.
+    ``prefill`` lets the first operations be generated in advance, so that the clients can start at once. Turn it off if
+    you only want to test the connections.
     """
     clients = ConnectedClients(plan, workload, driver, adapter, stop)
     reason = engine_unsupported_reason(driver, workload, plan)

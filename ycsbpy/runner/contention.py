@@ -26,12 +26,13 @@ __all__ = [
 _MIN_CONFLICT_FRACTION = 0.1
 _MIN_CONFLICTS_TO_REPORT = 5
 _MIN_WASTED_TIME_FRACTION = 0.01
-"""Conflicts that waste less than this fraction of the total time do not limit the throughput."""
+"""The fraction of the total operation time that conflicts must waste to be reported as a bottleneck."""
 _CONFLICT_ERRORS = CONFLICT_ERRORS | {"locked"}
 
 
 class ConflictCost(NamedTuple):
-    """The estimated time that a scenario's operation wasted on conflicts with other clients, and a description."""
+    """The estimated time that one type of operation wasted on conflicts with other clients, with a message about it for
+    the report."""
 
     operation: str
     wasted_ns: float

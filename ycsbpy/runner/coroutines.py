@@ -35,14 +35,14 @@ if TYPE_CHECKING:
 __all__ = ["run_coroutines"]
 
 _ASYNCIO_PRIVATE_FUNCTIONS = ("_enter_task", "_leave_task")
-"""The private asyncio functions that ``DirectResumeCoroutine`` needs. Without them, each scenario call takes slightly
-more CPU time."""
+"""The private asyncio functions needed for an optimization: resuming a coroutine without a trip through the event loop.
+If this Python version lacks them, each database call takes slightly more CPU time."""
 
 
 async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
-    """Run the clients of a phase and return when all have ended.
+    """Run a phase's clients as asyncio tasks, and return when all have ended.
 
-    A stop wakes the clients that wait for their next operation. A second stop also cancels the operations in flight.
+    The first stop request, such as Ctrl-C, lets the operations in flight finish. A second request cancels them.
     """
     plan = phase.plan
     driver_methods = with_read_update_timing(make_dispatch_table(driver, phase.workload), phase)
@@ -99,8 +99,8 @@ class _CoroutineClients(ClientLoop):
                 task.cancel()
 
     def start_client_task(self, number: int) -> asyncio.Task[None]:
-        """Start one client's task. A scenario's client is wrapped in ``DirectResumeCoroutine``, which makes awaiting
-        native engine calls cheaper."""
+        """Create the asyncio task that runs one client. For scripted workloads, the coroutine gets a wrapper that
+        lowers the CPU cost of awaiting database calls."""
         client = self.run_client(number)
         if self._phase.call_counters and all(hasattr(asyncio, name) for name in _ASYNCIO_PRIVATE_FUNCTIONS):
             return asyncio.create_task(DirectResumeCoroutine(client))

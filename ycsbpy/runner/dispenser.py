@@ -21,7 +21,11 @@ __all__ = ["OperationDispenser", "UnstartedCounts"]
 
 
 class UnstartedCounts(NamedTuple):
-    """The number of planned operations, and how many of them were dropped or not started."""
+    """The number of operations planned for a phase, and how many of them were never sent.
+
+    - ``dropped``: were due during the phase, but the clients had fallen behind.
+    - ``not_started``: were not yet due when the phase ended.
+    """
 
     planned: int
     dropped: int
@@ -69,7 +73,7 @@ class OperationDispenser(OperationDispenserBase):
         """Return how long the overdue, unsent operations had waited when the phase ended, as ``(wait_ns, count)``
         pairs.
 
-        Operations that the catch-up policy had already dropped as too late are excluded.
+        Operations that were already discarded during the phase for being late are excluded.
         """
         if self.schedule is None:
             return ()

@@ -53,7 +53,8 @@ def make_dispatch_table(driver: Driver | SyncDriver, workload: Workload) -> Disp
 def with_custom_operation_handlers(
     methods: DispatchTable, driver: Driver | SyncDriver, workload: Workload, phase: Phase
 ) -> DispatchTable:
-    """Add the workload's custom calls to a table of driver methods."""
+    """Return the dispatch table, extended with the handlers for the operation types that the workload implements
+    itself."""
     by_kind = {**dict(enumerate(methods)), **get_custom_operation_handlers(driver, workload, phase)}
     return tuple(by_kind.get(kind, _raise_unhandled_kind) for kind in range(len(workload.kind_names)))
 

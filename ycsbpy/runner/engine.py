@@ -41,7 +41,8 @@ if TYPE_CHECKING:
 __all__ = ["ConnectedEngine", "EngineCountsReader", "connect_native_engine", "start_engine_as_transport"]
 
 _CONNECT_TIMEOUT_S = 2.0
-"""How long the phase waits for connections before it begins without them."""
+"""The longest wait for connections to open before a phase. After it, the phase starts even if some are not ready
+yet."""
 
 _PING_POLL_INTERVAL_S = 1.0
 """The interval for polling idle connections before a phase starts. A TiKV store closes a connection if its HTTP/2 PING
@@ -143,8 +144,11 @@ class EngineCountsReader:
         return Attempts(int(self._engine.totals()["requests"]), self._engine.attempts())
 
     def collect_latencies_and_counters(self, recorder: Recorder, inner_recorder: Recorder) -> EngineCounts:
-        """Move the native engine's new latency measurements into the two recorders, and return its operation and error
-        counts."""
+        """Collect the C++ engine's new latency measurements, and return its operation and error counts.
+
+        Whole operations go to ``recorder``. The read and the update inside each read-modify-write go to
+        ``inner_recorder``.
+        """
         engine = self._engine
         engine.merge_into(recorder)
         totals = engine.totals()  # read after the latencies, to cover every recorded operation
@@ -161,7 +165,7 @@ class EngineCountsReader:
         )
 
     def store_addresses(self) -> dict[int, str]:
-        """Return the addresses of the leader stores, by their id."""
+        """Return the addresses of the TiKV nodes that host Region leaders, keyed by store id."""
         return self._engine.addresses()
 
 

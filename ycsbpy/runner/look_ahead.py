@@ -1,15 +1,14 @@
-"""Generates the operations of a ``Workload`` class or a trace in advance, and queues them for the native engine.
+"""Generates operations in Python ahead of time, and queues them for the C++ engine to send.
 
-``Workload.draw`` is called as it is without the engine: in order, once for each number, and on the event loop's thread.
-The engine never blocks on that thread, so a slow ``draw`` delays the start of operations, but not their responses.
+This serves custom ``Workload`` classes and trace replays. Operations are generated in order, once each, on the event
+loop's thread. The engine never blocks on that thread, so slow generation can delay the start of an operation, but not
+its response.
 
-In two cases, the engine sends what is already queued, and Python clients run the rest of the phase
-(``remaining_workload``):
+In two cases, the engine only drains the queue, and Python clients run the rest of the phase:
 
-- An operation needs the Python driver, for example because a value is not ``bytes``.
-- The phase has a time limit, and the workload takes its insert keys from a counter. Inserts still queued at the limit
-  would be counted but never sent, so later phases would read missing records. To detect such a counter, the first
-  insert is generated twice and the keys are compared. The Python clients then generate nothing in advance.
+- The engine cannot send an operation, for example because a value is not ``bytes``.
+- The phase has a time limit, and insert keys come from a counter. Inserts still queued at the limit would never be
+  sent, so later phases would read missing records. The Python clients avoid this by generating nothing in advance.
 """
 
 from __future__ import annotations
@@ -48,12 +47,14 @@ _OPERATIONS_TO_PRECHECK = 1000
 """The number of operations inspected before a phase. If the native engine cannot send one of them, the whole phase runs
 in Python."""
 _PREFILL_TIMEOUT_S = 0.2
-"""The time limit for each of two steps before a phase: checking the first operations, and filling the queue."""
+"""The time limit for filling the operation queue before a phase starts. The earlier test of whether the C++ engine
+supports the operations has the same limit."""
 _UNLIMITED_COUNT = 2**62
 
 
 class _OrderDependentInsertsError(Exception):
-    """Raised to stop generating operations in advance, because generating the same insert twice gave different keys."""
+    """Raised when a workload turns out to take its insert keys from a counter. Its inserts must not be generated in
+    advance, because any that stay unsent would leave gaps in the key sequence."""
 
 
 class OperationPregenerator:
@@ -116,11 +117,10 @@ class OperationPregenerator:
     # -- generating
 
     def _generate_until_first_insert(self, phase: Phase, number: int) -> Any:
-        """Generate an operation. If it is the phase's first insert, also test whether inserts can be generated in
-        advance.
+        """Generate an operation, and raise ``_OrderDependentInsertsError`` if the workload takes its insert keys from a
+        counter.
 
-        The test generates the same insert again. A different key means that each call uses up a key, so an insert that
-        is never sent would leave a hole in the table. ``_OrderDependentInsertsError`` is then raised.
+        To detect a counter, the phase's first insert is generated twice, and the two keys are compared.
         """
         generated = self._generate_once(phase, number)
         if self._generate is self._generate_once or not (keys := _inserted_keys(generated)):
@@ -196,8 +196,8 @@ class OperationPregenerator:
             loop.remove_reader(self.queue.free_space_fd())
 
     def _generate_and_enqueue(self, generate: Callable[[Phase, int], Any], count: int) -> int:
-        """Generate a chunk of operations and add it to the native engine's queue, until ``count`` have been generated
-        in all.
+        """Generate the next few operations, and add them to the C++ engine's queue. ``count`` limits the total over all
+        calls.
 
         Return the timestamp at which clients began to wait on an empty queue, or 0 if none were waiting.
         """
@@ -228,10 +228,11 @@ class OperationPregenerator:
     # -- after the engine has ended
 
     def python_fallback_reason(self, state: PhaseState) -> str:
-        """Return why Python clients must run the rest of the phase, or an empty string if nothing is left to run.
+        """Return why the C++ engine could not finish the phase, so that Python clients must take over. Return an empty
+        string if the phase is over.
 
-        Call this after the native engine has stopped. If it stopped because generating the next operation raised an
-        exception, that exception is raised here.
+        Call this after the engine has stopped. If it stopped because the workload raised an exception, that exception
+        is re-raised here.
         """
         if self._workload.key_order is not None:
             self._workload.key_order.waits += self.queue.same_key_wait_count()
@@ -242,8 +243,8 @@ class OperationPregenerator:
         return "" if _has_phase_ended(state) else self._unsupported_reason()
 
     def remaining_workload(self) -> Workload:
-        """Return the workload for continuing in Python. It starts with the operations that were generated but not
-        sent."""
+        """Return the workload for the Python clients that take over a phase from the C++ engine. It first yields the
+        operations that were generated for the engine but never sent."""
         generated = self._unsent_operations
         if not generated and self.queue.unsupported_reason:
             generated = [self.queue.rejected_operation]

@@ -58,8 +58,8 @@ def _native_schedule(plan: PhasePlan) -> native.Schedule | None:
 
 
 class _VariableBatchSchedule:
-    """A schedule for batches of varying size, with the native ``Schedule``'s interface. A batch is due when its first
-    record is."""
+    """Computes the send times of a rate-limited load whose batches differ in size. Each batch is sent at the scheduled
+    time of its first record. The methods match those of the C++ ``Schedule``."""
 
     def __init__(self, record_schedule: native.Schedule, plan: PhasePlan) -> None:
         self._record_schedule, self._plan = record_schedule, plan
@@ -75,7 +75,7 @@ class _VariableBatchSchedule:
         return self.due_ns(number) - self.due_ns(number - 1) if number else 0
 
     def rate_at(self, offset_ns: int) -> float:
-        """Return the target rate in full-size batches per second."""
+        """Return the target rate at ``offset_ns``, as records per second divided by the largest batch size."""
         return self._record_schedule.rate_at(offset_ns) / self._plan.batch
 
 

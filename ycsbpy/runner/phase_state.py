@@ -106,7 +106,8 @@ class PhaseState:
             self.retries = InsertRetries(plan, workload, clock, deadline)
 
     def set_python_workload(self, workload: Workload) -> None:
-        """Set the workload for clients in Python, wrapping it in batches if necessary."""
+        """Set the workload that the Python clients run. If batching is on, the workload's operations are grouped into
+        batches."""
         if self.plan.batch > 1 and workload._ycsbpy_load_steps is None:  # noqa: SLF001  steps form their own blocks
             check_batch_support(self.driver, workload)
             workload = BatchedWorkload(workload, self.plan.batch, self.plan.count)
@@ -152,8 +153,8 @@ def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
 
 
 def _sum_call_counters(tally: CallCounters) -> dict[str, Any]:
-    """Return the database call counters of one scenario operation, with the keys and bytes of all its statements added
-    in."""
+    """Return the totals for one operation type's database calls. The key and byte counts, which are also kept per SQL
+    statement, are summed over all statements."""
     sums = dict(tally.sums)
     for name in ("keys_found", "keys_absent", "bytes_read", "bytes_written"):
         sums[name] += sum(getattr(counts, name) for counts in tally.statements.values())
@@ -165,9 +166,10 @@ def _snapshot_statement_counts(counts: Any, locations: Iterable[str]) -> Stateme
 
 
 class ResultChecker:
-    """Verifies returned data and counts errors, for clients in Python.
+    """Verifies the data that operations return, and logs their errors.
 
-    ``violations`` counts the responses with wrong data, including those that the native engine found.
+    ``violations`` is the number of responses with wrong data. If the C++ engine does the verification instead, its
+    count is copied here.
     """
 
     def __init__(self, errors: ErrorLog) -> None:

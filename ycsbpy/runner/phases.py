@@ -56,7 +56,7 @@ if TYPE_CHECKING:
 __all__ = ["run_phase"]
 
 LATE_START_THRESHOLD_NS = 100_000_000
-"""The delay after the synchronized start time from which a load generator is reported as late."""
+"""A load generator is reported as late if it misses the agreed start time by at least this much."""
 
 
 async def run_phase(
@@ -286,7 +286,8 @@ class _PhaseRun:
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
 
     def _finish_measurement_window(self, now: int) -> None:
-        """Close the current measurement window, run the monitors on it, and report progress."""
+        """Close the current measurement window, check it for stalls, errors and a lack of clients, and report
+        progress."""
         self._fetch_engine_counters()
         window = self._collector.close_window(now, stores=self._stores)
         if self._dispenser.schedule:

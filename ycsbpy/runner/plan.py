@@ -90,20 +90,18 @@ class PhasePlan:
     total_client_count: int = 0
     """The total client count of all shards; 0 if the phase is not sharded."""
     steps: tuple[LoadStepSize, ...] = ()
-    """The record count and batch size of each step of a scenario's load; empty for other phases. If set, ``count`` is
-    the total record count and ``batch`` is the largest batch size."""
+    """The record count and batch size for each ``@scenario.load`` function of a scripted workload; empty for other
+    phases. If set, ``count`` is the total record count and ``batch`` is the largest batch size."""
     stops_if_empty: bool = False
-    """Whether the phase ends early if no operation finds its record. Applies only with ``expects_all_records``."""
+    """Whether to abort the phase if the table appears to be empty, because all lookups so far returned "not found".
+    Applies only with ``expects_all_records``."""
     starts_with_empty_table: bool = False
     """Whether the run starts without records, and so can only find those that it inserts."""
     max_outage_s: float | None = None
-    """How many seconds a database outage may last before the phase is aborted. An outage is a period without a
-    successful operation.
+    """How many seconds to wait for a database that stops working in mid-phase, before the phase is aborted.
 
-    The general limit, ``give_up_after``, applies instead if the failures do not look like an outage:
-
-    - No operation has succeeded yet.
-    - A load has had a non-transient error.
+    This replaces the usual timeout, ``give_up_after``, once an operation has succeeded. It does not apply to a load
+    that has had a permanent error.
     """
 
     def build_summary(self, counts: PhaseCounts) -> Summary:
@@ -120,8 +118,8 @@ class PhasePlan:
 
     @property
     def target_rate_curve(self) -> tuple[tuple[float, float], ...]:
-        """This shard's target rate over time, as ``(seconds, records per second)`` points joined by straight lines;
-        empty without stages."""
+        """This process's target rate over time, as ``(seconds, records per second)`` points joined by straight lines.
+        Empty if the rate is constant or unlimited."""
         points: list[tuple[float, float]] = []
         at = 0.0
         for stage in self.stages:
@@ -137,15 +135,15 @@ class PhasePlan:
 
     @property
     def total_operation_count(self) -> int:
-        """The total number of operations across all shards, for a phase with a ``count``."""
+        """The planned number of operations across all load generators; 0 if the phase is limited only by time."""
         if self.steps:
             return sum(step.batch_count for step in self.steps)
         return -(-(self.count or 0) // self.batch)
 
     @property
     def shard_target_rate(self) -> float | None:
-        """This load generator's fraction of the target rate, per second. If the rate changes over time, this is its
-        average."""
+        """The target rate for this process: the overall rate divided by the number of load generators. For a varying
+        rate, this is the average."""
         whole = mean_rate(self.stages) if self.stages else self.target
         return None if whole is None else whole / self.shard.count
 

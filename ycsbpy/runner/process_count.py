@@ -22,7 +22,8 @@ __all__ = ["max_auto_processes", "python_bottleneck_advice", "useful_process_cou
 _MEMORY_BYTES_PER_PROCESS = 200 * 2**20
 _MIN_CLIENTS_PER_PROCESS = 2
 _OPS_PER_SECOND_PER_PROCESS = 1000
-"""The operations per second that one process easily sustains, even with several calls per operation."""
+"""A conservative estimate of one Python process's throughput, used to choose the number of processes for a target rate.
+It allows for several database calls per operation."""
 _MIN_OPERATIONS_PER_PROCESS = 10_000
 _MIN_BATCHED_RECORDS_PER_PROCESS = 100_000
 _MIN_MULTIPROCESS_DURATION_S = 3.0

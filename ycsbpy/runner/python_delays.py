@@ -2,13 +2,12 @@
 
 Coroutines: all clients share one thread. While it computes or blocks, responses wait, which looks like database
 latency. Computation shows in the thread's CPU time. Blocking calls are found by sampling the thread's stack 50 times a
-second. Harmless code is rarely sampled, because the sampler gets the GIL only when the thread blocks or computes for
-milliseconds.
+second. False alarms are rare, because a sample needs the GIL, which fast, non-blocking code seldom gives up.
 
-One thread per client: the clients share the GIL. It is saturated if the threads together use a full core, or if a
-sampler thread usually has to wait for it. The sampler's test works even on a machine that has no full core to spare.
+One thread per client: the clients compete for the GIL. It counts as saturated if the threads together use a full core.
+On a busy machine they may never get a full core, so a probe thread also tests how often it must wait for the GIL.
 
-Native engine: Python only generates the operations. Responses never wait for Python, but operations can start late.
+C++ engine: Python only generates the operations. Responses never wait for Python, but operations can start late.
 """
 
 from __future__ import annotations
@@ -41,19 +40,18 @@ _MAX_BLOCKED_TIME_FRACTION = 0.1
 _MAX_STALLED_TIME_FRACTION = 0.01
 """The fraction of a phase for which Python may stall all clients before the stalls affect the 99th percentile."""
 _SATURATED_CPU_UTILIZATION = 0.75
-"""The CPU utilization at which the Python thread counts as saturated. At this level, a response queues for about three
-times as long as it takes to process."""
+"""The CPU utilization at which the Python thread counts as saturated. By queueing theory, waiting time is then three
+times the processing time: 0.75 / (1 - 0.75)."""
 _HIGH_RESPONSE_WAIT_FRACTION = 0.2
-"""If waiting for the Python thread makes up this fraction of the latency, the thread is reported as overloaded at half
-the usual CPU threshold.
+"""The fraction of the latency spent waiting for the Python thread that counts as high.
 
-Responses that arrive in bursts can queue even at moderate CPU use.
+With waits this long, the overload warning needs only half of ``_SATURATED_CPU_UTILIZATION``, because bursts of
+responses can queue even at moderate CPU use.
 """
 _NEGLIGIBLE_RESPONSE_WAIT_FRACTION = 0.05
-"""If waiting for the Python thread makes up less than this fraction of the latency, the thread is never reported as
-overloaded.
+"""The fraction of the latency spent waiting for the Python thread that counts as negligible.
 
-Frequent wake-ups can cause high CPU use without delaying any response.
+Below it, there is no overload warning even at high CPU use, which may just come from frequent wake-ups.
 """
 _MAX_GIL_BOUND_CPUS = 1.5
 """The highest CPU use, in cores, that threads limited by the GIL can plausibly reach. Higher use means that the
@@ -200,7 +198,8 @@ class SlowGeneratorDetector:
         self._elapsed_ns, _cpu_ns, self._without_cpu_ns = (now - then for now, then in times)
 
     def detect_python_delay(self, service_ns: int, advice: str) -> Problem | None:
-        """Return a problem if Python generated operations too slowly. Time spent waiting for a CPU is discounted."""
+        """Return a warning if Python generated operations too slowly to keep the clients busy. Delays in which the
+        thread was waiting for a free core do not count."""
         elapsed = max(1, self._elapsed_ns)
         max_fraction = _MAX_STALLED_TIME_FRACTION if self._is_paced else _MAX_BLOCKED_TIME_FRACTION
         if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_MIN_REPORTED_DELAY_NS, max_fraction * elapsed):

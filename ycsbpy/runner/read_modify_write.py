@@ -23,9 +23,10 @@ __all__ = ["with_read_update_timing"]
 
 
 def with_read_update_timing(methods: DispatchTable, phase: PhaseState) -> DispatchTable:
-    """Return the driver methods with a read-modify-write that also times its read and its update separately.
+    """Return the dispatch table with its read-modify-write handler replaced by one that times the read and the update
+    separately.
 
-    The times go to ``phase.inner_recorder``. If the driver reads and writes in one call, the methods are unchanged.
+    The times go to ``phase.inner_recorder``. If the driver reads and writes in one call, the table is unchanged.
     """
     driver = phase.driver
     if not modifies_in_two_calls(driver) or phase.plan.batch > 1:

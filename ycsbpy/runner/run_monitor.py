@@ -44,15 +44,15 @@ STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
 """How long a phase may go without a successful operation before ycsbpy checks for unreachable TiKV stores."""
 
 LOW_RATE_MIN_FAILURES, LOW_RATE_MIN_MISSES, LOWER_STOP_THRESHOLDS_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
-"""The lower thresholds for aborting a broken phase once it has run for 3 seconds: 3 script errors, or 10 missing
-records.
+"""The limits for aborting a slow phase in which nothing works: after 3 seconds, 3 errors in the user's script or 10
+missing records are enough.
 
-At a low operation rate, the usual thresholds would take too long to reach.
+Before then, 10 errors or 100 missing records are needed, which would take too long at a low operation rate.
 """
 
 INTERRUPT_TIMEOUT_NS = 5 * NS_PER_SECOND
-"""After Ctrl-C, operations in flight are abandoned if none succeeds for this long. This leaves time for the report
-before Docker kills a container, 10 s after SIGTERM."""
+"""How long to wait for stalled operations after Ctrl-C or SIGTERM. It is well below Docker's 10 s grace period, so that
+the report is written before a container is killed."""
 
 
 class PhaseMonitor:

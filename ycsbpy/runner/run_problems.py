@@ -167,7 +167,7 @@ def suspected_script_errors(
 
 
 def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
-    """Return the script errors that invalidate a finished phase, as problems."""
+    """Return an error message for each bug in the user's script that makes the phase's results invalid."""
     names = suspected_script_errors(plan, summary.by_kind, summary.errors)
     if summary.stopped_by == MISTAKE:  # perhaps in only one of the workers
         return script_error_problems(summary, names or summary.by_kind)
@@ -177,10 +177,10 @@ def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
 
 
 def _counts_without_lost_workers(summary: Summary) -> Accounting:
-    """Return the outcome counts of only those operations that were actually reported.
+    """Return the operation counts without the estimate for crashed worker processes.
 
-    When a worker dies, the summary also counts the operations that it may have sent, as unknown. These are excluded,
-    because the lost worker is reported as a problem of its own.
+    When a worker crashes, the operations that it may have sent are counted with the outcome "unknown". Removing them
+    avoids reporting the crash a second time, as failed operations.
     """
     return replace(summary.accounting, unknown=sum(outcomes.unknown for outcomes in summary.by_kind.values()))
 
@@ -275,7 +275,7 @@ def failed_operations_problem(
 
 
 def late_start_problem(late_ns: int) -> Problem:
-    """Return the problem for a load generator that missed the common start time."""
+    """Build the warning that this load generator started ``late_ns`` later than the agreed time."""
     text = f"{late_ns / NS_PER_SECOND:,.1f} s after the common start, so the load was lower until then"
     return make_problem(ProblemKind.STARTED_LATE, f"{text}; choose a later --start-at")
 
@@ -295,10 +295,11 @@ def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
 
 
 def describe_top_error(errors: Sequence[ErrorCount], calls: Mapping[str, CallCounts] | None = None) -> str:
-    """Return a message suffix like ``; the most frequent error: timeout``, or an empty string without errors.
+    """Describe the most frequent error, as in ``; the most frequent error: timeout``. Return an empty string if there
+    were no errors other than interruptions.
 
-    Interrupted operations are ignored. A scenario's exception is shown with its source line, and a known error with
-    advice. Advice on transaction conflicts needs ``calls``, the scenario's database call statistics.
+    For an exception in the user's script, the text includes the source line. For a well-known error, it includes
+    advice. Pass the call statistics, ``calls``, to get advice on transaction conflicts too.
     """
     first = commonest_error(count for count in errors if count.error != INTERRUPTED_ERROR_NAME)
     if first is None:
@@ -414,7 +415,8 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
 
 
 def drop_more_clients_advice(summary: Summary, reason: str) -> Summary:
-    """Remove the advice to add clients from a summary, and explain a missed target with ``reason`` instead."""
+    """Return the summary without its "too few clients" advice. If the target rate was missed, ``reason`` becomes the
+    explanation instead."""
     problems = tuple(
         missed_target_problem(summary, ProblemCause.CLUSTER, reason) if one.cause == ProblemCause.FEW_CLIENTS else one
         for one in summary.problems
@@ -442,7 +444,7 @@ def missed_target_problem(summary: Summary, cause: ProblemCause, reason: str) ->
 
 
 def _find_missed_target(summary: Summary, live_problems: Sequence[Problem] = ()) -> Problem | None:
-    """Return a problem, with its reason, if a phase with a target fell behind its schedule."""
+    """Return a warning, including the likely cause, if a rate-limited phase did not reach its target rate."""
     outcomes, total = summary.accounting, summary.series.get(TOTAL)
     if not summary.target or not summary.due_rate or total is None or not summary.elapsed_ns:
         return None
@@ -532,9 +534,10 @@ def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCau
 
 
 def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) -> tuple[ProblemCause, str]:
-    """Return the cause of a missed target rate, too few clients or a slow database, and an explanation.
+    """Decide whether the target rate was missed because of too few clients or because of a slow database. Return
+    ``(cause, explanation)``.
 
-    The phase's diagnosis is used if there is one; otherwise the cause is estimated from the latencies.
+    The phase's bottleneck diagnosis is used if there is one; otherwise the cause is estimated from the latencies.
     """
     diagnosis = summary.diagnosis
     if diagnosis is not None and diagnosis.breakdowns and not diagnosis.is_short:
@@ -565,7 +568,8 @@ def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCount
 
 
 def _format_cpu_wait_notice(summary: Summary) -> str:
-    """Return a sentence to append to the advice if the client often waited for a core; otherwise an empty string."""
+    """Return a "Busy machine" remark for a warning if the load generator often waited for a free core; otherwise an
+    empty string."""
     load = summary.client_load
     if (
         load is None

@@ -20,7 +20,8 @@ __all__ = ["ScriptErrorWatch"]
 
 
 class ScriptErrorWatch:
-    """Decides when script errors justify stopping a phase. ``in_flight`` maps each running operation to its name."""
+    """Decides whether to abort a phase because a bug in the user's script makes operations fail. The callback
+    ``in_flight`` returns the running operations and their names."""
 
     def __init__(self, in_flight: InFlightOperationsGetter, *, is_load: bool) -> None:
         self._in_flight = in_flight
@@ -30,9 +31,9 @@ class ScriptErrorWatch:
         calls could still succeed, so they must finish before the phase is stopped."""
 
     def should_stop(self, failures: Mapping[str, int], begun: int, min_failures: int) -> bool:
-        """Whether bugs in the scenario have failed enough operations to stop the phase.
+        """Whether to abort the phase because too many operations have failed on bugs in the user's script.
 
-        - ``failures``: the failure count of each scenario function that has never succeeded.
+        - ``failures``: the failure count of each script function that has never succeeded.
         - ``min_failures``: the phase never stops with fewer failures than this.
         - ``begun``: the number of operations started. A run, unlike a load, stops only if a significant fraction of
           them failed.

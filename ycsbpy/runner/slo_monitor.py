@@ -25,8 +25,11 @@ __all__ = ["SloMonitor"]
 
 
 class SloMonitor:
-    """Evaluates SLOs while a phase runs. ``verdicts`` covers the latest window, and ``problem`` is set if the phase was
-    aborted."""
+    """Evaluates SLOs while a phase runs, and aborts the phase if they are missed for too long.
+
+    ``verdicts`` has each SLO's pass or fail result for the latest time window. After an abort, ``problem`` has the
+    error to report.
+    """
 
     def __init__(self, plan: PhasePlan, stop: StopSignal, target_at: Callable[[int], float | None]) -> None:
         """Set up the monitor. ``target_at`` returns the target rate at a time since the start of the phase."""

@@ -1,4 +1,4 @@
-"""The schedule of a replayed trace: each operation is due when it was recorded."""
+"""Computes the send times for a trace replay, so that operations keep the spacing of their recorded timestamps."""
 
 from __future__ import annotations
 

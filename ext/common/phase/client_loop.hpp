@@ -26,18 +26,25 @@
 
 namespace ycsbpy::engine {
 
-/// The event loop that runs the clients of one engine thread. Each database's `Worker` derives from it (CRTP).
+/// The event loop that runs the simulated clients of one engine thread.
 ///
-/// `Client` extends `PhaseClient` with a field `wait`, which says what the client waits for: `nothing`, its start time
-/// (`due`), or a worker-specific event. `Shared` extends `SharedPhase` with a `plan`. A worker must implement:
+/// This base class schedules, times and records operations. Each database derives a class from it that does the network
+/// I/O.
 ///
-///     `begin_operation`: send the first request, and call `end_operation` later
-///     `on_operation_timeout`: end the operation, or call `renew` to restart its timeout
-///     `interrupt`: end the operation
-///     `serve`: handle events, call `run_timers`, and send; call `drain_queue_waker` for `kQueueEventId`
-///     `flush_all`: send buffered requests
-///     `next_poll_ns`: return the latest time for the next loop iteration
-///     `shut_down`: close the connections
+/// - `Worker`: the derived class (CRTP).
+/// - `Client`: the state of one client. It extends `PhaseClient` with a field `wait`, the event that the client waits
+///   for: `nothing`, its start time (`due`), or a database-specific event.
+/// - `Shared`: the state shared by all threads. It extends `SharedPhase` with the phase's settings, `plan`.
+///
+/// The derived class must implement:
+///
+/// - `begin_operation`: send the first request, and call `end_operation` later.
+/// - `on_operation_timeout`: end the operation, or restart its timeout.
+/// - `interrupt`: end the operation.
+/// - `serve`: handle I/O events, call `run_timers`, and send. For the event `kQueueEventId`, call `drain_queue_waker`.
+/// - `flush_all`: send buffered requests.
+/// - `next_poll_ns`: return the latest time for the next loop iteration.
+/// - `shut_down`: close the connections.
 template <class Worker, class Client, class Shared>
 class ClientLoop : public LoopThread {
   public:
@@ -401,7 +408,8 @@ class ClientLoop : public LoopThread {
         self().begin_operation(client, index, now);
     }
 
-    /// End a client whose operation or retry had not started when the phase stopped.
+    /// Shut down a waiting client because the phase has stopped. If the client was waiting to retry an operation, the
+    /// last failure is recorded as that operation's outcome.
     void end_unstarted_client(Client& client) {
         if (const auto failed = client.failed_attempts) {
             record_outcome(client, failed->outcome, failed->error, failed->detail, loop::now_ns());
@@ -415,7 +423,10 @@ class ClientLoop : public LoopThread {
 
     // ---- ending operations
 
-    /// Whether to retry after an error. Only inserts are idempotent, so only they are retried after an unknown outcome.
+    /// Whether to retry an operation after an error. Only transient errors are retried.
+    ///
+    /// If the operation may already have been applied, it is retried only if it is an insert: a repeated insert just
+    /// overwrites the record with the same data.
     [[nodiscard]] bool should_retry(const Client& client, Outcome outcome, std::string_view error,
                                     std::int64_t now) const {
         const auto& transient = _has_succeeded ? _plan.transient : _plan.transient_from_start;

@@ -28,7 +28,8 @@ class KeyOrder {
         OperationGroup* group = nullptr;  ///< null: in no queue
     };
 
-    /// Add an operation to the queue of its key, and return its position.
+    /// Queue an operation behind the unfinished operations on the same key, and return its position. `reads` marks a
+    /// read-only operation; consecutive reads may run concurrently.
     [[nodiscard]] QueuePosition join(std::uint64_t key, bool reads) {
         std::list<OperationGroup>& groups = _groups_by_key[key];
         if (groups.empty() || !reads || !groups.back().reads) {
@@ -40,10 +41,11 @@ class KeyOrder {
 
     [[nodiscard]] static bool may_begin(const QueuePosition& position) noexcept { return position.group->has_begun; }
 
-    /// Register a blocked client, which `leave` wakes when its operation may start.
+    /// Register a client to be woken when the earlier operations on the same key have finished.
     static void wait(const QueuePosition& position, const Waiter& waiter) { position.group->waiters.push_back(waiter); }
 
-    /// Remove a finished or skipped operation. Calls `wake(waiter)` for each client that this unblocks.
+    /// Remove a finished or skipped operation from the queue of operations on its key. Calls `wake(waiter)` for each
+    /// client whose operation can now start.
     template <class Wake>
     void leave(QueuePosition& position, Wake&& wake) {
         OperationGroup* const group = position.group;

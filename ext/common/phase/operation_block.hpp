@@ -51,7 +51,7 @@ class OperationBlock {
         _values.back().length += static_cast<std::uint32_t>(1 + value.size());
     }
 
-    /// Put the values of the last row in the order of their fields.
+    /// Sort the column values of the most recently added row by column index.
     void sort_last_row_by_field() {
         std::ranges::sort(_values.end() - _rows.back().values, _values.end(), {}, &FieldValueSpec::field);
     }
@@ -95,7 +95,7 @@ class OperationBlock {
         OpKind kind = OpKind::read;
     };
 
-    /// The read position in each of the block's vectors.
+    /// A read cursor: how many headers, rows, values, fields and bytes have been consumed from this `OperationBlock`.
     struct Position {
         std::size_t heads = 0;
         std::size_t rows = 0;

@@ -37,7 +37,8 @@ class OperationQueue {
     class Reader;
     enum class TakeResult : std::uint8_t { one, none_yet, none_left };
 
-    /// The maximum number of field names beyond the configured ones.
+    /// How many distinct field names a Python workload may use in its operations, in addition to those in its
+    /// configuration.
     static constexpr std::size_t kMaxExtraFields = 4096;
 
     explicit OperationQueue(QueueSettings settings)
@@ -84,7 +85,7 @@ class OperationQueue {
         return std::exchange(_empty_since_ns, 0);
     }
 
-    /// Signal that no more blocks will be added.
+    /// Signal that the producer will add no more operations to the queue.
     void close() {
         const std::lock_guard lock(_mutex);
         _is_closed = true;
@@ -135,7 +136,10 @@ class OperationQueue {
       public:
         Reader(OperationQueue& queue, std::size_t clients) : _queue(queue), _positions(clients) {}
 
-        /// Give the client its next operation, and wake the clients that its previous operation was blocking.
+        /// Dequeue the next operation for a client.
+        ///
+        /// This also marks the client's previous operation as finished, which wakes any clients that are waiting to
+        /// access the same key.
         [[nodiscard]] TakeResult take(PhaseClient& client, std::uint32_t index, OperationHeader& head) {
             const std::lock_guard lock(_queue._mutex);
             ClientPosition& position = _positions[index];
@@ -172,8 +176,8 @@ class OperationQueue {
             return true;
         }
 
-        /// Whether this thread has suspended clients to resume, because their key became free or the queue was refilled
-        /// or closed.
+        /// Whether any of this thread's waiting clients can continue. That happens when an earlier operation on the
+        /// same key finishes, or when the queue is refilled or closed.
         [[nodiscard]] bool has_clients_to_resume() const noexcept {
             return _has_wakeup.load(std::memory_order_acquire);
         }

@@ -23,9 +23,11 @@ class Pacer {
             [&] { return _schedule.gap_before(number) * static_cast<std::int64_t>(_plan.shards); }, due, now);
     }
 
-    /// Return when to start an operation that may be behind schedule, or `pacing::kNever` to drop it, according to the
-    /// plan's catch-up policy. `gap()` returns the scheduled nanoseconds between this engine's previous operation and
-    /// this one.
+    /// Return when to start an operation that is scheduled for `due`.
+    ///
+    /// For a late operation, the configured policy decides: start at once, catch up at twice the target rate, or drop
+    /// it (`pacing::kNever`). The callback `gap()` returns the scheduled nanoseconds since this process's previous
+    /// operation.
     template <class Gap>
     [[nodiscard]] std::int64_t start_ns_with_catch_up(Gap&& gap, std::int64_t due, std::int64_t now) {
         if (now - due <= pacing::kLateThresholdNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
@@ -43,8 +45,8 @@ class Pacer {
   private:
     /// Reserve a start time for an overdue operation, so that the backlog is sent at twice the target rate.
     ///
-    /// `gap` is the scheduled time between two operations. Reservations are at least `gap / 2` apart, across all
-    /// threads. The result may be slightly in the past, so that timers that fire late do not lower the rate.
+    /// `gap` is the normal time between two operations, so start times are spaced `gap / 2` apart, across all threads.
+    /// The result may be slightly in the past. This lets a thread that woke up late use the start times that it missed.
     [[nodiscard]] std::int64_t reserve_catch_up_start_ns(std::int64_t gap, std::int64_t now) noexcept {
         std::int64_t last = _shared.last_catch_up_start_ns.load(std::memory_order_relaxed);
         std::int64_t start = 0;

@@ -12,7 +12,8 @@ namespace ycsbpy::engine {
 
 inline constexpr std::string_view kNeverWrittenMessage = "there is a record that was never written";
 
-/// Return the violation message for a missing record; empty if the workload may have deleted the record.
+/// Return the data integrity error to report when a read finds no record. Empty if the workload has deletes, because a
+/// missing record is then no error.
 [[nodiscard]] inline std::string_view missing_record_message(const WorkloadSpec& spec) noexcept {
     const bool deletes = spec.proportions[static_cast<std::size_t>(OpKind::remove)] > 0;
     return deletes ? "" : "the record is missing";
