@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 __all__ = ["call_after_load"]
 
 _FIRST_PROGRESS_DELAY_S = 5.0
-"""The delay before the first progress message for a long-running hook."""
+"""How long a user's ``after_load`` function, such as an index build, runs before the first progress message appears."""
 
 
 async def call_after_load(config: LoadConfig, driver: DriverBase, notify: Callable[[str], None]) -> None:

@@ -111,8 +111,8 @@ class BatchLoader:
         self.max_transaction_records = self.batch_size
 
     def make_executor(self, step: Step, function: Function, table: TableHandle) -> StepExecutor:
-        """Return an executor that loads one batch per operation. ``function`` is the load step with its parameters
-        bound."""
+        """Return an executor that loads one batch per operation. It calls the user's ``function`` once for each record
+        in the batch."""
         source = DrawSource(self.seed, Phase.LOAD)
 
         async def load_record(db: Db, number: int) -> None:
@@ -202,12 +202,13 @@ class BatchLoader:
         return range(first, min(first + self.batch_size, self.record_range.stop))
 
     async def _reload_log_after_txn_ends(self, session: Any, log: CommittedBatchLog, first: int) -> CommittedBatchLog:
-        """Wait for a failed load transaction to end on the server, and return a fresh copy of the log of committed
-        batches.
+        """Find out which batches are committed, after a transaction has failed on the client side.
 
-        The server may still commit a transaction that failed for the client, so reading the log at once could miss it.
-        That transaction inserted a log row for its first record, ``first``. This method waits by inserting the same
-        row, which blocks on the row lock, and then rolls its own insert back.
+        The server may still commit that transaction, so this method first waits for it to end, and only then rereads
+        the table of committed batches.
+
+        The wait uses a row lock. The failed transaction began by inserting the key ``first`` into that table, so
+        inserting the same key blocks until it ends. This second insert is rolled back.
         """
         transaction = session.begin()
         try:

@@ -19,12 +19,13 @@ _GOLDEN_RATIO = 0.618
 class StripedBatchOrder:
     """Reorders a load's ``count`` batches so that concurrent writes are spread over the key space.
 
-    The key space is cut into contiguous ranges (stripes), and batches are taken from them round-robin.
+    The key space is cut into contiguous ranges, and batches are taken from them round-robin.
 
-    ``shards`` is the number of processes that share the load. ``keeps_shards`` selects how they divide the batches:
+    If ``shards`` processes share the load, ``keeps_shards`` selects how they divide the work:
 
-    - True: every batch stays with its original process. This is needed if each process resumes its own batches.
-    - False: each process gets whole stripes, so a slow process leaves no holes in the stripes of the others.
+    - True: process ``i % shards`` loads batch ``i``, as it would without reordering. This lets each process resume on
+      its own.
+    - False: each key range belongs to one process, so it is filled in order even if other processes are slow.
     """
 
     def __init__(self, count: int, shards: int, *, keeps_shards: bool) -> None:

@@ -45,7 +45,7 @@ _REDIS_MISSING_LIBRARY_MESSAGE = "Library not found"
 
 
 class _BlockedStatement(NamedTuple):
-    """A statement that failed because of dependent objects and will be retried, with the server's error message."""
+    """A ``DROP`` or similar statement to retry later, because other database objects still depend on its target."""
 
     text: str
     bind_values: tuple[object, ...]
@@ -60,8 +60,8 @@ class _DbForBeforeDropHooks(Db):
     """
 
     def __init__(self, table: object, calls: object) -> None:
-        """Create the empty lists of statements to retry and of skipped statements. The arguments are handled by the
-        Cython base class."""
+        """Start with no failures recorded. ``blocked`` collects the statements that failed on a dependency, and
+        ``skipped`` the errors about nonexistent objects. The Cython base class handles the arguments."""
         self.blocked: list[_BlockedStatement] = []
         self.skipped: list[str] = []
         self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None
@@ -169,7 +169,7 @@ async def drop_with_hooks(
 async def _drop_with_retries(
     drop_tables: Callable[[], Awaitable[None]], retry_blocked: Callable[[], Awaitable[bool]]
 ) -> None:
-    """Drop the tables, and retry the cleanup statements that failed because their object was still in use.
+    """Drop the tables, and retry the user's own ``DROP`` statements that failed earlier because of dependencies.
 
     ``retry_blocked`` retries those statements once, and returns whether it made progress. Several rounds may be needed,
     because dependencies can form a chain: a view uses a function, which uses a table, which uses a type.

@@ -1,10 +1,10 @@
-"""Gives each built-in scenario a fixed checksum, so that its file can change without invalidating stored results.
+"""Gives each built-in benchmark script a fixed checksum, so that editing its file does not invalidate saved results.
 
-Sweeps and comparisons identify a scenario by a checksum, which is normally computed from its file. The checksums of
-built-in scenarios are declared here instead.
+A saved result identifies its script by a checksum, which is normally computed from the file. For built-in scripts, it
+is declared here instead.
 
-Change a checksum only if the same settings now produce different requests; ``test_model_identity.py`` records them.
-Faster code needs no new checksum, nor does a parameter or operation that has no effect by default.
+Change a checksum only if the same settings now produce different database requests; ``test_model_identity.py`` detects
+that. Faster code needs no new checksum, nor does a parameter or operation that has no effect by default.
 """
 
 from __future__ import annotations
@@ -38,21 +38,20 @@ class BuiltinScenarioIdentity(NamedTuple):
     """The fixed id under which this scenario's results are saved. Change it when the scenario starts to send different
     requests. Until 0.5.0, it was computed from the source file."""
     manifest_parameters: tuple[str, ...] = ()
-    """The load parameters that the scenario has had since its first release, and that every table's manifest therefore
-    contains.
+    """The names of the load parameters that every ycsbpy release has saved in this benchmark's table metadata.
 
-    Do not add newer parameters. If an old manifest lacks a newer parameter, ycsbpy assumes its value in
-    ``legacy_parameter_values``, or else its default.
+    Do not add newer parameters. If old metadata lacks one, ycsbpy assumes its value in ``legacy_parameter_values``, or
+    else its default.
     """
     legacy_checksum_0_4: str = ""
-    """The checksum under which ycsbpy 0.4.0 saved this scenario's results, which are still comparable. Empty if there
-    is no separate one."""
+    """The checksum of this benchmark's source file in ycsbpy 0.4.0, so that results from that release are recognised as
+    comparable. Empty if no such alias is needed."""
     legacy_parameter_values: tuple[tuple[str, str], ...] = ()
     """The ``(parameter, value)`` pairs to assume for tables and results from older ycsbpy releases, which did not have
     these parameters yet."""
     legacy_checksum_0_6: str = ""
-    """The checksum under which ycsbpy 0.6.0 stored this scenario's results, if its SQL has changed since. It lets a
-    sweep from 0.6.0 be resumed, with a warning."""
+    """The checksum that identified this benchmark in ycsbpy 0.6.0, if its SQL has changed since. It lets a series of
+    runs that 0.6.0 began be resumed, with a warning."""
 
 
 BUILTIN_IDENTITIES = {
@@ -89,6 +88,7 @@ def find_builtin_identity(source: Script | Scenario) -> BuiltinScenarioIdentity 
 
 
 def find_builtin_by_checksum(checksum: str) -> str | None:
-    """Return the name of the built-in scenario that matches a stored result's checksum, if any."""
+    """Return the name of the built-in benchmark, such as ``tpcc``, that produced a saved result. ``checksum`` is the
+    result's script checksum. Return ``None`` if no built-in benchmark matches."""
     names = (name for name, each in BUILTIN_IDENTITIES.items() if checksum in (each.checksum, each.legacy_checksum_0_4))
     return next(names, None) if checksum else None

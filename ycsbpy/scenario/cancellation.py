@@ -17,7 +17,11 @@ class CancelledError(Exception):
 
 
 def fail_on_inner_cancellation(function: Function) -> Function:
-    """Wrap a user's function, so that awaiting a cancelled task fails like any other uncaught exception."""
+    """Wrap a user's coroutine function, converting a stray ``asyncio.CancelledError`` to an ordinary exception.
+
+    A stray error comes from awaiting some other task that was cancelled. Cancelling the calling task itself works as
+    usual.
+    """
 
     async def call(*arguments: object) -> Any:
         try:

@@ -76,13 +76,11 @@ class _EmptyTableError(Exception):
 
 
 async def _run_check_on_nonempty_table(db: Db, check: Function) -> object:
-    """Run a scenario's consistency check and return its result.
+    """Run a user-defined consistency check and return its result.
 
-    A check of an empty key-value table proves nothing, so it raises ``_EmptyTableError``. When emptiness is tested
-    depends on the database:
-
-    - With only the key-value API: before the check.
-    - With ``db.sql`` or ``db.command`` too: after the check, and only if the check used the key-value table.
+    Raises ``_EmptyTableError`` if the key-value table is empty, because a pass would prove nothing. If the database
+    also has SQL or commands, the check may not use that table at all. In that case the table is inspected afterwards,
+    and only if the check used it.
     """
     if not db._table.has_sessions:  # noqa: SLF001  hidden from users
         await _raise_if_table_empty(db)

@@ -16,10 +16,10 @@ TOTAL_CLIENT_COUNT = ContextVar("all_clients", default=0)
 
 @contextmanager
 def override_client_count(count: int) -> Iterator[None]:
-    """Make scenario functions receive ``count`` as their ``threadcount``, within the ``with`` block.
+    """Make the user's functions receive ``count`` as their ``threadcount``, within the ``with`` block.
 
-    Scenarios rely on ``db.client < threadcount``. The configured value would break this rule when a phase, as in a
-    capacity search, runs more clients.
+    Scripts assume that every client index is below ``threadcount``. The configured value would be too low when a phase
+    runs extra clients, as in a capacity search.
     """
     token = TOTAL_CLIENT_COUNT.set(count)
     try:

@@ -1,5 +1,5 @@
-"""Builds the configuration for a command that runs a scenario. The configuration includes the scenario, so workers
-receive both."""
+"""Builds the configuration for running a scenario (a workload scripted in Python). The script is stored in the
+configuration, so that it reaches worker processes along with the settings."""
 
 from __future__ import annotations
 
@@ -47,15 +47,19 @@ _SUPPORTED_PROPERTIES = {
     "workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
     "recordcount", "insertstart", "insertcount", "allowmisses", "batch.size",
 }  # fmt: skip
-"""The YCSB workload properties that apply to every scenario.
+"""The YCSB workload properties that also apply to workloads scripted in Python.
 
-Setting any other workload property causes a warning, unless one of the scenario's functions takes it as an argument.
+Setting any other workload property causes a warning, unless one of the script's functions takes it as an argument.
 """
 
 
 @dataclass(frozen=True, kw_only=True)
 class ScenarioConfig(LoadConfig):
-    """A configuration that carries a scenario, and has its parameters and weights as further properties."""
+    """The configuration for running a scenario (a workload scripted in Python).
+
+    Besides the standard settings, it holds the script, the values of the script's parameters, and the relative
+    frequency of each operation.
+    """
 
     @property
     def scenario(self) -> Scenario:
@@ -66,10 +70,9 @@ class ScenarioConfig(LoadConfig):
         return load_scenario(self.source) if isinstance(self.source, Script) else self.source
 
     def _after_load_item_providers(self) -> list[Step]:
-        """Return the ``for_each=`` callbacks of the scenario's ``after_load`` hooks.
+        """Return the ``for_each=`` callbacks of all ``after_load`` functions that the script declares.
 
-        Such a callback lists items, such as table names, and its hook runs once per item. Hooks that this configuration
-        skips are included.
+        Such a callback lists items, such as table names, and the ``after_load`` function runs once per item.
         """
         return [step._for_each for step in self._declared_scenario._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
 
@@ -90,10 +93,8 @@ class ScenarioConfig(LoadConfig):
         return [name for name in names if name in scenario.parameters]
 
     def schema_properties(self) -> Sequence[str]:
-        """Return the names of the scenario parameters that affect only the schema, such as an index option.
-
-        These are the parameters of the load, minus those that its record-writing functions take as arguments.
-        """
+        """Return the names of the script's parameters that affect the table definitions but not the loaded rows, such
+        as an index option."""
         load_arguments = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
         return [name for name in self.table_properties() if name not in load_arguments]
 
@@ -135,7 +136,8 @@ class ScenarioConfig(LoadConfig):
         return replace(config, warnings=tuple(dict.fromkeys(warnings)))._with_batch_size(command)  # noqa: SLF001  of the same class
 
     def _unused_parameter_warnings(self) -> list[str]:
-        """Return a warning for each parameter that the user set but that neither this run nor a check uses."""
+        """Return a warning for each script parameter that the user set but that has no effect on this run or on data
+        verification."""
         scenario = self.scenario
         check_inputs = scenario._argument_names(scenario.checks.values())  # noqa: SLF001  ours
         return [
@@ -211,12 +213,12 @@ def load_config_with_scenario(
 
 
 def upgrade_legacy_settings(settings: Mapping[str, str]) -> dict[str, str]:
-    """Update the settings of a result from an earlier release, so that it can be compared with new results.
+    """Update the settings saved with a result from an earlier release, so that it can be compared with new results.
 
-    If the result is from a built-in scenario that still sends the same requests:
+    If the result is from a built-in benchmark that still sends the same requests:
 
-    - The scenario's old checksum is replaced by its current one.
-    - Parameters and weights added since then get the values that reproduce the old behaviour.
+    - The checksum that identifies the benchmark's script is replaced by the current one.
+    - Settings introduced since then get the values that reproduce the old behaviour.
 
     The settings of any other result are returned unchanged.
     """
@@ -289,7 +291,8 @@ def _with_scenario_defaults(config: Config, scenario: Scenario, extra: Sequence[
 
 
 def _with_computed_weights(config: Config, scenario: Scenario) -> Config:
-    """Set the weights that depend on parameters, unless the user has set them."""
+    """Return the configuration with each operation's relative frequency (``weight.NAME``) filled in, where the script
+    computes it with a callback. Values that the user set are kept."""
     weights = {}
     for name, step in scenario.operations.items():
         if step.weight_function is not None and not config.was_set(f"weight.{name}"):
@@ -300,7 +303,8 @@ def _with_computed_weights(config: Config, scenario: Scenario) -> Config:
 
 
 def _with_computed_transaction_modes(scenario: Scenario, config: Config) -> Scenario:
-    """Return the scenario with each ``transaction=`` function evaluated for the configured parameters."""
+    """Return the scenario with each operation's transaction setting resolved. This evaluates callbacks such as
+    ``transaction=lambda skip_trx: not skip_trx`` with the configured parameters."""
     chosen = {
         name: replace(
             step, transaction=validate_transaction_mode(call_with_scenario_parameters(function, scenario, config), name)

@@ -63,9 +63,9 @@ class MissingAwaitError(UsageError):
 
 @dataclass(frozen=True, slots=True)
 class TableHandle:
-    """The database access object and the transaction settings that a scenario's ``db`` uses.
+    """The database backend and transaction settings behind a ``Db``, the object on which user scripts make their calls.
 
-    - ``access``: sends the calls. It is a ``SessionFactory`` if ``has_sessions``, and otherwise a key-value ``Access``.
+    - ``access``: the backend. It is a ``SessionFactory`` if ``has_sessions``, and otherwise a key-value client.
     - ``has_sessions``: whether each client has its own database session.
     - ``max_retries``, ``timeout_s``: the limits on retrying a transaction.
     """
@@ -80,7 +80,8 @@ class TableHandle:
     database: str = ""
     is_dry_run: bool = False
     expected_errors: frozenset[str] = frozenset()
-    """The error names from ``expect=``, which do not fail the operation."""
+    """The names of the database errors that do not count as failures, as declared with
+    ``@scenario.operation(expect=[…])``."""
 
     def transaction_options(self, requested: bool | str) -> dict[str, object]:
         """Return the keyword arguments for beginning a transaction. ``requested`` is ``True``, ``"optimistic"``,
@@ -122,8 +123,8 @@ class Db(DbCalls):
 
     @property
     def client(self) -> int:
-        """The number of the client that runs this operation, from 0 to ``threadcount - 1``. It is unique across all
-        workers and shards. A function that no client runs, such as a check, gets 0."""
+        """The index of the client that runs this operation, from 0 to ``threadcount - 1``. It is unique across all
+        processes and machines. In setup and verification code, it is 0."""
         return CLIENT_NUMBER.get()
 
     def scan(
@@ -213,8 +214,11 @@ class Db(DbCalls):
         return self._track_multi_call_helper(_run_without_rollback_support(work(self, *arguments)), 0)
 
     def count(self, event: str, amount: int = 1) -> None:
-        """Increment a custom counter of this operation, such as ``"out of stock"``. Do not await this call. A retried
-        transaction counts its events only once. An operation can have up to 100 counters."""
+        """Add ``amount`` to a custom counter, as in ``db.count("out of stock")``. Do not await this call.
+
+        The report lists the counters under the calling operation's name, which can have up to 100 of them. A retried
+        transaction is counted only once.
+        """
         known = self._call_counters.events if self._call_counters else {}
         pending = self._pending_event_counts or {}
         if not isinstance(event, str) or not (event in known or event in pending):
@@ -354,7 +358,8 @@ def _unexpected_failure(db: Db) -> AccessError | None:
 
 
 def _count_expected_error(db: Db, error: BaseException) -> None:
-    """Count an expected error or rollback. An error counts once, even as it propagates through enclosing calls."""
+    """Count a deliberate rollback, or a database error that the script has declared harmless with ``expect=``. An error
+    counts once, even as it propagates through enclosing calls."""
     if isinstance(error, AccessError):
         if error.is_counted_as_expected:
             return
@@ -369,10 +374,9 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
 
 
 async def _run_without_rollback_support(work: Awaitable[ResultT]) -> ResultT:
-    """Await the body of a ``db.transaction`` call that cannot have a transaction of its own.
+    """Run a transaction's body without beginning a transaction. Raises ``UsageError`` if the body requests a rollback.
 
-    This happens in a database's non-transactional mode, and inside a load's batch, which is already one transaction.
-    The body's writes cannot be undone separately, so raising ``Rollback`` causes a ``UsageError``.
+    This is used if the database is in non-transactional mode, or if a bulk load already has a transaction open.
     """
     try:
         return await work

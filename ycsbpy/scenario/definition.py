@@ -42,7 +42,7 @@ Mode = (
 )
 
 MAX_RECORDS_PER_LOAD_STEP = 2**56
-"""The maximum number of records in one load step."""
+"""The maximum number of records that one ``@scenario.load`` function can write."""
 DEFAULT_TXN_RETRIES = 100
 """The maximum number of transaction retries, unless ``txn.retries`` is set."""
 
@@ -54,8 +54,12 @@ _SEED_OFFSET_PER_LOAD_STEP = 0x9E37_79B9_7F4A_7C15
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A user's function in a scenario, such as an operation, a load step or a check, with the options from its
-    decorator. ``arguments`` lists the function's parameters after the standard ``db`` and ``draw``."""
+    """A user's function that was registered with a ``Scenario`` decorator, together with the decorator's options.
+
+    - ``arguments``: the function's arguments that ycsbpy fills in by name, such as ``recordcount``.
+    - ``transaction``: whether the function runs in a transaction, or the locking mode or isolation level to use.
+    - ``expected``: the names of the database errors that do not count as failures.
+    """
 
     name: str
     function: Function
@@ -66,19 +70,22 @@ class Step:
     count: int | Step | None = None
     """A load step's record count, or a function that returns it; ``None`` means ``recordcount``."""
     writes: bool = False
-    """Whether a ``before_run`` hook may write to the database."""
+    """Whether this function may write to the database. Applies only to functions registered with
+    ``@scenario.before_run``."""
     weight_function: Step | None = None
     """A function that computes the operation's weight from the scenario's parameters. If set, ``weight`` is the weight
     for the default parameter values."""
     _transaction_function: Step | None = None
-    """A function that computes the transaction mode from the scenario's parameters."""
+    """A callback that decides, from the script's parameters, whether the operation runs in a transaction, and with
+    which isolation level or locking mode."""
     _for_each: Step | None = None
     """A callback that lists items, such as table names. The ``after_load`` hook is called once for each item."""
 
 
 @dataclass(frozen=True, slots=True)
 class Traits:
-    """Optional hints that a scenario declares about itself. ``Scenario.traits`` documents the fields."""
+    """Optional information that helps ycsbpy run a scripted workload, such as its batch sizes and key ranges.
+    ``Scenario.traits`` documents the fields."""
 
     is_stateless: bool = False
     external_table_parameters: Sequence[str] = ()
@@ -101,14 +108,17 @@ _SCHEMA_ONLY_STEP = Step("no_load_step", _write_nothing, ())
 
 
 class Scenario:
-    """A custom workload that models your application: named operations, load steps, parameters and checks.
+    """A custom workload that models your application. You register Python functions that create tables, load data, run
+    operations and verify the data.
 
     - ``name``: the scenario's name, which is also its default table.
-    - ``recordcount``: the number of records of a load step that has no ``count``.
-    - ``tables``: the tables, collections or Redis key prefixes that the schema and the load create with ``db.sql`` or
-      ``db.command``. ``drop`` deletes these, and the other SQL objects that the schema has created. If the names depend
-      on parameters, pass a function that takes those parameters by name and returns the names.
-    - ``transactions``: use transactional data instead of raw data. Any step with ``transaction`` implies this.
+    - ``recordcount``: the default number of records that each ``@scenario.load`` function writes.
+    - ``tables``: the tables, collections or Redis key prefixes that your functions create with ``db.sql`` or
+      ``db.command``. ``drop`` deletes these, and the other SQL objects that your ``@scenario.schema`` functions have
+      created. If the names depend on parameters, pass a function that takes those parameters by name and returns the
+      names.
+    - ``transactions``: use the transactional key-value API instead of the raw one. Any function declared with
+      ``transaction`` implies this.
     - ``read_timestamps``: if false, a ``get`` of transactional data outside a transaction does not fetch a timestamp
       from PD.
     - ``atomic``: use TiKV's atomic mode for raw data, which ``compare_and_swap`` needs.
@@ -155,13 +165,15 @@ class Scenario:
 
     @property
     def has_transactions(self) -> bool:
-        """Whether the scenario is written for transactional data."""
+        """Whether the scenario uses transactions: it was created with ``transactions=True``, or one of its functions
+        has the ``transaction`` option."""
         steps = (*self.load_steps, *self.operations.values())
         return self._transactions or any(step.transaction or step._transaction_function for step in steps)  # noqa: SLF001  ours
 
     @property
     def loads_in_blocks(self) -> bool:
-        """Whether the load writes records in batches. True if the scenario declares both a schema and ``tables``."""
+        """Whether the load writes records in batches. This requires a ``@scenario.schema`` function that creates the
+        tables, and their names in ``Scenario(tables=…)``."""
         return bool(self.schema_steps) and self._has_tables
 
     @property
@@ -171,7 +183,7 @@ class Scenario:
 
     @property
     def load_steps(self) -> list[Step]:
-        """The load steps in their order."""
+        """The functions that write the initial data (``@scenario.load``), in the order in which they run."""
         if not self._load_steps and (self.schema_steps or self._after_load_steps):
             return [_SCHEMA_ONLY_STEP]
         return list(self._load_steps.values())
@@ -264,8 +276,11 @@ class Scenario:
                 raise UsageError(f"{name} is a parameter or a function of before_run, so it cannot also be derived")
 
     def _argument_names(self, steps: Iterable[Step]) -> list[str]:
-        """Return the names of all arguments that the given scenario functions take. For an argument computed by
-        ``Scenario.derive``, the parameters it is computed from are included too."""
+        """Return the names of all inputs that the given user functions depend on.
+
+        These are the functions' argument names. If an argument is a computed value (``Scenario.derive``), the inputs of
+        that computation are included too.
+        """
         names = [argument.name for step in steps for argument in step.arguments]
         if derived := [self._derived[name] for name in names if name in self._derived]:
             names += self._argument_names(derived)
@@ -353,12 +368,14 @@ class Scenario:
     def load(
         self, function: Function | None = None, /, *, transaction: Mode = False, count: Count | None = None
     ) -> Callable[..., Any]:
-        """Declare a load step by decorating ``async def NAME(db, draw)``. The function writes the record
-        ``draw.number``, which can have any number of keys.
+        """Declare a function that writes the initial data. Decorate ``async def NAME(db, draw)``.
+
+        Each call writes one logical record, which may span several rows or keys. ``draw`` generates random values, and
+        ``draw.number`` is the record's number.
 
         The function is called for each number below ``count``, in any order, and ``--resume`` may call it again for
-        some numbers. ``count`` defaults to ``recordcount``. It is a number, or a function that takes parameters by
-        name, such as ``lambda recordcount: recordcount // 10``. A step starts when all earlier steps are complete.
+        some numbers. ``count`` defaults to ``recordcount``. It is a number, or a callback such as ``lambda recordcount:
+        recordcount // 10``. Several load functions run one after another.
         """
 
         def add(function: Function) -> Function:
@@ -380,14 +397,14 @@ class Scenario:
     def after_load(
         self, function: Function | None = None, /, *, for_each: Callable[..., Iterable[object]] | None = None
     ) -> Callable[..., Any]:
-        """Declare a hook that finishes the load, for example by building indexes.
+        """Declare a function that runs after the data is loaded, for example to build indexes.
 
-        Decorate ``async def NAME(db)``, which is called once after the load steps, outside a transaction. If the hook
-        fails, the load is incomplete, and ``--resume`` calls the hook again.
+        Decorate ``async def NAME(db)``, which is called once, outside a transaction. If it fails, the load is
+        incomplete, and ``--resume`` calls it again.
 
-        To call the hook once per item, such as a table name, decorate ``async def NAME(db, item)`` and pass
-        ``for_each``. That function takes parameters by name and returns the items. Up to ``min(threadcount, 16)`` items
-        are processed in parallel.
+        To call it once per item, decorate ``async def NAME(db, item)`` and pass a callback that lists the items. For
+        example, ``for_each=lambda tables: range(tables)`` uses the scenario's parameter ``tables``. Up to
+        ``min(threadcount, 16)`` items are processed in parallel.
         """
 
         def add(function: Function) -> Function:
@@ -449,8 +466,8 @@ class Scenario:
     def check(self, /) -> Callable[[Decorated], Decorated]: ...
     def check(self, function: Function | None = None, /) -> Callable[..., Any]:
         """Declare a consistency check by decorating ``async def NAME(db)``. The function reads the data and asserts
-        their invariants, and may return a line for the result. ``verify data``, ``run --check`` and ``chaos`` run the
-        checks."""
+        their invariants. It may return a short message to show if the check passes. The commands ``verify data``, ``run
+        --check`` and ``chaos`` run the checks."""
         if function is None:
             return self.check
         _add_step(self.checks, _make_step(function, ("db",), "", transaction=False))
@@ -470,31 +487,39 @@ class Scenario:
         tpmc: str = "",
         validate: Callable[..., Sequence[str] | None] | None = None,
     ) -> None:
-        """Declare optional hints about the scenario that ycsbpy cannot infer from its code.
+        """Declare optional information that helps ycsbpy load and run the scenario.
 
         Call this once, at the end of the file. Each callback below can also take the scenario's parameters as named
         arguments.
 
+        Running:
+
         - ``stateless``: whether the scenario's functions depend only on their arguments, and change nothing but the
           database. If so, ycsbpy uses ``workers=auto``, and calls the operations with made-up results to find the SQL
           to prepare.
-        - ``external``: the parameters that point the scenario at another tool's tables. If one differs from its
-          default, ycsbpy never loads or drops the tables.
-        - ``find_size``: a callback ``async def NAME(db, given)`` that measures existing tables that have no manifest,
-          and returns the matching parameter values. ``given`` names the parameters that the user has set, which keep
-          their values.
-        - ``key_ranges``: a callback that returns, for each large table, the highest value of each primary key column;
-          the values begin at 1. It enables ``--pre-split``, and spreads the batches of a load over the key space.
-        - ``batch_sizes``: the default number of records per batch, by load step. With more than 16 clients, batches are
-          smaller.
-        - ``partial_load``: the parameter values to use when ``--shard`` or ``insertstart`` divides the load. Such a
-          load cannot run ``after_load`` hooks, so the values must make the hooks unnecessary.
-        - ``growing``: the operations that add rows. A sweep reloads the data after running them. The default is all
-          operations.
+        - ``growing``: the operations that add rows; by default, all. ``ycsbpy sweep`` reloads the data between runs
+          that use them.
         - ``shrinking``: the operations that delete rows which later runs need.
         - ``tpmc``: the operation whose throughput per minute is reported as tpmC.
         - ``validate``: a callback ``def NAME(command)`` that checks the settings for ``"load"`` or ``"run"``. It
           returns warnings or raises ``UsageError``.
+
+        Loading:
+
+        - ``key_ranges``: a callback that returns, for each large table, the highest value of each primary key column;
+          the values begin at 1. It enables ``--pre-split``, and spreads the writes over the key space.
+        - ``batch_sizes``: the default number of records per batch, by the name of the load function. With more than 16
+          clients, batches are smaller.
+        - ``partial_load``: the parameter values to use when ``--shard`` or ``insertstart`` divides the load. Such a
+          load cannot run ``after_load`` functions, so the values must make them unnecessary.
+
+        Using tables that another tool, such as sysbench, has created:
+
+        - ``external``: the parameters that select such tables. If one differs from its default, ycsbpy never loads or
+          drops the tables.
+        - ``find_size``: a callback ``async def NAME(db, given)`` that measures any tables for which ycsbpy has no
+          metadata, and returns the matching parameter values. ``given`` names the parameters that the user has set,
+          which keep their values.
         """
         batch_sizes, partial_load = batch_sizes or {}, partial_load or {}
         for names, declared, noun in (
@@ -534,7 +559,8 @@ def _make_step(function: Function, positional: tuple[str, ...], name: str, trans
 
 
 def validate_transaction_mode(transaction: object, name: str) -> Mode:
-    """Return a step's ``transaction=`` value, or raise ``UsageError`` if it is invalid."""
+    """Return a decorator's ``transaction=`` argument unchanged, or raise ``UsageError`` if it is not a bool, a locking
+    mode or an isolation level."""
     if transaction not in (False, True, "optimistic", "pessimistic", *ISOLATION_LEVELS):
         raise UsageError(
             f'{name}: transaction must be True, "optimistic", "pessimistic" or an isolation level such as '
@@ -562,7 +588,8 @@ def _parse_record_count(count: Count | None, name: str) -> int | Step | None:
 
 
 def _wrap_parameter_callback(name: str, function: Callable[..., object]) -> Step:
-    """Wrap a synchronous function that takes only scenario parameters, and no ``db``, as a ``Step``."""
+    """Package a callback such as ``lambda warehouses: 10 * warehouses`` with its argument names, so that it can later
+    be called with the configured values."""
     arguments = inspect.signature(function).parameters.values()
     named = (one for one in arguments if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
     return Step(name, cast("Function", function), tuple(named))

@@ -52,8 +52,8 @@ rejected are both ``FAILED``.
 
 
 class Rollback(Exception):  # noqa: N818  it is no error
-    """Raise this in a transaction of an operation to roll it back on purpose. The operation is successful, and the
-    result counts it as an expected ``rollback``."""
+    """Raise this to roll back the current transaction on purpose. The operation still counts as successful, and the
+    report shows the number of such rollbacks."""
 
     _was_rolled_back = False
     """Whether a transaction was actually rolled back in response to this exception."""

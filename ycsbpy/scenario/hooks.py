@@ -59,9 +59,10 @@ async def call_and_check_db_errors(db: Db, function: Function, *arguments: objec
 
 
 async def call_hook(step: Step, scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool) -> Any:
-    """Call a scenario's hook with a new ``db``, and return its result.
+    """Call a user's setup function, such as the one that creates the tables, and return its result. The function gets
+    its own database handle, whose calls are not measured.
 
-    Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
+    Raises ``ClusterError`` if the database fails, and ``RunError`` for a bug in the function.
     """
     with unmeasured_db(scenario, config, driver, only_reads=only_reads) as db:
         result = await call_hook_with_db(db, step, scenario, config)

@@ -1,6 +1,7 @@
 """Keeps a resumed load from applying a write twice, by rejecting database calls that are not idempotent.
 
-Every call is checked before it is sent. Checking only a sample of the records could miss a call that few records make.
+Every call is checked before it is sent. Sampling would not be enough, because a script may make an unsafe call only
+rarely.
 """
 
 from __future__ import annotations
@@ -39,20 +40,21 @@ class RetrySafeTableHandle(TableHandle):
 class IdempotentDb(Db):
     """A ``Db`` for resumed or retried loads, which rejects calls that are unsafe to send twice.
 
-    It rejects non-idempotent statements and commands. It also rejects changing a key that was read while loading the
-    same record, as in incrementing a counter.
+    It rejects non-idempotent statements and commands. It also rejects read-modify-writes, such as reading a counter and
+    writing back a higher value.
     """
 
     _table: RetrySafeTableHandle
 
     def __init__(self, table: object, calls: object) -> None:
-        """Create the cache of values read, which is used to detect read-modify-writes. The arguments are handled by the
-        Cython base class."""
+        """Start tracking reads, so that read-modify-writes can be rejected: they are unsafe to repeat. The Cython base
+        class handles the arguments."""
         self._reads: dict[bytes, bytes] = {}
 
     @property
     def _values_read(self) -> dict[bytes, bytes]:
-        """The key-value pairs read while loading the current record, both inside and outside transactions."""
+        """The key-value pairs that the user's load function has read so far in its current call, both inside and
+        outside transactions."""
         return self._outer._reads if isinstance(self._outer, IdempotentDb) else self._reads  # noqa: SLF001  this class
 
     async def get(self, key: bytes, *, lock: bool = True) -> bytes | None:
@@ -109,8 +111,8 @@ class IdempotentDb(Db):
             )
 
     def _reject_non_idempotent_call(self, error: str, reason: str) -> NoReturn:
-        """Raise ``StatementError`` for a non-idempotent call. Loading the current record fails even if the scenario's
-        code catches the exception."""
+        """Raise ``StatementError`` for a call that is unsafe to repeat. The error is also saved, so that the operation
+        fails even if the user's code catches the exception."""
         rejection = StatementError(Outcome.FAILED, error, reason, is_script_error=True)
         self._failure = self._failure or rejection
         raise rejection

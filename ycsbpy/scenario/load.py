@@ -52,7 +52,7 @@ class _LoadStepTask:
     records_to_load: range
     batch_size: int
     operation_numbers: range
-    """The step's operation numbers within the load phase."""
+    """The sequence numbers of the operations that write these records, counted from the start of the whole load."""
     loaded_records: int = 0
     """The number of records that the step has written successfully."""
     batch_order: StripedBatchOrder | None = None
@@ -60,10 +60,10 @@ class _LoadStepTask:
 
 
 class _RecordLoader(StepExecutor):
-    """Runs a load step without batching, one record per operation.
+    """Loads records one at a time, without batching.
 
-    A failed attempt may still have written its record, for example after a timeout. To avoid applying a write twice,
-    the retry of such an attempt may make only idempotent key-value calls.
+    A failed attempt may still have written its record, for example after a timeout. During the retry, non-idempotent
+    calls are therefore rejected, so that no write is applied twice.
     """
 
     def __init__(self, step: Step, function: Function, table: TableHandle, seed: int) -> None:
@@ -87,9 +87,9 @@ class _RecordLoader(StepExecutor):
 
 
 class ScenarioLoad(ScenarioWorkload):
-    """The workload that runs a scenario's load steps.
+    """The workload that writes a scenario's initial data, by calling its ``@scenario.load`` functions.
 
-    ``Operation.number`` is the first record that the operation writes, counted from the start of its load step.
+    ``Operation.number`` is the first record that an operation writes. Each function's records are numbered from 0.
     """
 
     _committed_batch_log: CommittedBatchLog | None = None
@@ -136,7 +136,8 @@ class ScenarioLoad(ScenarioWorkload):
 
     @property
     def step_operation_kinds(self) -> list[int]:
-        """The operation kind of each load step, in the order of ``sizes``."""
+        """The operation type id (``Operation.kind``) of each ``@scenario.load`` function that has records to write, in
+        execution order."""
         return list(self._by_kind)
 
     @property
@@ -236,9 +237,9 @@ class ScenarioLoad(ScenarioWorkload):
     def _operation_count_to_checkpoint(self, operations: int) -> int:
         """Return how many operations ``--resume`` may skip, given that the first ``operations`` have succeeded.
 
-        Normally the result is ``operations``. The exception is a half-finished load step that writes its batches out of
-        key order, because a single count cannot describe which of its records exist. The result is then the start of
-        that step, and ``--resume`` finds the step's progress in the log of committed batches.
+        Normally it may skip them all. But if the current load function writes out of key order, a count does not
+        identify the finished records. The result is then rounded down to that function's first operation, and
+        ``--resume`` looks up the committed batches in the database.
         """
         striped = (task.operation_numbers for task in self._tasks if task.batch_order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)

@@ -51,8 +51,8 @@ class LoadConfig(ConfigWithWorkload):
         """
 
     def load_step_ranges(self) -> list[LoadStepRange]:
-        """Return the load steps in order, with their record ranges. Raises ``UsageError`` if a ``count`` function
-        fails."""
+        """Return each ``@scenario.load`` function with the range of record numbers that it writes. Raises
+        ``UsageError`` if a user's callback for a record count fails."""
         from ycsbpy.scenario.load_steps import load_step_ranges
 
         return load_step_ranges(self.scenario, self)
@@ -105,10 +105,10 @@ class LoadConfig(ConfigWithWorkload):
         return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.record_numbers))
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
-        """Return the scenario's ``batch_sizes`` hint: the records per batch, by the name of the load step.
+        """Return the batch sizes that the script recommends, keyed by the name of the load function.
 
-        If the load is divided among several commands, as with ``--shard``, the hint is ignored and the result is empty.
-        The batch size decides which records each command loads, and that must stay as in earlier ycsbpy releases.
+        The result is empty for a partial load, as with ``--shard``. A different batch size would assign different
+        records to each shard, which would be incompatible with earlier releases.
         """
         return {} if self.setting_that_limits_load_range() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 

@@ -23,7 +23,8 @@ __all__ = ["LoadStepRange", "load_step_ranges"]
 
 
 class LoadStepRange(NamedTuple):
-    """A load step with its range of record numbers. Records are numbered consecutively across all steps of a load."""
+    """A ``@scenario.load`` function and the range of record numbers that it writes. Each function's range starts where
+    the previous one ends."""
 
     step: Step
     record_numbers: range
@@ -36,7 +37,8 @@ class LoadStepRange(NamedTuple):
 
 
 def load_step_ranges(scenario: Scenario, config: Config) -> list[LoadStepRange]:
-    """Return the load steps in order, with their record ranges. Raises ``UsageError`` if a ``count`` function fails."""
+    """Return each ``@scenario.load`` function with the range of record numbers that it writes. Raises ``UsageError`` if
+    a user's callback for a record count fails."""
     steps, first = [], 0
     for step in scenario.load_steps:
         end = first + _count_records(step, scenario, config)

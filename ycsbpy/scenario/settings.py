@@ -1,5 +1,5 @@
-"""Derives a scenario's transaction and timeout settings from the TiKV properties, and warns where another database
-ignores them."""
+"""Reads the transaction and timeout settings for a scripted workload, and warns about settings that the chosen database
+ignores. Several are named ``tikv.*``, although other databases use them too."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ __all__ = ["DatabaseCallSettings", "scenario_warnings", "unused_tikv_defaults"]
 
 _PROPERTIES_EXEMPT_FROM_WARNING = ("tikv.pd",)
 _KEY_VALUE_PROPERTIES = ("tikv.pessimistic",)
-"""The TiKV properties that the key-value API honours on every database."""
+"""The properties that, despite their ``tikv.`` prefix, apply to key-value calls on every database."""
 
 
 class DatabaseCallSettings(NamedTuple):
@@ -32,7 +32,8 @@ class DatabaseCallSettings(NamedTuple):
     pessimistic: bool
     retries: int
     timeout_s: float
-    """The timeout in seconds, unless the database has its own setting."""
+    """The default time limit for a database call or transaction, in seconds. A driver's own timeout takes
+    precedence."""
     fetches_read_timestamps: bool
 
     @classmethod

@@ -20,17 +20,17 @@ __all__ = ["check_signature"]
 
 _POSITIONAL_ARGUMENTS = ("db", "draw")
 _DB_ARGUMENT_ALIASES = ("table", "target")
-"""Accepted alternative names for the ``db`` argument of a scenario function, as in ``async def read(table, draw)``.
+"""Other names that a user's function may give its first argument, ``db``, as in ``async def read(table, draw)``.
 
-ycsbpy also has properties with these names. Without this list, the signature check would conclude that the function
-takes the property and has forgotten ``db``.
+They need an exemption because they are also names of settings, which are normally rejected in that position.
 """
 
 
 def check_signature(step: Step, scenario: Scenario) -> None:
-    """Raise ``UsageError``, showing the correct signature, if a function omits its ``db`` or ``draw`` argument.
+    """Raise ``UsageError``, showing the correct signature, if a user's function omits its leading ``db`` or ``draw``
+    argument.
 
-    The decorator cannot check this, because parameters may be declared after the function.
+    Call this after the whole script has been imported, because the check needs the names of all the script's settings.
     """
     takes_draw = step in scenario.operations.values() or step in scenario.load_steps
     roles = _POSITIONAL_ARGUMENTS if takes_draw else _POSITIONAL_ARGUMENTS[:1]

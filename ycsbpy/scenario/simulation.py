@@ -113,13 +113,14 @@ class DryRun:
         self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
     def simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[SimulatedOperation]:
-        """Simulate a step for each operation number in turn. Stops early at a failure, after 2 seconds, or after
-        writing 64 MiB."""
+        """Call a user's function against the in-memory database, once for each of ``numbers``. Stops early at a
+        failure, after 2 seconds, or after writing 64 MiB."""
         with ThreadPoolExecutor(1) as thread:  # this thread may run an event loop already
             return thread.submit(asyncio.run, self._simulate(step, phase, numbers)).result()
 
     def simulate_hook(self, step: Step) -> SimulatedOperation:
-        """Simulate a hook that takes no ``draw`` argument, such as a schema function."""
+        """Call a user's setup function, such as the one that creates the tables, against the in-memory database, and
+        return the recorded calls."""
 
         @wraps(step.function)
         async def function(db: object, _draw: object, **parameters: object) -> None:
@@ -130,7 +131,8 @@ class DryRun:
         return done._replace(operation_number=None)
 
     def simulate_load_sample(self) -> Iterator[SimulatedOperation]:
-        """Simulate the schema functions, the first record of each load step, and the ``after_load`` hooks."""
+        """Simulate a minimal load: create the tables, write one record with each load function, and run the
+        ``after_load`` functions."""
         scenario = self._scenario
         yield from map(self.simulate_hook, scenario.schema_steps.values())
         for step in scenario.load_steps:
@@ -177,11 +179,8 @@ class _CallRecordingProxy:
     check_command: CommandCheck | None
     is_pessimistic: bool = False
     is_in_load_batch: bool = False
-    """Whether the simulated calls belong to a load's batch, which is already one transaction.
-
-    If true, the proxy has an ``end_record`` attribute, as a real batch does. ``Db.transaction`` checks for that
-    attribute to avoid beginning a nested transaction.
-    """
+    """Whether the simulated calls are part of a bulk load's transaction. If so, ``Db.transaction`` joins that
+    transaction instead of beginning a new one, as on a real database."""
 
     def begin(self, *, pessimistic: bool) -> _CallRecordingProxy:
         self.calls.append(RecordedCall("begin", (), {"pessimistic": pessimistic}))

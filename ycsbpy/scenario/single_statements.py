@@ -1,11 +1,12 @@
-"""Lets the native engine run the built-in tests whose operation is one SQL statement, such as ``point_select``.
+"""A fast path for built-in benchmarks in which each operation is one SQL statement, such as sysbench's
+``point_select``.
 
-Python calls the operation's function in advance, with a fake ``db`` that records the statement. The engine then sends
-the statement. This takes half the CPU time of running each operation as a coroutine.
+The operation's Python function runs against a fake database, which only captures the statement. The statement is then
+queued for the C++ engine to send. This takes half the CPU time of running each operation as a coroutine.
 
 The function never sees the real result. So it must be stateless, and may use the result only to check that a row was
 found. The operations that qualify are listed here by hand. ``test_single_statements.py`` runs each of them with and
-without this shortcut.
+without the fast path.
 """
 
 from __future__ import annotations
@@ -39,7 +40,8 @@ SINGLE_STATEMENT_OPERATIONS = {
 def make_single_statement_operation(
     scenario: Scenario, config: LoadConfig, step: Step, kind: int, source: DrawSource
 ) -> SingleStatementOperation | None:
-    """Prepare a run's single-statement operation for the native engine. Return ``None`` if it must run in Python."""
+    """Convert a built-in operation that sends exactly one SQL statement, such as ``point_select``, to a form that the
+    C++ engine can run. Return ``None`` for any other operation."""
     if find_builtin_identity(config.source) is None or step.name not in SINGLE_STATEMENT_OPERATIONS.get(
         scenario.name, ()
     ):

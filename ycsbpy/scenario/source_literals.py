@@ -41,8 +41,8 @@ executes it.
 
 
 def collect_literals(steps: Iterable[Step]) -> list[str]:
-    """Return the literals and SQL files that the steps' functions use, in source order. Functions without source code
-    are skipped."""
+    """Return the literals in the source code of the given user functions, and the contents of the SQL files that they
+    name, in source order. Functions without source code are skipped."""
     return [
         text
         for step in steps
@@ -83,9 +83,10 @@ class _LiteralCollector:
                 yield from (text for item in value for text in self.visit_value(item))
 
     def _read_files(self, path: Path) -> Iterator[str]:
-        """Yield the contents of the SQL, JSON or Lua files that match a path or glob from the scenario's source.
+        """Yield the contents of the SQL, JSON or Lua files that match ``path``, a file name or glob found in the user's
+        script.
 
-        If nothing matches, the direct subfolders are searched. The literal may be only the end of the real path, as in
+        If nothing matches, the direct subfolders are searched too, because the script may prepend a folder, as in
         ``folder / "schema.sql"``.
         """
         if not _FILE_NAME_PATTERN.fullmatch(path.name):

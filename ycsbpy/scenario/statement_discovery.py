@@ -29,13 +29,14 @@ SCENARIOS_IGNORING_ROW_VALUES = (BUILTIN_IDENTITIES["oltp"], BUILTIN_IDENTITIES[
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
 _MAX_REPEAT_CALLS_PER_STATEMENT = 40
-"""Limits how long an operation is simulated to discover its SQL statements.
+"""Controls when the search for SQL statements to prepare gives up.
 
-The simulation stops when it has seen no new statement for this many database calls per statement found: for example,
-for 120 calls if it has found 3.
+For example, after finding 3 distinct statements, the search ends once 3 * 40 simulated calls in a row have brought no
+new one.
 """
 _MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
-"""Hard limits for statement discovery: consecutive calls without a new statement, and statements found."""
+"""Safety limits for the simulation that collects SQL statements to prepare. It ends after 100,000 calls in a row
+without a new statement, or after finding 20,000 statements."""
 _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
     "c_credit": ("GC", "BC"),
     "i_price": (Decimal("1.00"), Decimal("1.01")),
@@ -94,8 +95,11 @@ class _RecordingDb:
         return rows
 
     def _make_fake_rows(self, query: str, keys: object) -> list[tuple[object, ...]]:
-        """Return fake result rows for a query: one row, or one per key if ``keys`` is a list, with the key in its first
-        columns."""
+        """Make up result rows for a ``SELECT``.
+
+        Normally there is one row. If ``keys`` is a list, as for ``WHERE id IN (…)``, there is one row per key, and each
+        row starts with its key.
+        """
         columns = query.removeprefix("SELECT").partition("FROM")[0].split(",")
         row = tuple(self._draw.choice(_FAKE_COLUMN_VALUES.get(column.strip(), (1,))) for column in columns)
         if not isinstance(keys, list):

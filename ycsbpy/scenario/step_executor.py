@@ -54,8 +54,8 @@ _OK_RESULT = Result(Outcome.OK)
 
 
 def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) -> TableHandle:
-    """Create the table handle for a scenario's ``db``. Raises ``NotSupportedError`` if the driver has no key-value
-    API."""
+    """Bundle the database backend and the transaction settings that a script's database calls need. Raises
+    ``NotSupportedError`` if the driver has no key-value API."""
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no key-value API, which a scenario needs")
     settings = DatabaseCallSettings.from_config(config, capabilities_of(driver))
@@ -80,10 +80,10 @@ def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) ->
 def bind_parameters(
     step: Step, scenario: Scenario, config: Config, before_run_results: Mapping[str, object] | None = None
 ) -> Function:
-    """Return a step's function with its parameter values bound.
+    """Return a user's function with the configured values bound to its named arguments, such as ``recordcount``.
 
-    ``before_run_results`` has the results of the ``before_run`` hooks, if they have run. Raises ``UsageError`` for an
-    unknown parameter.
+    ``before_run_results`` has the return values of the ``before_run`` functions, if they have run. Raises
+    ``UsageError`` for an unknown argument name.
     """
     values = {}
     for argument in step.arguments:
@@ -168,7 +168,8 @@ class StepExecutor(ScenarioFunctionCaller):
 
 
 def result_of_exception(step: Step, error: BaseException) -> Result:
-    """Return a script-error result for an exception raised by the scenario's code."""
+    """Convert an exception from the user's code to a failed result, marked as a bug in the script rather than a
+    database error."""
     return ScriptErrorResult(
         Outcome.FAILED, error=error_name_for_exception(type(error).__name__), detail=exception_text(step, error)
     )

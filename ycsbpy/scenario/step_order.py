@@ -1,10 +1,10 @@
-"""Runs a scenario's load steps one after another, although many clients load concurrently.
+"""Makes a script's ``@scenario.load`` functions run one after another, although many clients load concurrently.
 
-A client may take an operation of the next step while other clients are still finishing the current step. It then waits
-until the job starts the next step, and the wait does not count as latency.
+A client that is ready for the next function waits until all clients have finished the current one. The wait does not
+count as latency.
 
-The barrier implements ``KeyOrder``, the interface through which the runner already makes clients wait in a trace
-replay.
+The client loop already supports waiting before an operation, to keep a trace's operations in order. This module reuses
+that mechanism by subclassing ``KeyOrder``.
 """
 
 from __future__ import annotations
@@ -23,11 +23,12 @@ __all__ = ["LoadStepBarrier"]
 
 
 class LoadStepBarrier(KeyOrder):
-    """A barrier that holds back the operations of each load step until the job starts that step."""
+    """A barrier that keeps clients from starting the next ``@scenario.load`` function until the previous one has
+    finished."""
 
     def __init__(self, operations: Mapping[int, int]) -> None:
-        """Start with all load steps blocked. ``operations`` maps each step's ``Operation.kind`` to the number of
-        operations that this shard runs in the step."""
+        """Create the barrier, initially closed. ``operations`` maps the id of each load function to the number of
+        operations that this process will run for it."""
         super().__init__()
         self._remaining = dict(operations)
         self._has_failure = False
@@ -40,7 +41,8 @@ class LoadStepBarrier(KeyOrder):
         return _LoadStepWaiter(self)
 
     def record_completion(self, kind: int, *, is_ok: bool) -> None:
-        """Record that an operation of a load step has finished or will never start."""
+        """Count one operation as finished or abandoned. ``kind`` is the id of the ``@scenario.load`` function that it
+        belongs to."""
         self._has_failure |= not is_ok
         self._remaining[kind] -= 1
         if not self._remaining[kind]:

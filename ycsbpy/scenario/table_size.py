@@ -21,14 +21,12 @@ __all__ = ["with_detected_table_size"]
 
 
 async def with_detected_table_size(config: LoadConfig, driver: DriverBase) -> Config:
-    """Return the configuration with unset size parameters filled in by the scenario's ``find_size`` function, which
-    queries the existing tables.
+    """Measure the existing tables with the script's ``find_size`` callback, and return the configuration with their
+    size filled in. Values that the user set are kept.
 
-    Raises ``ClusterError`` if the database fails. Other failures, such as a missing table, depend on who creates the
-    tables:
-
-    - Another tool: ``RunError`` is raised.
-    - The scenario: the configuration is returned unchanged, and a later check reports the missing tables.
+    Raises ``ClusterError`` if the database fails, and ``RunError`` if tables created by another tool are missing or
+    unusable. If the script's own tables are missing, the configuration is returned unchanged, and a later check reports
+    that.
     """
     scenario = config.scenario
     step = scenario._traits.table_size_detector

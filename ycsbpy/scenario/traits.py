@@ -1,5 +1,5 @@
-"""Applies the optional hints that a scenario declares with ``Scenario.traits``, such as its primary key ranges or its
-use of another tool's tables."""
+"""Implements the options of ``Scenario.traits``. With them, a workload script can, for example, declare its primary key
+ranges, or run on tables that sysbench has created."""
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
 from __future__ import annotations
@@ -75,8 +75,9 @@ def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
 def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
     """Return the scenario without the functions that this configuration does not need.
 
-    - If the scenario uses another tool's tables, all functions that create or load tables are removed.
-    - An ``after_load`` hook that runs once per item (``for_each=``) is removed if there are no items.
+    - If the tables were prepared outside ycsbpy, for example by sysbench, all functions that create or load tables are
+      removed.
+    - An ``after_load`` function that runs once per item (``for_each=``) is removed if there are no items.
     """
     if external_tables_parameter(scenario, config):
         scenario = copy(scenario)
@@ -95,9 +96,9 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
 def adjust_for_partial_load(config: LoadConfig) -> Config:
     """Return the configuration adjusted for loading only a subset of the records, as with ``--shard``.
 
-    A partial load cannot run ``after_load`` hooks, because it cannot tell when the other shards have finished. So this
-    applies the parameter values in the scenario's ``partial_load`` trait, which make the hooks unnecessary. For
-    example, they may create the indexes before the load instead of after it.
+    Such a load cannot run ``after_load`` functions, because it cannot tell when the other shards have finished. So this
+    applies the alternative settings that the script declares for this case, such as creating the indexes before the
+    load instead of after it.
     """
     if not config.setting_that_limits_load_range() or not config.has_sequential_steps or config.is_resumed_load():
         return config
@@ -111,11 +112,10 @@ def adjust_for_partial_load(config: LoadConfig) -> Config:
 
 
 def partial_load_parameters(config: Config) -> list[str]:
-    """Return the names of the parameters that ycsbpy set automatically for a partial load, such as one with
-    ``--shard``.
+    """Return the names of the parameters that ycsbpy overrode because this command loads only a subset of the records,
+    as with ``--shard``.
 
-    When records are added to a fully loaded table, the schema check allows these parameters to differ from the table's
-    manifest.
+    The user did not choose these values, so it is no error if an existing table was loaded with different ones.
     """
     return [name for name in config.settings if config.origin(name) is Origin.PARTIAL_LOAD]
 

@@ -14,14 +14,14 @@ __all__ = ["AUTO_WORKERS", "WORKERS_PROPERTY", "workers_property", "workers_sett
 
 AUTO_WORKERS = "auto"
 WORKERS_PROPERTY = "workers"
-"""The name of the worker-count property. Every scenario has it, unless a parameter or a driver's property uses the
-name."""
+"""The name of the setting for the number of worker processes. If a script or a driver defines its own ``workers``
+setting, that one takes precedence."""
 _WORKERS_HELP = "How many worker processes run the scenario if --workers is not given: a number or auto."
 
 
 class _WorkersProperty(Property):
-    """A marker type for the built-in ``workers`` property, to tell it from a scenario parameter or driver property of
-    that name."""
+    """The built-in ``workers`` setting. It has its own class so that ``isinstance`` can distinguish it from a
+    user-defined setting with the same name."""
 
     __slots__ = ()
 

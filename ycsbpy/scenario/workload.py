@@ -45,16 +45,18 @@ _SIZE_SAMPLE_RECORDS = 200
 
 
 class ScenarioWorkload(OperationChooser, Workload):
-    """Adapts a scenario to the ``Workload`` interface, so that the runner can execute its operations.
+    """Adapts a scenario (a workload scripted in Python) to the ``Workload`` interface, so that the runner can execute
+    it.
 
-    The scenario's functions are identified by ``Operation.kind``: its operations are numbered first, followed by its
-    load functions. Loading is implemented by the subclass ``ScenarioLoad``.
+    Each of the script's functions gets its own operation type id, ``Operation.kind``. The subclass ``ScenarioLoad``
+    implements loading.
     """
 
     describes_table = True
     seed: int
     _supported_apis = ALL_DATABASE_APIS
-    """The APIs (``keys``, ``sql``, ``command``) that a dry run accepts; all of them until the database is known."""
+    """The kinds of calls that the target database supports: ``keys`` (key-value), ``sql`` or ``command``. All are
+    assumed until the driver is known."""
     _check_command: CommandCheck | None = None
 
     def __init__(self, scenario: Scenario, config: LoadConfig, seed: int) -> None:
@@ -233,17 +235,17 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     @cached_property
     def _scenario_for_simulation(self) -> Scenario:
-        """A separately imported copy of the scenario for dry runs, so that they cannot disturb the original's state,
-        such as an open file.
+        """A separately imported copy of the scenario, so that simulating it cannot disturb the real run's state, such
+        as an open file.
 
-        If the scenario has no source file to import, this is the original. Callers then avoid dry runs, except to
-        sample keys for ``--pre-split``.
+        A scenario without a source file cannot be copied, so the original is returned. Simulate that only if
+        unavoidable, as for ``--pre-split``.
         """
         return self.config.adapt_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
 
     def _simulate_load_sample(self, max_records: int) -> list[SimulatedOperation]:
-        """Simulate the load for about ``max_records`` random records, divided proportionally among the steps, with at
-        least one each."""
+        """Simulate loading about ``max_records`` randomly chosen records. Each ``@scenario.load`` function is sampled
+        in proportion to its record count, and at least once."""
         dry_run, sample = DryRun(self._scenario_for_simulation, self.config, self.seed), []
         for step, numbered in zip(
             self._scenario_for_simulation.load_steps, self.config.load_step_ranges(), strict=True

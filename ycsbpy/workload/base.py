@@ -38,14 +38,15 @@ class Workload(ABC):
     warnings: tuple[str, ...] = ()
     """Warning messages about settings that are valid but probably unintended."""
     batches: bool = False
-    """Whether the workload supports a ``batch.size`` above 1. If so, it must implement ``draw_as``."""
+    """Whether the workload supports a ``batch.size`` above 1. If so, it must implement ``draw_as``, which generates an
+    operation of a given type."""
     checks: bool = False
     """Whether ``check`` verifies the data that the database returns."""
     seed: int | None = None
     """The random seed, if the workload implements ``with_seed``."""
     kind_names: Sequence[str] = KIND_NAMES
-    """The name of each ``Operation.kind`` in results. Append names for the custom kinds that ``own_calls``
-    implements."""
+    """The display name of each operation type, such as ``"READ"``, indexed by ``Operation.kind``. If the workload adds
+    operation types, append their names."""
     finds_all: bool = False
     """Whether every record that a run requests must exist, unless records expire. If so, a run with many misses
     fails."""
@@ -73,9 +74,11 @@ class Workload(ABC):
     set this, implement ``loaded_operations``, and make the load begin with record ``insertstart``.
     """
     checks_table: bool = False
-    """Whether ``check_table`` is implemented, which ``verify data`` and ``chaos`` then call."""
+    """Whether the workload can verify its table's data with ``check_table``. The commands ``ycsbpy verify data`` and
+    ``ycsbpy chaos`` (fault injection) use this."""
     key_order: KeyOrder | None = None
-    """If set, operations on one key run in the order of their numbers, with any number of clients."""
+    """If set, operations on the same key run in the order in which they were generated, even with many concurrent
+    clients."""
     native_source: OperationSource | None = None
     """An optional native generator of operations. The native engine can use it without calling the workload's
     methods."""
@@ -89,10 +92,10 @@ class Workload(ABC):
     _ycsbpy_tpmc_operation: str = ""
     """The operation whose rate per minute is reported as tpmC."""
     _ycsbpy_generates_on_demand: bool = False
-    """Whether each operation is generated only when it is due, rather than in advance.
+    """Whether each operation is generated just before it is sent, rather than in advance.
 
-    An operation that is generated in advance is never sent if the phase ends first. Set this if every generated
-    operation must be sent. It cannot be combined with ``key_order``.
+    Set this if every generated operation must be sent: one generated in advance is lost if the phase ends first. It is
+    not supported for workloads that keep the operations on each key in order.
     """
 
     @classmethod
@@ -161,8 +164,8 @@ class Workload(ABC):
         return [f"workload {type(self).__name__} creates its operations in Python"]
 
     def explanation(self) -> Explanation | None:
-        """Return the data sizes, operation mix and key skew, if known. They are shown instead of the ``dry_run``
-        lines."""
+        """Return estimates of the data size, operation mix and key skew, for ``--dry-run`` to show. With ``None``, the
+        text from the ``dry_run`` method is shown instead."""
         return None
 
     def with_seed(self, seed: int) -> Self:

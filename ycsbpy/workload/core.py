@@ -1,4 +1,5 @@
-"""YCSB's core workload. Native code creates its operations (``ext/common/generators/drawing.md``)."""
+"""YCSB's core workload, as a wrapper around the C++ operation generator. The generator's algorithm is specified in
+``ext/common/generators/drawing.md``."""
 
 from __future__ import annotations
 
@@ -206,7 +207,7 @@ def next_record_to_delete(workload: CoreWorkload) -> int:
 
 
 def insert_tracker(workload: CoreWorkload) -> InsertTracker:
-    """Return the tracker of unacknowledged inserts, which a workload shares with its copies."""
+    """Return the object that tracks which of the workload's inserts the database has not acknowledged."""
     return workload._ycsbpy_results  # noqa: SLF001
 
 

@@ -22,8 +22,8 @@ SAMPLE_OPERATIONS = 10_000
 HOT_KEY_COUNT = 10
 MIB = 1 << 20
 _MAX_SAMPLE_BYTES, _FIELD_OVERHEAD_BYTES = 2048 * MIB, 500
-"""The limit on the total size of the sampled records, and the memory overhead assumed per field. Large records get a
-smaller sample."""
+"""The most data to generate when estimating a workload's sizes and key skew, and the overhead assumed per field. With
+large records, fewer are generated."""
 REGION_MIB = 256
 """TiKV's default ``coprocessor.region-split-size`` since version 8.3, in MiB."""
 OLD_TIKV_REGION_SIZE_MIB = 96

@@ -37,7 +37,8 @@ class RecordGap(NamedTuple):
         return range(self.start, self.stop)
 
     def merge_with(self, later: RecordGap) -> RecordGap:
-        """Merge this gap with a later one, including the records between them."""
+        """Return one range of possibly missing records that spans this range, ``later``, and everything between
+        them."""
         stop = max(self.stop, later.stop)
         max_missing = min(self.max_missing + later.max_missing, stop - self.start)
         return RecordGap(self.start, stop, max_missing, self.is_exact and later.is_exact and later.start <= self.stop)
@@ -70,7 +71,7 @@ class RecordGaps:
 
     @property
     def record_count(self) -> int:
-        """How many record numbers the gaps cover."""
+        """The total length of all ranges of possibly missing records."""
         return sum(len(gap.records) for gap in self)
 
     def gaps_with_no_acked_inserts(self) -> RecordGaps:
@@ -105,8 +106,8 @@ class RecordGaps:
         return record
 
     def merge_to_max_gap_count(self, count: int) -> RecordGaps:
-        """Reduce the set to at most ``count`` gaps by merging the closest ones. The count of possibly missing records
-        is preserved."""
+        """Reduce the set to at most ``count`` ranges by merging the closest neighbours. A merged range also spans
+        existing records, so it stores how many of its records can really be missing."""
         gaps = self.gaps
         if len(gaps) <= count:
             return self
@@ -124,7 +125,7 @@ class RecordGaps:
 def _should_merge(gap: RecordGap, later: RecordGap) -> bool:
     """Whether to merge two ranges of possibly missing records.
 
-    Overlapping ranges are always merged. Ranges that merely touch are merged only if both are exact, meaning that they
-    contain only unacknowledged inserts. Merging an exact range with an inexact one would lose that information.
+    Overlapping ranges are always merged. Adjacent ranges are merged only if neither may include successfully inserted
+    records, so that merging loses no precision.
     """
     return later.start < gap.stop or (later.start == gap.stop and gap.is_exact and later.is_exact)

@@ -33,8 +33,8 @@ class InsertSequenceSettings(NamedTuple):
 class InsertTracker:
     """Tracks the records that may be missing because their inserts were not acknowledged.
 
-    All copies of a workload share one tracker; a capacity search, for example, makes a copy for each step. The tracker
-    follows one copy at a time, so only the newest copy may insert.
+    A workload may be copied, for example to give each step of a capacity search a new seed. The copies share this
+    tracker, which records only the newest copy's inserts. Older copies must therefore stop inserting.
     """
 
     def __init__(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
@@ -66,12 +66,17 @@ class InsertTracker:
     def reset_for_new_job(
         self, source: OperationSource, numbering: InsertSequenceSettings, earlier_gaps: RecordGaps, end: int
     ) -> None:
-        """Discard the insert results of any previous job, and start from the state in the table's metadata."""
+        """Reset the tracker for a new run, using values read from the table's metadata.
+
+        ``earlier_gaps`` are the records that earlier runs may have failed to insert. ``end`` is one past the highest
+        record number known to exist.
+        """
         self.earlier_gaps, self.end, self._previous_source_gaps = earlier_gaps, end, RecordGaps()
         self._track_operation_source(source, numbering)
 
     def fetch_insert_results(self) -> None:
-        """Fetch the results of the inserts that have ended since the last call."""
+        """Update this tracker with the inserts that have succeeded or failed since the last call, by querying the C++
+        operation generator."""
         source, settled = self.source, self.source.finished_inserts
         if settled == self.finished_inserts:
             return
@@ -102,14 +107,14 @@ class InsertTracker:
         ).merge_to_max_gap_count(MAX_MISSING_RECORD_RANGES)
 
     def record_number_of_insert(self, insert: int) -> int:
-        """Return the record number of the current source's n-th insert."""
+        """Return the record number that the workload's n-th insert writes, where n is ``insert`` and counts from 0."""
         return self.source.records_of_inserts(insert, insert + 1)[0].start
 
     def exclude_reinserted(self, gaps: RecordGaps) -> RecordGaps:
-        """Return ``gaps`` (ranges of possibly missing records) without the records that this run has tried to insert
-        again.
+        """Remove the records that this run has tried to insert from ``gaps``, an older list of possibly missing
+        records.
 
-        A record is removed even if its new insert failed, because it is then listed among this run's own gaps.
+        Inserts that failed again are removed too, because this run's failures are tracked separately.
         """
         return gaps.exclude_range(self._finished_records)
 

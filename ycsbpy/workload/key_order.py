@@ -24,7 +24,8 @@ _POLL_INTERVAL_S = 0.1
 
 
 class _KeyQueueEntry:
-    """An entry in a key's queue: one write, or consecutive reads that may run concurrently."""
+    """A group of operations on one key that may run at the same time: either one write, or consecutive reads. The
+    groups for a key form a linked list, and run in that order."""
 
     __slots__ = ("has_begun", "key", "next", "operations", "reads", "waiters")
 
@@ -44,21 +45,25 @@ class KeyOrder:
         """The number of operations that had to wait for an earlier operation on the same key."""
 
     def place(self) -> KeyOrderSlot:
-        """Create the handle through which one client joins the per-key queues."""
+        """Create a handle for one client, with which it waits for earlier operations on the same key."""
         return KeyOrderSlot(self)
 
 
 class KeyOrderSlot:
-    """One client's position in the per-key queues. Threads must call ``take`` and ``leave`` under a shared lock."""
+    """Lets one client wait until the earlier operations on the same key have finished.
+
+    Not thread-safe: all client threads must hold the same mutex when they call ``take`` or ``leave``.
+    """
 
     def __init__(self, order: KeyOrder) -> None:
         self._order = order
         self._entry: _KeyQueueEntry | None = None
 
     def take(self, operation: Operation) -> None:
-        """Mark the client's previous operation as finished, and add ``operation`` to the queue for its key.
+        """Queue ``operation`` behind all unfinished operations on the same key. This also marks the client's previous
+        operation as finished.
 
-        Across all clients, operations must be added in the order of their numbers.
+        Across all clients, operations must be queued in the order in which they were generated.
         """
         self.leave()
         key, reads, last = operation.key, operation.kind in _READ_KINDS, self._order.last

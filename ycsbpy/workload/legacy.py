@@ -61,8 +61,11 @@ _WORKLOAD_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")
 
 
 def hide_name_collisions(workload: Workload) -> Workload:
-    """Return the workload, wrapped in a proxy if any of its attributes accidentally share a name with a ``Workload``
-    member."""
+    """Keep an old plugin working if one of its attributes happens to have the name of a newer ``Workload`` member.
+
+    In that case, return a proxy that hides the attribute and gives the base class's default instead. Otherwise return
+    the workload itself.
+    """
     if _is_defined_by_ycsbpy(type(workload)):
         return workload
     overridden = {name for name in _WORKLOAD_MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}

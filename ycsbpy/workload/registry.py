@@ -62,7 +62,8 @@ class ConfigWithWorkload(Config, ABC):
 
     @abstractmethod
     def check_drop_allowed(self) -> None:
-        """Raise ``UsageError`` if the properties name data that must not be dropped."""
+        """Raise ``UsageError`` if the configured tables must not be dropped, for example because another tool created
+        them."""
 
     @abstractmethod
     def parameters_by_usage(self) -> Mapping[str, list[str]]:

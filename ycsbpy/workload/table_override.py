@@ -25,12 +25,13 @@ if TYPE_CHECKING:
 __all__ = ["copy_table_override", "instantiate_workload", "override_table", "table_warnings", "with_default_table"]
 
 _TABLE_OVERRIDE_ATTRIBUTE = "_ycsbpy_given_table"
-"""The name of the attribute that stores the table override on a workload."""
+"""The name of the attribute in which a workload object remembers the table that the user chose, as with ``--table``."""
 
 
 @dataclass(slots=True)
 class _WorkloadInUse:
-    """The original table of a user's workload object, and the number of API calls that are using the object."""
+    """The state needed to undo a temporary change of ``workload.table``: the name to restore, and the number of running
+    API calls that must finish first."""
 
     original_table: str
     active_calls: int = 0
@@ -78,17 +79,18 @@ def override_table(workload: Workload, config: Config) -> Iterator[None]:
 
 
 def copy_table_override(original: Workload, copy: Workload) -> Workload:
-    """Apply a workload's table override to its copy, and return the copy."""
+    """Point ``copy`` at the same user-chosen table (``--table``) as ``original``, if there is one, and return
+    ``copy``."""
     if (table := getattr(original, _TABLE_OVERRIDE_ATTRIBUTE, None)) is not None:
         _change_table(copy, table)
     return copy
 
 
 def with_default_table(config: Config, table: str, origin: str) -> Config:
-    """Return the configuration with a table name that ycsbpy has chosen, such as a sweep's generated name.
+    """Return the configuration with its ``table`` setting changed to a name that ycsbpy generated.
 
-    The name is normally only a default, so a workload class that declares its own table keeps it. But if the name
-    replaces an explicit choice, such as ``--table``, it overrides the class's table just as that choice did.
+    If the user had passed an option such as ``--table``, the new name applies to every workload. Otherwise it is only a
+    default, and a workload class that declares its own table ignores it.
     """
     changed = config.with_value("table", table, origin)
     if _is_table_explicit(config):
@@ -134,7 +136,8 @@ def _derives_table_from_config(workload_class: type[Workload], table: str, confi
 
 
 def _change_table(workload: Workload, table: str) -> None:
-    """Override a workload's table. A read-only attribute stays unchanged, which ``table_warnings`` reports."""
+    """Set ``workload.table``. Does nothing if ``table`` is a property without a setter; ``table_warnings`` warns about
+    that."""
     with suppress(AttributeError):
         object.__setattr__(workload, "table", table)  # works on frozen dataclasses too
         vars(workload)[_TABLE_OVERRIDE_ATTRIBUTE] = table

@@ -51,15 +51,13 @@ def generate_trace_lines(
     notify: Callable[[str], None] = lambda _: None,
     record_bytes: int = 0,
 ) -> Iterator[str]:
-    """Yield ``count`` operations of a phase as trace lines, starting with operation number ``first``.
+    """Yield ``count`` operations as lines of a trace file, starting with operation number ``first``. ``due_ns``, if
+    given, maps an operation number to its scheduled time.
 
-    ``due_ns``, if given, maps an operation number to its scheduled time.
+    A run with inserts cannot jump ahead, because its keys depend on all earlier inserts. It is generated from operation
+    0, which changes the workload's state, so do not reuse the workload.
 
-    If a run inserts records, each new key depends on all earlier inserts. So for such a workload:
-
-    - The operations before ``first`` are generated and discarded. ``UsageError`` is raised if that would take minutes
-      for records of ``record_bytes`` bytes.
-    - The workload object counts the inserts as done, and must not be reused.
+    Raises ``UsageError`` if reaching ``first`` would take minutes, judging by the record size ``record_bytes``.
     """
     names = workload.operation_names(phase)
     inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)

@@ -1,11 +1,10 @@
 """Stores the operations of a trace in a temporary SQLite file, so that memory use is independent of its length.
 
 A trace is read before its replay begins. So an invalid line is found before anything is sent, parsing delays no
-operation, and a trace from a pipe can be sorted, preloaded and repeated. The file has no name, and is gone when the
-process ends.
+operation, and even a trace from a pipe can be sorted and read repeatedly. The file is deleted when the process ends.
 
-An SQLite row costs more than parsing a line, so each row holds a block of operations. Only sorting and planning a
-preload need one row per operation, and they build a temporary table for that.
+Each SQLite row holds many operations, because one row per operation would be slower than parsing the trace. Queries
+over single operations, such as sorting, build a temporary table.
 """
 
 from __future__ import annotations
@@ -49,7 +48,7 @@ class TraceStore:
         return len(self._operations)
 
     def append_requests(self, requests: Iterable[TraceRequest]) -> None:
-        """Append operations."""
+        """Append parsed trace entries to the temporary file, and update the size statistics."""
         for block in _split_into_blocks(requests):
             times, kinds, keys, sizes, ttls, details = zip(*block, strict=True)
             self._times.append_block(times)

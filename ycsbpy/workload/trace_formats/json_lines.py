@@ -2,11 +2,11 @@
 
 Each line that ycsbpy writes includes the format version, so any subset of the lines is a valid trace.
 
-Keys and values are bytes, stored as JSON strings in one of two encodings:
+Keys and values are bytes. They are stored as JSON strings in UTF-8, with Python's ``surrogateescape`` for invalid
+bytes.
 
-- UTF-8, with Python's ``surrogateescape`` for invalid bytes. Version 2 and hand-written lines use this.
-- Latin-1, which ycsbpy wrote in version 1. Hand-written lines count as version 1 too, so Latin-1 is assumed only if the
-  line is pure ASCII and has ycsbpy's ``number`` field.
+Old releases (format version 1) used Latin-1 instead. Their lines are recognised by three signs together: the version is
+1 or absent, the line is pure ASCII, and it has a ``number`` field.
 """
 
 from __future__ import annotations
