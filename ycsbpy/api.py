@@ -128,7 +128,8 @@ def run(
 ) -> Summary:
     """Run the operations of a workload and return a summary.
 
-    The number and the layout of the records come from the table's manifest. The first arguments are those of ``load``.
+    The record count and format default to those that ``load`` stored in the database. See ``load`` for ``files``,
+    ``database``, ``driver``, ``workload``, ``workers`` and ``save``.
 
     - ``baseline``, ``fail_on``, ``fail_inconclusive``: compare the result with earlier runs, as ``compare`` does. A
       regression beyond ``fail_on`` becomes one of the summary's ``problems``.
@@ -184,8 +185,10 @@ async def run_async(
     check: bool | None = None,
     **more: Any,
 ) -> Summary:
-    """Run the operations of a workload on the running event loop. The arguments are those of ``run`` and
-    ``load_async``."""
+    """Run a workload on the current event loop and return a summary. This is the async version of ``run``.
+
+    Call ``stop.request()`` to end the run early with the results so far.
+    """
     call = _ApiCall(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.using_configured_table():
@@ -302,9 +305,10 @@ def drop(
     all_keys: bool = False,
     **more: Any,
 ) -> Dropped:
-    """Delete the table named by the property ``table``, and its manifest, without asking for confirmation.
+    """Delete the benchmark table and ycsbpy's metadata about it, without asking for confirmation.
 
-    Keys that merely share the table's prefix are kept, and the result counts them. ``all_keys`` deletes them too.
+    The property ``table`` names the table. Keys that merely share the table's prefix are kept, and the result counts
+    them. ``all_keys`` deletes them too.
 
     Raises ``ClusterError`` if there is no cluster or the cluster fails. If a drop fails halfway, call ``drop`` again to
     finish it.
@@ -318,7 +322,7 @@ def drop(
 
 
 def table(summary: Summary) -> str:
-    """Format a summary as on the command line, without colours."""
+    """Format a benchmark's results as a text table, as on the command line but without colours."""
     from ycsbpy.report.terminal.result_view import ResultView, as_text
 
     return as_text(ResultView(summary, summary.problems))

@@ -14,8 +14,11 @@ class ApiPage(NamedTuple):
     title: str
     summary: str
     sources: tuple[str, ...]
-    """The contents, with the everyday names first. ``module:a,b`` selects names from a module. ``module`` selects
-    all names of its ``__all__`` that no page selects explicitly."""
+    """The functions and classes that this page documents, with the most commonly used first.
+
+    The entry ``"module:a,b"`` stands for ``a`` and ``b`` of that module. The entry ``"module"`` stands for all of the
+    module's remaining public names.
+    """
 
 
 TASK_PAGES = (

@@ -84,7 +84,8 @@ def _public_module(module: str) -> str | None:
 
 
 def _unselected_names(module: str) -> set[str]:
-    """Return the public names of a module, except those that ``api_pages.py`` assigns to a page by name."""
+    """Return the names in a module's ``__all__`` that are not listed individually in the API reference's table of
+    contents."""
     sources = [source.partition(":") for page in (*TASK_PAGES, COMPATIBILITY_PAGE) for source in page.sources]
     selected = {name for path, _, names in sources if path == module for name in names.split(",")}
     return set(getattr(import_module(module), "__all__", ())) - selected
@@ -136,9 +137,12 @@ def _annotations(node: ast.stmt) -> Iterator[ast.expr | None]:
 def _with_native_base(
     node: ast.ClassDef, cls: type, documented: list[tuple[str, ast.ClassDef | Function]]
 ) -> ast.ClassDef:
-    """Give a class the methods of its compiled base class, which is itself no part of the interface.
+    """Copy the methods that a class inherits from a Cython base class into the class's syntax tree, so that the API
+    reference shows them.
 
-    The base class is added to ``documented``, so that the page explains the types that those methods name."""
+    The base class is private and gets no section of its own. It is appended to ``documented`` only so that the types in
+    its method signatures are documented too.
+    """
     base = cls.__mro__[1]
     if base.__module__.startswith("ycsbpy._native."):
         classes = {one.name: one for one in parse_module(base.__module__).body if isinstance(one, ast.ClassDef)}

@@ -64,7 +64,10 @@ _PAGES = {
 
 
 def page() -> str:
-    """Return the page as Markdown. Raises ``KeyError`` if a table above names a kind that does not exist."""
+    """Return the Markdown of ``docs/problems.md``, which lists all errors and warnings that a benchmark can report.
+
+    Raises ``KeyError`` if ``_EXIT_CODES`` or ``_PAGES`` refers to an unknown ``ProblemKind``.
+    """
     exit_codes, links = _by_kind(_EXIT_CODES), _by_kind(_PAGES)
     failures = ["## Problems that fail a command", "", "| Problem and `kind` | When | Exit code |", "| --- " * 3 + "|"]
     warnings = ["## Warnings", "", "| Warning and `kind` | When |", "| --- " * 2 + "|"]

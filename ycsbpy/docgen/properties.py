@@ -35,7 +35,10 @@ __all__ = ["GENERATED", "main", "properties_page", "workload_template"]
 
 _WIDTH = 100
 _LEFT_UNSET = ("giveupafter", "core_workload_insertion_retry")
-"""Properties that the template leaves unset, because even their defaults change how a load handles an outage."""
+"""The name prefixes of the properties that are commented out in the generated ``workload_template``.
+
+A load handles outages differently if the user sets one of these explicitly, even to its default value.
+"""
 _TEMPLATE_HEAD = """\
 The properties of workloads and of TiKV, with their defaults and meanings. Copy the ones that you need,
 or use this file and override some of them: ycsbpy run -P workload_template -p recordcount=1000 ...
@@ -90,11 +93,12 @@ def properties_page() -> str:
 
 
 GENERATED = {"workloads/workload_template": workload_template, "docs/properties.md": properties_page}
-"""Path in the checkout → the function that makes its text."""
+"""Maps the path of each generated file, relative to the repository, to the function that returns its contents."""
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Write or check the files. Returns the exit code."""
+    """Generate ``workload_template`` and ``properties.md``, or with ``--check`` verify that they are up to date. Return
+    the exit code."""
     parser = argparse.ArgumentParser(
         prog="python -m ycsbpy.docgen.properties", description="Generate files from the table of properties."
     )

@@ -1,4 +1,4 @@
-"""Generates the documentation of all commands, of the Python interface and of the problems.
+"""Generates the manual's reference pages: the command line, the Python API, and the list of errors and warnings.
 
 ``python -m ycsbpy.docgen.reference`` writes the pages; with ``--check`` it only checks that they are up to date.
 """
@@ -41,7 +41,7 @@ def _sections(command: click.Command, name: str, parent: click.Context | None) -
 
 
 def main() -> int:
-    """Write the pages, or report which ones are out of date."""
+    """Generate the reference documentation in ``docs/``. With ``--check``, only list the files that are out of date."""
     exit_code = 0
     for name, text in {"cli.md": page(), "problems.md": problems.page(), **api_reference.pages()}.items():
         if sys.argv[1:] != ["--check"]:

@@ -87,7 +87,8 @@ class CombinedProgress:
             self._request.observer.progress(replace(reduce(merge_fields, parts), window=window))
 
     def notify_phase_start(self, started_wall_ns: int) -> None:
-        """Notify the sinks that the measured phase is starting."""
+        """Pass the start time of the measurement to all consumers of per-second results, such as latency log
+        writers."""
         for sink in self._request.sinks.windows:
             sink.begin(started_wall_ns)
 

@@ -1,4 +1,4 @@
-"""Merges the reports of earlier releases."""
+"""Combines the reports of several load generators into one, for reports in ycsbpy's old file format (schema 1)."""
 
 from __future__ import annotations
 

@@ -172,7 +172,10 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
 
 
 def _align_time_series(summary: Summary, origin_ns: int) -> Sequence[Window]:
-    """Align one shard's time series with shards that started earlier, at ``origin_ns``, by prepending empty windows."""
+    """Pad a load generator's time series with empty intervals at the front, so that it begins at ``origin_ns``.
+
+    ``origin_ns`` is the start time of the earliest load generator.
+    """
     late_ns = summary.started_wall_ns - origin_ns
     if late_ns < MAX_START_SKEW_NS:
         return summary.windows
@@ -202,8 +205,10 @@ def _with_load_generator_info(shard: Shard, document: Document, summary: Summary
 
 
 def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
-    """Rebuild a ``PhasePlan`` from a report's settings, so that the merged metrics can be checked against the run's
-    error limits."""
+    """Rebuild a ``PhasePlan`` from the settings saved in a report.
+
+    The plan supplies the error limits against which ``merged``, the combined result of all load generators, is checked.
+    """
 
     def value(name: str) -> object:
         entry = find_property(name)

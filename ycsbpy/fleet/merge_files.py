@@ -1,6 +1,7 @@
 """Reads the report files of several load generators, and merges them into one report.
 
-Unlike reports sent by workers, files can be damaged, marked as private, or from an earlier version.
+The files are validated first, because they can be damaged or come from an earlier ycsbpy version. If any report is
+flagged as private, the merged report gets that flag too.
 """
 
 from __future__ import annotations

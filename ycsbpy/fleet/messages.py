@@ -141,7 +141,7 @@ class StatusLine:
 
 @dataclass(frozen=True, slots=True)
 class ProblemDetected:
-    """Carries a problem that a worker detected to the parent's observer."""
+    """A message with which a worker reports an error or warning to the parent process."""
 
     problem: Problem
 
@@ -194,7 +194,8 @@ class WorkerResult:
     document: Document
     is_for_search_step: bool = False
     stop_reason: str = ""
-    """The reason to end the whole job after this search step, such as a dropped table. Empty to continue."""
+    """Why a capacity search must end instead of testing another rate, for example because the table was dropped. Empty
+    if it can continue."""
 
 
 @dataclass(frozen=True, slots=True)

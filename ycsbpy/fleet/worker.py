@@ -1,7 +1,7 @@
-"""Runs one shard of a job in a worker, and reports to the parent process (see ``messages``).
+"""Runs a worker process's share of a benchmark, and sends the results to the parent process.
 
-Dask may run a worker's task a second time. The duplicate sends no operations, because a phase starts only when the
-parent sends a start time.
+A worker sends operations only after the parent has given it a start time. So if Dask restarts a worker's task, the new
+task cannot repeat any operations by itself.
 """
 
 from __future__ import annotations
@@ -227,7 +227,8 @@ class _CrossWorkerBarrier(CommonStart):
         self._response: asyncio.Future[Any] | None = None
 
     def handle_response(self, message: messages.ReleaseBarrier | messages.StartAt) -> None:
-        """Deliver the parent's response to the pending request, unless a stop has cancelled that request."""
+        """Pass a reply from the coordinating process to the coroutine that awaits it. Ignore the reply if the wait was
+        cancelled."""
         if self._response is not None and not self._response.done():
             self._response.set_result(message)
 

@@ -109,8 +109,8 @@ class WorkerPool:
     async def finish(self) -> Document:
         """Wait for the workers to finish the job, and return their merged report.
 
-        For a capacity search, this report contains no measurements, because ``run_phase`` has already returned them
-        step by step.
+        After a capacity search, this report has no measurements. ``run_phase`` has already returned the measurements of
+        each tested rate.
         """
         if self._result is not None:
             return self._result
@@ -149,7 +149,8 @@ class WorkerPool:
                 )
 
     async def _wait_for_results(self, request: PhaseRequest, progress: CombinedProgress) -> None:
-        """Wait until each worker has a result."""
+        """Wait until every worker has finished the current benchmark phase or has failed, and show live progress
+        meanwhile."""
 
         def have_results() -> bool:
             return not any(worker.is_result_pending for worker in self._workers)

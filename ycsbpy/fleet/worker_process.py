@@ -115,8 +115,8 @@ def _forward_parent_messages(
 def _handle_sigterm(worker: Worker) -> None:
     """Handle SIGTERM in a worker by exiting after a grace period.
 
-    The delay allows a clean shutdown when the parent process got the signal too, as under the ``timeout`` command. The
-    parent then asks all workers to stop, which cancels this exit, and writes the report.
+    The parent process may have received the signal too, as under the ``timeout`` command. The grace period gives the
+    parent time to request a clean shutdown, which preserves the results. Such a request cancels this exit.
     """
 
     def end() -> None:

@@ -53,7 +53,7 @@ class WorkerLink(ABC):
         self.on_lost: Callable[[str], None] = lambda _: None
 
     async def open(self) -> None:  # noqa: B027  optional
-        """Set up the channel before the first message is sent."""
+        """Set up the connection to the worker. Called before the first message is sent."""
 
     @abstractmethod
     def send(self, data: bytes) -> None:
@@ -101,7 +101,10 @@ class WorkerState:
     pending_barrier_request: AtBarrier | ClientsReady | None = None
     """The worker's barrier request that still awaits a response."""
     queued_barrier_release: ReleaseBarrier | None = None
-    """The message that will release the worker from the barrier. It is held back to limit concurrent logins."""
+    """The unsent message that lets this worker continue past a barrier.
+
+    Workers log in to the database after the barrier, so these messages are staggered to limit concurrent logins.
+    """
     metrics: WorkerMetrics = field(default_factory=WorkerMetrics)
     result_document: Document | None = None
     """The worker's report for its job, or for the current step of a capacity search."""

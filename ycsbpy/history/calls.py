@@ -3,8 +3,8 @@
 Each line is a JSON object for one call, which reads or replaces a whole record. Its ``value`` is a short hash of the
 record, or ``null`` if there is no record. Times are in nanoseconds of one monotonic clock.
 
-A final line marks the history as complete. Calls are logged when they end, so a killed run can leave a read in the file
-without the write whose value it returned.
+A call is logged only when it ends, so the file of a killed run lacks the writes that were in flight. Reads of their
+values would look like violations. To make such files recognisable, a complete history ends with a marker line.
 """
 
 from __future__ import annotations

@@ -56,7 +56,11 @@ def find_violations(history: Iterable[HistoryCall]) -> tuple[list[Violation], in
 
 
 class _WriteWithReads(NamedTuple):
-    """A write and the reads that observed it, represented by the call that ends first and the call that begins last."""
+    """The time span of a write and of all reads that returned its value.
+
+    The linearizability check needs only the earliest end and the latest start among these calls. So only the write and
+    the two calls with those times are kept.
+    """
 
     write: HistoryCall
     first_call_to_end: HistoryCall

@@ -48,7 +48,8 @@ def build_job(
     driver: DriverBase | None = None,
     workload: Workload | None = None,
 ) -> Job:
-    """Build a load or run job. A run takes the properties that the user did not set from the table's manifest."""
+    """Build a load or run job. In a run, settings such as ``recordcount`` default to the values that the load stored in
+    the database."""
     make = partial(Job.from_config, command, database, driver=driver, workload=workload)
     return build_run_job(make, database, config, driver) if command == "run" and workload is None else make(config)
 
@@ -102,13 +103,14 @@ async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config:
 def _build_provisional_job(
     deferred: DeferredConfig, placeholders: Mapping[str, str], database: str, driver: DriverBase | None
 ) -> Job:
-    """Build a job that can be validated offline, before the table's manifest has completed its configuration.
+    """Build a preliminary job, so that the user's settings can be validated before connecting.
 
-    The first of these configurations that gives a valid job is used:
+    Some settings, such as ``recordcount``, are normally read from the database later. Until then, the first of these
+    configurations that gives a valid job is used:
 
-    1. the user's properties alone;
-    2. the same, with dummy values from ``placeholders`` for unset properties such as ``recordcount``;
-    3. the complete configuration, for which the manifest is read now on a separate connection.
+    1. the user's settings alone;
+    2. the user's settings, plus dummy values from ``placeholders``;
+    3. the user's settings, plus the real values, which are read now on a separate connection.
     """
     config = deferred.config
     try:

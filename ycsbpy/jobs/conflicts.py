@@ -1,4 +1,4 @@
-"""Tolerates transaction conflicts when the program is invoked as ``go-ycsb``.
+"""Keeps transaction conflicts from failing a run when ycsbpy is used as a drop-in replacement for the go-ycsb tool.
 
 Several clients on a small table always conflict. go-ycsb counts the conflicts and exits with 0, and scripts rely on
 that.

@@ -147,7 +147,10 @@ class DatabaseUnderTest:
         yield
 
     async def check_reads_are_safe(self, notify: Notify) -> None:
-        """Raise ``UsageError`` if even reading the table would harm the database."""
+        """Raise ``UsageError`` if the configured access mode is unsafe for this database, even for reads.
+
+        For example, TiKV's raw API must not be used on a cluster that holds transactional data.
+        """
 
     def check_writes_are_safe(self, notify: Notify, table: str = "") -> None:
         """Raise ``UsageError`` if writes would harm the database. ``table`` overrides the configured table."""
@@ -160,7 +163,8 @@ class DatabaseUnderTest:
         By default, they never do."""
 
     async def check_drop_is_safe(self, notify: Notify) -> None:
-        """Raise ``UsageError`` if deleting the table would harm the database."""
+        """Raise ``UsageError`` if it is unsafe to delete the table, for example because a disk has too little space to
+        log the deletions."""
 
     def drop_confirmation_prompt(self, *, all_keys: bool) -> str:
         """Return the confirmation prompt for dropping the table."""

@@ -1,4 +1,4 @@
-"""Opens and closes drivers safely."""
+"""A context manager that opens and closes a database driver. A close that hangs or fails only causes a warning."""
 
 from __future__ import annotations
 

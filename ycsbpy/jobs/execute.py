@@ -127,7 +127,7 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
 
 
 async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: JobResources) -> None:
-    """Prepare the table and run the phases. This is the first step of a job that writes."""
+    """Prepare the table and run the benchmark. Nothing is written to the database before this call."""
     running.job = with_server_monitoring(running.job, database, resources.driver)
     with _open_output_files(running, database) as files:
         async with database.recording_cluster_events(running), prepared_table(running, database, resources):

@@ -87,8 +87,8 @@ def finalize_report(
 
     Return the report with any new problems, and the comparison as text.
 
-    Set ``is_printed_later`` if you will print the report, and delete the job's crash recovery journal after printing.
-    Until then, the journal stays on disk as a backup, unless a report file was written.
+    This function normally deletes the partial results that were saved for crash recovery. With ``is_printed_later``, it
+    keeps them unless a report file was written. The caller must then delete them after printing the report.
     """
     document = with_txn_conflicts_as_warning(job, with_resume_advice(job, with_consistency_check_hint(job, document)))
     comparison: list[str] = []

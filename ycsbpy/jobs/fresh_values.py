@@ -25,7 +25,7 @@ _UPDATE_OPERATION_NAMES = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
 def seed_value_generator(job: Job, workload: Workload) -> None:
     """Seed the generator of field values with the ``valueseed`` property, or with a random number if that is unset.
 
-    Call this once per job. The warm-up and the run share the seed, but still generate different values.
+    One call per job is enough, because the warm-up and the run derive separate random streams from the seed.
     """
     chosen = job.config.optional_integer("valueseed")
     workload._ycsbpy_seed_values(secrets.randbits(64) if chosen is None else chosen)  # noqa: SLF001

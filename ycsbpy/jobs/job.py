@@ -76,10 +76,10 @@ class DeferredConfig:
     read_config: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
     build_job: Callable[[Config], Job]
     missing_properties_error: UsageError | None = None
-    """The error about required properties that the user has not set. It is held back, because the table's manifest may
-    still supply them. ``None`` if no property is missing."""
+    """The error to raise if required properties, such as ``recordcount``, cannot be read from the database. ``None`` if
+    the user has set them all."""
     on_job_rebuilt: Callable[[Job], None] = lambda _: None
-    """Called with the rebuilt job after the manifest has been read."""
+    """A callback that receives the final job, once its missing settings have been read from the database."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -235,8 +235,8 @@ class Job:
     def config_describes_records(self) -> bool:
         """Whether ``config`` matches the table name, record count and record format that the workload really uses.
 
-        A custom ``Workload`` may use settings of its own instead. Its load then stores no manifest, because a manifest
-        made from ``config`` would mislead later commands.
+        A custom ``Workload`` may use settings of its own instead. A load then does not save the values from ``config``
+        in the database, because they would mislead later commands.
         """
         if self.has_workload_object and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
@@ -258,7 +258,11 @@ class Job:
         return chosen
 
     def display_properties(self, *, include_defaults: bool = False) -> dict[str, str]:
-        """Return the properties to display: the non-default ones (or all), plus the command, profile and seed."""
+        """Return the settings to show to the user.
+
+        Settings with default values are omitted unless ``include_defaults`` is set. The command, the seed and the
+        compatibility mode (``profile``) are always included.
+        """
         shown = self.config.everything() if include_defaults else self.non_default_properties()
         return {**shown, "command": self.command, "profile": self.config.text("profile"), "seed": str(self.seed)}
 

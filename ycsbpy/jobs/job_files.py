@@ -69,7 +69,7 @@ def _is_path_property_in_use(config: Config, name: str) -> bool:
 
 
 def playground_files(spec: Spec) -> list[FileWithRole]:
-    """Return the programs, configuration files and state file of a playground that the command starts."""
+    """Return the files that a local TiKV test cluster uses: its executables, configuration files and state file."""
     from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME
 
     programs = files_with_role("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)

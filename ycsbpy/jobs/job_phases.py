@@ -55,9 +55,10 @@ async def run_phases(
     *,
     is_new: bool,
 ) -> None:
-    """Run all phases of a job. In a new database, a run loads the records first.
+    """Run all phases of a job, such as the warm-up and the measurement. In a new database, a run loads the records
+    first.
 
-    Only the measured phase is recorded in files.
+    ``files`` writes outputs such as latency logs, and receives only the measured phase.
     """
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
@@ -119,8 +120,8 @@ async def run_phases(
 async def _store_final_checkpoint(running: RunningJob, summary: Summary, idempotency_guard: IdempotencyGuard) -> None:
     """Save in the database how far a load got, so that ``--resume`` can continue it.
 
-    If the load has no checkpointer, nothing is saved. Such a load is not checked for lost records either, so a warning
-    is added if any connection broke.
+    Some loads do not track their progress, and so cannot check afterwards that their records still exist. For those,
+    only add a warning about possible data loss if a connection broke.
     """
     if (checkpointer := running.checkpointer) is not None:
         await checkpointer.store_final_checkpoint(summary)
@@ -174,8 +175,9 @@ async def _run_unmeasured_phase(
 async def _start_checkpointing(running: RunningJob, workload: Workload, table: Table | None) -> Checkpointer | None:
     """Start saving a load's progress in the database, so that ``--resume`` can continue it after an interruption.
 
-    The manifest and the first checkpoint are stored now, and the returned ``Checkpointer`` stores the later
-    checkpoints. Return ``None`` if the job is not a load, has no persistent table, or cannot store a manifest.
+    The load's settings and first checkpoint are stored now, and the returned ``Checkpointer`` stores the later
+    checkpoints. Return ``None`` if the job is not a load, has no persistent table, or has a custom workload whose
+    settings cannot be stored.
     """
     job = running.job
     if job.command != "load" or not job.config_describes_records or table is None:

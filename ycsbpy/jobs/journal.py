@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 __all__ = ["RecoveryJournal"]
 
 _FIRST_SAVE_DELAY_NS, _MAX_SAVE_INTERVAL_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SECOND
-"""The delay before the journal first saves partial results, and the maximum interval between saves.
+"""How soon a run first saves its partial results for crash recovery, and the maximum interval between later saves.
 
 The interval grows with the elapsed time, because each save can delay Python clients.
 """
@@ -88,7 +88,7 @@ class RecoveryJournal(NullObserver):
         self._total_series, self._inner_series = added((self._total_series, series)), added((self._inner_series, inner))
 
     def problem(self, problem: Problem) -> None:
-        """Remember a problem for the next save."""
+        """Record an error or warning, to be included when the partial results are next written to disk."""
         if self._thread is not None:
             self._problems.append(problem)
 

@@ -76,7 +76,8 @@ def check_job(
 def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobIntent) -> None:
     """Raise ``UsageError`` if the driver does not support the job. The driver need not be open.
 
-    The check is repeated after connecting, because the table's manifest may change the job's settings.
+    The check is repeated after connecting, because some settings, such as the record size, are then read from the
+    database.
     """
     capabilities, workload = capabilities_of(driver), job.workload
     _check_data_limits(job, capabilities.data_limits)
@@ -147,8 +148,8 @@ def _require_start_at_for_inserts(job: Job) -> None:
 def _check_data_limits(job: Job, limits: DataLimits) -> None:
     """Raise ``NotSupportedError`` if the database cannot handle the workload's scans, key length or record size.
 
-    A custom workload may not declare its operations and sizes in advance. It then passes this check, and any
-    unsupported operation fails during the run.
+    Custom workloads whose operations and sizes are unknown in advance pass this check. Their unsupported operations
+    fail during the run instead.
     """
     workload, database = job.workload, job.database
     names = workload.operation_names(Phase.RUN)

@@ -28,7 +28,7 @@ __all__ = ["LivenessProber"]
 
 _PROBE_TIMEOUT_S = 3.0
 _PROBE_INTERVAL_NS = 5 * NS_PER_SECOND
-"""The minimum time between two probes during one stall."""
+"""The minimum time between two checks of whether the server is alive, while operations get no responses."""
 _MAX_LIVENESS_PROBES = 20
 
 

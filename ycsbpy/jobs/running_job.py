@@ -55,7 +55,7 @@ class RunningJob:
     table_starts_empty: bool = False
     """Whether a sample of reads before the run found none of the expected records."""
     checkpointer: Checkpointer | None = None
-    """Stores the checkpoints of a load into a persistent table."""
+    """Saves a load's progress, so that the load can be resumed. ``None`` for a run, or if the database is temporary."""
     cluster_info: dict[str, str] = field(default_factory=dict)
     driver_info: dict[str, str] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)

@@ -75,7 +75,8 @@ async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: 
 async def connect(running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> JobResources:
     """Open the driver, read the table's metadata, and fill in the job's properties from it.
 
-    The database must already have been discovered. The driver stays open until ``stack`` closes.
+    Call ``find_or_start_database`` first, so that the server's address is known. The driver stays open until ``stack``
+    closes.
     """
     connection = await stack.enter_async_context(AsyncExitStack())
     await _open_job_driver(running, database, connection)
@@ -135,7 +136,8 @@ async def check_server(
     The monitoring stops the job if it endangers the server, for example by filling a disk. It lasts until ``stack``
     closes.
 
-    Return ``resources``, with a run's workload adjusted to the records that the table currently has.
+    Return the driver, table and workload to use. Unless the job is a load, the workload's key range is adjusted to the
+    records that currently exist.
     """
     job, driver, table = running.job, resources.driver, resources.table
     intent = summarize_job_for_driver(job, running.warn_once, is_new=resources.is_new_database)
@@ -162,8 +164,8 @@ async def check_server(
 async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncDriver) -> None:
     """Check that the server accepts one connection for every client, before a load changes the table.
 
-    A load with several processes skips this check. Their test connections would open at different times, which could
-    make a load balancer spread the clients unevenly over the servers.
+    A load with several processes skips this check. One process's test connections would interleave with another's real
+    ones, so a load balancer could spread the real connections unevenly over the servers.
     """
     job = running.job
     if job.settings.shard.is_unsharded:
@@ -175,8 +177,8 @@ async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncD
 async def _read_metadata(table: Table, *, is_needed: bool) -> None:
     """Read the table's metadata from the database.
 
-    A failed read raises an error only if ``is_needed`` is set. Other jobs continue without metadata; if the database is
-    really down, their operations will fail and report it.
+    If the read fails and ``is_needed`` is false, continue without metadata instead of raising. A real outage is still
+    reported later, when the benchmark's operations fail.
     """
     try:
         async with asyncio.timeout(None if is_needed else _TABLE_READ_TIMEOUT_S):

@@ -58,8 +58,8 @@ def workload_from_write_logs(
 ) -> tuple[CoreWorkload, Config]:
     """Build a workload that verifies a table against the logs of acknowledged writes from earlier commands.
 
-    ``gaps`` are the record ranges whose inserts were not acknowledged. The workload requires a record to exist if it
-    precedes the first gap, or if a log shows that it was written.
+    ``gaps`` are the record ranges whose inserts were not acknowledged. For example, if the first gap starts at record
+    500, all records below 500 must exist. A later record must exist only if a log shows that it was written.
 
     Return the workload, and a copy of ``config`` whose record count covers all logged records. Raises ``UsageError`` if
     the table was not loaded with ``dataintegrity=strict``, or if a log is incomplete.
@@ -107,7 +107,7 @@ class StrictVerificationResult(NamedTuple):
     """The result of comparing a table with the logs of acknowledged writes.
 
     - ``wrong_records``: the records that differ from their last acknowledged write.
-    - ``uncertain_keys``: the keys of the records whose last write is uncertain.
+    - ``uncertain_keys``: the keys whose value is valid, but for which the logs do not show which write was the last.
     """
 
     wrong_records: Sequence[RecordMismatch]
@@ -133,7 +133,8 @@ class StrictVerificationResult(NamedTuple):
 
 
 def collect_verification_result(data: IntegrityChecker) -> StrictVerificationResult:
-    """Collect the wrong and the uncertain records that the verification found."""
+    """Collect the results of a data verification: the records with a wrong value, and the keys for which several writes
+    could have been the last."""
     wrong, uncertain = [], []
     for key, region, store, expected, found in data.findings():
         name = key.decode("utf-8", "backslashreplace")

@@ -42,9 +42,10 @@ Default = TypeVar("Default")
 def fetch_table_config(
     database: str, config: Config, *, driver: DriverBase | None = None, on_workers: bool = False
 ) -> Config:
-    """Return ``config`` with its unset properties filled in from the table's manifest.
+    """Return ``config`` with unset properties, such as ``recordcount``, set to the values that the load stored in the
+    database.
 
-    Raises ``PropertyError`` if a user's value contradicts the manifest.
+    Raises ``PropertyError`` if a user's value contradicts a stored one.
 
     An unreachable database raises ``ClusterError`` or ``DriverError``. Set ``on_workers`` to get only a warning: remote
     workers may reach a database that this machine cannot.
@@ -62,7 +63,8 @@ def fetch_table_config(
 
 
 def with_manifest_warning(config: Config, error: Exception) -> Config:
-    """Return the configuration with a warning that this machine could not read the manifest."""
+    """Return a copy of ``config`` with a warning that the table's record count and format could not be read from the
+    database."""
     reason = f"this machine cannot read the manifest of the table ({error})"
     return config.with_warning(f"{reason}, so set recordcount as for the load")
 
@@ -73,7 +75,8 @@ def fetch_expected_records(
     """Connect to the database, and return the records that a verification must find in the table.
 
     Deleted records and unacknowledged inserts are excluded. ``config`` must come from ``fetch_table_config``. Raises
-    ``RunError`` if no record is left, and ``ClusterError`` or ``DriverError`` if the database is unreachable.
+    ``RunError`` if that leaves nothing to verify, and ``ClusterError`` or ``DriverError`` if the database is
+    unreachable.
     """
     everything = ExpectedRecords([config])
     if not uses_table_metadata(database, config, driver):
@@ -84,7 +87,10 @@ def fetch_expected_records(
 
 
 def fetch_manifest(database: str, config: Config) -> Manifest | None:
-    """Fetch the table's manifest, or return ``None`` if it has none. Raises the errors of ``fetch_table_config``."""
+    """Fetch the record count and format that the table's load stored in the database, or ``None`` if none are stored.
+
+    Raises ``ClusterError`` or ``DriverError`` if the database is unreachable.
+    """
 
     async def read(_: Driver | SyncDriver, table: Table) -> Manifest | None:
         return table.manifest
@@ -107,8 +113,10 @@ def uses_table_metadata(database: str, config: Config, driver: DriverBase | None
 
 
 def needs_settings_from_table(database: str, config: Config, driver: DriverBase | None) -> bool:
-    """Return whether a run must query the database to complete its settings, either by reading the table's manifest or
-    by detecting the size of a scenario's tables."""
+    """Return whether a run must query the database for settings such as ``recordcount``.
+
+    These settings come from metadata that the load stored, or from measuring the existing tables.
+    """
     can_find_size = isinstance(config, LoadConfig) and config.can_detect_table_size
     return uses_table_metadata(database, config.without("ignoremanifest") if can_find_size else config, driver)
 

@@ -1,7 +1,7 @@
-"""The parent process's part of a job that runs on workers.
+"""The parent process's part of a job that runs on several worker processes.
 
-Each worker runs the whole job for its shard. The parent does only what must happen once: it reads the manifest, drops
-the table, writes the files, and merges the results.
+Each worker runs its share of the operations. The parent does only what must happen once: it reads the table's metadata,
+drops the table, writes the output files, and merges the results.
 """
 
 from __future__ import annotations
@@ -51,6 +51,8 @@ class WorkerLauncher(Protocol):
 
 
 class StartedWorkers(Protocol):
+    """The interface through which the parent process controls its running worker processes."""
+
     async def run_phase(self, order: PhaseRequest) -> Summary:
         """Run one phase on the workers. Raises ``Interrupted`` if the job was stopped before any phase."""
 

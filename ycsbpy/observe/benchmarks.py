@@ -33,8 +33,8 @@ _MetricSample = tuple[float, float, float | None, float | None]
 class _BenchmarkSeries:
     """The throughput and latency samples behind one line of a dashboard chart.
 
-    Consecutive benchmark runs with the same name share a line. Each sample is (run id, (time, rate, p50, p99)), and
-    ``benchmark_id`` is the id of the latest run.
+    Consecutive benchmarks with the same name share a line. Each sample is (benchmark id, (time, rate, p50, p99)). The
+    field ``benchmark_id`` identifies the latest of these benchmarks.
     """
 
     benchmark_id: str

@@ -63,7 +63,7 @@ class Spread:
 
     @classmethod
     def of(cls, values: Collection[float]) -> Spread:
-        """Compute the minimum, maximum and relative difference of per-store values."""
+        """Compute the minimum, the maximum and ``(max - min) / mean`` of one value per TiKV store."""
         if not values:
             return cls(0, 0, 0)
         mean = sum(values) / len(values)
@@ -76,6 +76,7 @@ class LeaderReads:
 
     - ``read``: the number of Regions that responded.
     - ``without_key``: the number of Regions skipped because their range has no key that TiKV's API V2 accepts.
+    - ``seconds``: how long the reads took.
     - ``silent``: the error of each unresponsive store, by store id.
     - ``refused``: the error of each Region that rejected the read, by Region id.
     """

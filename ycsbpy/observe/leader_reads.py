@@ -44,7 +44,8 @@ if TYPE_CHECKING:
 __all__ = ["probe_region_leaders"]
 
 READ_TIMEOUT_S = 20.0
-"""The timeout for reading one group of Regions."""
+"""The timeout for one round of the health check, which reads one key from each of up to ``REGIONS_PER_PROBE_GROUP``
+Regions."""
 REGIONS_PER_PROBE_GROUP = 20_000
 """The maximum number of Regions whose leaders are tested with a read in one round.
 
@@ -52,7 +53,7 @@ A larger cluster takes several rounds. This limits memory use, and the number of
 again.
 """
 RETRY_TIMEOUT_S = 5.0
-"""How long Regions that split or change leaders are retried."""
+"""How long the health check retries a read that TiKV rejects, for example after a Region split or a leader change."""
 RETRY_PAUSE_S = 0.3
 READS_PER_BATCH = 256
 KEY_SPACE_STARTS = (b"r\0\0\0", b"x\0\0\0", b"m", b"t")
@@ -104,7 +105,10 @@ class _RegionLeaderProber:
     def read_with_retries(
         self, snapshot: Snapshot, fetch_snapshot: Callable[[], Snapshot], timeout_s: float, retry_s: float
     ) -> float:
-        """Read a group of Regions, retrying rejected reads. Return the elapsed seconds, excluding PD requests."""
+        """Read one key from each Region in ``snapshot`` to test its leader, and retry rejected reads.
+
+        Return the seconds that the reads took, excluding requests to PD.
+        """
         self.read_region_ids, seconds, deadline = set(), 0.0, math.inf
         while True:
             began = time.monotonic()
@@ -138,10 +142,11 @@ class _RegionLeaderProber:
             self.probe_remaining_regions(snapshot, timeout_s)
 
     def _group_by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:
-        """Group the pending test reads by the store that leads each Region: ``{store id: [(Region, key to read), …]}``.
+        """Choose a key to read in each Region that has not passed the health check yet, and group the Regions by their
+        leader's store.
 
-        Every store with a voting replica is included, even with an empty list, so that the caller can check that it
-        responds.
+        Return ``{store id: [(Region, key), …]}``. Every store with a voting replica is included, even with an empty
+        list, so that the caller can check that it responds.
         """
         voters = {peer.store_id for region in snapshot.regions for peer in region.peers if peer.role == "Voter"}
         region_keys: dict[int, list[tuple[RegionFacts, bytes]]] = {

@@ -1,4 +1,7 @@
-"""Stores a long sequence of objects as compressed pages to save memory. A Region object takes about 1 kB."""
+"""A sequence that keeps its items compressed to save memory.
+
+It holds the Region list of a large TiKV cluster, which would take about 1 kB per Region as Python objects.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,10 @@ Item = TypeVar("Item")
 
 
 class CompressedPage(NamedTuple):
-    """A compressed list of rows. Rows may contain only built-in types."""
+    """A chunk of consecutive items of a ``CompressedSequence``, marshalled and compressed with zlib.
+
+    ``marshal`` requires each item to consist only of built-in types.
+    """
 
     row_count: int
     data: bytes

@@ -1,7 +1,7 @@
 """A small client for PD's HTTP interface: its health, the stores and the Regions without a leader.
 
-It uses the standard library, because there are few requests and the host process should stay small. Paths and JSON are
-those of PD's ``/pd/api/v1``. Proxies set in the environment are ignored.
+It uses only the standard library. Requests are few, and the process that supervises a local cluster should stay small.
+Paths and JSON are those of PD's ``/pd/api/v1``. Proxies set in the environment are ignored.
 """
 
 from __future__ import annotations

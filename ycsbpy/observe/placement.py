@@ -19,7 +19,7 @@ __all__ = ["Rule", "read_rules", "rules_by_range", "uniform_voter_count"]
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """A PD placement rule: the number, role and allowed stores of the replicas in a key range."""
+    """A PD placement rule: the keys from ``start`` to ``end`` must have ``count`` replicas with the given ``role``."""
 
     count: int
     role: str = "voter"
@@ -66,12 +66,12 @@ class Rule:
 
 
 def read_rules(pd: PdHttp) -> tuple[Rule, ...]:
-    """Fetch the placement rules for TiKV stores.
+    """Fetch the replica placement rules for TiKV stores from PD.
 
     If placement rules are disabled, return one rule that is equivalent to PD's replication settings.
 
-    The order matters only for checking replica isolation. So the rules are sorted as PD applies them only if one of
-    them has an isolation level.
+    If any rule requires replicas in separate locations, the result is in PD's order of application. Otherwise the order
+    does not matter.
     """
     settings = pd.get("/config/replicate")
     if str(settings.get("enable-placement-rules", "false")).lower() == "false":

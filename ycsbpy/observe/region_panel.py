@@ -58,7 +58,8 @@ def render_region_overview(timeline: Timeline, top_panels: Sequence[Panel] = ())
 
 
 def render_region_charts(timeline: Timeline, top_panels: Sequence[Panel] = ()) -> str:
-    """Render the charts of Regions and leaders per store as HTML; empty if nothing has changed yet."""
+    """Render HTML charts of each store's Region and leader counts over time. A chart whose counts are constant is
+    omitted."""
     samples = timeline.samples
     begin_s = samples[0].at_s if samples else 0.0  # PD was not running before the first sample
     end_s = max([samples[-1].at_s if samples else 0.0, *(event.at_s for event in timeline.events)])

@@ -77,10 +77,10 @@ class StoreFacts:
 
     @property
     def _is_scored_by_free_space(self) -> bool:
-        """Whether the store is so low on disk space that PD's balance score reflects free space instead of data size.
+        """Whether PD treats this store as low on disk space when it balances Regions.
 
-        A normal score is at most 257 times the data size in MiB, and PD adds millions when space is low. So a score
-        above 1,000 times the data size indicates low space.
+        This is inferred from PD's load score for the store, to which PD adds a huge penalty when space is low. Without
+        the penalty, the score is at most 257 per MiB of data, so 1,000 per MiB is a safe threshold.
         """
         return self.score * self._weight > 1000 * (self.size_mib + 1)
 
@@ -133,8 +133,10 @@ class RegionFacts:
 class Snapshot:
     """The state of a TiKV cluster at one moment, as PD reports it.
 
-    ``operators`` describe PD's running scheduling operations, ``schedulers`` names the active schedulers, and
-    ``schedule`` holds PD's scheduling settings.
+    - ``operators``: PD's running scheduling operations.
+    - ``schedulers``: the names of PD's active schedulers.
+    - ``schedule``: PD's scheduling settings.
+    - ``rules``: the replica placement rules.
     """
 
     stores: Mapping[int, StoreFacts]
@@ -241,9 +243,10 @@ def wanted_voters(pd: PdHttp) -> int:
 
 @_wrap_parse_errors()
 def stores_of(answer: Any, asked_at: datetime | None = None) -> tuple[StoreFacts, ...]:
-    """Parse PD's ``/stores`` response into stores sorted by id.
+    """Parse PD's ``/stores`` response into stores sorted by id. Raises ``ClusterError`` if it is malformed.
 
-    ``asked_at`` is PD's time of the response. Raises ``ClusterError`` if the response is malformed.
+    ``asked_at`` is the response's timestamp on PD's clock, from which the age of each store's last heartbeat is
+    computed.
     """
     return tuple(
         sorted((_parse_store(store, asked_at) for store in answer.get("stores") or []), key=lambda store: store.id)

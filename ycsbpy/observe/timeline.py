@@ -1,7 +1,8 @@
-"""The history of a cluster in memory: Regions and leaders of each store over time, and events such as splits.
+"""Records in memory how a TiKV cluster changes over time.
 
-Samples are PD's counts. Events are derived from the differences between samples. A long history stays complete, but its
-samples get coarser. ``PdSampler`` is a thread that queries PD regularly; everything else does no I/O.
+The thread ``PdSampler`` polls PD for each store's number of Regions and leaders; nothing else here does I/O. Events
+such as splits are derived by comparing consecutive samples. To bound memory, a long history is downsampled rather than
+truncated.
 """
 
 from __future__ import annotations
@@ -52,7 +53,8 @@ class Sample:
 
     @classmethod
     def from_snapshot(cls, snapshot: Snapshot, at_s: float = 0.0) -> Sample:
-        """Make a sample from a snapshot."""
+        """Reduce a full snapshot of a TiKV cluster to the per-store statistics and totals that the timeline charts
+        need."""
         stores = tuple(sorted(snapshot.stores.values(), key=lambda store: store.id))
         return cls(at_s, stores, len(snapshot.regions), len(snapshot.operators))
 

@@ -56,7 +56,7 @@ class VerificationResult:
 
     @property
     def why(self) -> str:
-        """The first problem in one sentence; empty if there is none."""
+        """One sentence on why the cluster failed the verification; empty if it passed."""
         if self.good:
             return ""
         if not self.verdict.findings:

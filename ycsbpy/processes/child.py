@@ -63,9 +63,10 @@ def log_tail(path: Path, lines: int = LOG_TAIL_LINES) -> str:
 class ProcessSupervisor:
     """Owns child processes and temporary folders, and cleans them up when it closes.
 
-    Use it as a context manager: at the end, the children are stopped and the folders removed. Children can be started
-    at any time, from any thread. If this process is killed, the reaper gives the children ``reaper_grace_s`` seconds to
-    exit by themselves, then kills them.
+    Use it as a context manager. Children can be started at any time, from any thread.
+
+    If this process is killed, a watchdog process (the "reaper") cleans up instead. It gives the children
+    ``reaper_grace_s`` seconds to exit, then kills them.
     """
 
     def __init__(self, *, reaper_grace_s: float = reaper.EXIT_GRACE_PERIOD_S) -> None:
@@ -165,7 +166,8 @@ class ProcessSupervisor:
             child.stop(0.0)
 
     def close(self, grace_s: float = 5.0) -> None:
-        """Stop all children in parallel, remove the folders and end the reaper. Can be called more than once."""
+        """Stop all child processes in parallel, delete the temporary folders, and end the watchdog process. Can be
+        called more than once."""
         with self._lock:
             self._closed = True
             children, self._children = self._children[::-1], []

@@ -29,7 +29,10 @@ row, the request and the send buffer."""
 
 _CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
 _RESERVED_MEMORY_BYTES = 256 * 2**20
-"""Memory kept free for threads, operations in flight and the report. Libraries crash when memory is exhausted."""
+"""The memory kept in reserve for threads, operations in flight and writing the report.
+
+A job is stopped before it uses up this reserve, because some libraries crash if an allocation fails.
+"""
 _BYTES_BETWEEN_MEMORY_CHECKS = 8 * 2**20
 
 

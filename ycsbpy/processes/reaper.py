@@ -200,7 +200,7 @@ class Reaper:
             self.is_owner_done = True
 
     def clean_up(self, grace_s: float = EXIT_GRACE_PERIOD_S) -> None:
-        """Kill the children and remove the folders."""
+        """Kill the child processes and delete the temporary folders that a dead ycsbpy process has left behind."""
         self._send_stop_signals()
         deadline = time.monotonic() + grace_s
         while self._live_children() and time.monotonic() < deadline:
@@ -218,8 +218,8 @@ class Reaper:
     def _send_stop_signals(self) -> None:
         """Ask each child process to exit, with the signal that was registered for it.
 
-        If a child leads a Unix session, the session's members are recorded first, so that they can be killed later.
-        After the child has exited, its session id could belong to unrelated processes.
+        If a child leads a Unix session, first record the session's processes, so that they can be killed later. Looking
+        them up later would be unsafe, because the OS may by then have reused the session id.
         """
         for pid, start in self._live_children():
             signum, group = self.stop_signals.get(pid, (0, False))
@@ -233,7 +233,10 @@ class Reaper:
 
 
 def wait_for_owner(reaper: Reaper, owner: int, owner_start: str) -> None:
-    """Handle the owner process's messages until it is done or has exited, including messages still in the pipe."""
+    """Handle messages from the monitored process, whose pid is ``owner``, until it sends "done" or exits.
+
+    Messages that are still in the pipe when it exits are handled too.
+    """
     watched = [sys.stdin.fileno()]
     if hasattr(os, "pidfd_open"):
         with contextlib.suppress(OSError):
@@ -253,7 +256,8 @@ def wait_for_owner(reaper: Reaper, owner: int, owner_start: str) -> None:
 
 
 def main() -> int:
-    """Wait until the owner process exits, then clean up after it."""
+    """Wait until the process given by ``--owner`` exits, then remove any child processes and temporary folders that it
+    left behind."""
     parser = argparse.ArgumentParser()
     parser.add_argument("--owner", type=int, required=True)
     parser.add_argument("--owner-start", required=True)

@@ -1,4 +1,4 @@
-"""The limits that the workers of a job divide among themselves: concurrent logins, and the cores of a machine."""
+"""Divides CPU cores and the allowed number of concurrent database logins among a job's worker processes."""
 
 from __future__ import annotations
 

@@ -30,10 +30,10 @@ A coarse pass finds the plausible range, and a fine pass searches within that ra
 _LOG_LIKELIHOOD_CUTOFF = 12.0
 """A candidate capacity is discarded if its log-likelihood is this far below that of the best candidate."""
 _MAX_LOG_SLO_MISS_RATIO = 3.0
-"""Limits how much a rate far from the capacity can influence the capacity estimate.
+"""Limits how much a request rate far from the capacity can influence the capacity estimate.
 
-The estimator models ``log(SLO misses / allowed misses)``, and clamps it to plus or minus this value (3.0 is a factor of
-20). The model is not valid beyond that range.
+The estimator fits a curve to the number of SLO violations at each rate. The curve is valid only near the capacity, so
+it is clamped to between 1/20 and 20 times the allowed number. This constant is the natural logarithm of that factor.
 """
 _DEFAULT_SLO_MISS_BURST_SIZE = 20.0
 
@@ -51,7 +51,7 @@ class CapacityQuantiles(NamedTuple):
     """An estimate of the capacity (the rate at which an SLO is first missed), with its uncertainty.
 
     - ``median``: the central estimate.
-    - ``low``, ``high``: its 95 % interval.
+    - ``rate_lower_bound``, ``rate_upper_bound``: its 95 % interval.
     - ``conservative_rate``: a slightly lower estimate (the 35 % quantile), which is more likely to meet the SLO.
     """
 

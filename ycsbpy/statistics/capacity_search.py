@@ -73,7 +73,7 @@ class SearchEndReason(Enum):
     """The reason why a capacity search ended."""
 
     CONFIRMED = "held"
-    """The rate met the SLOs for half a minute."""
+    """The search found the capacity, and a final half-minute test at that request rate met the SLOs."""
     NOT_CONFIRMED = "not held"
     """Time ran out, and the sustained test of the final rate missed an SLO."""
     MISSED_AT_LOWEST_RATE = "too low"
@@ -81,19 +81,21 @@ class SearchEndReason(Enum):
     MAX_RATE_REACHED = "at most"
     """The highest allowed rate met the SLOs for half a minute."""
     STOPPED = "stopped"
-    """The caller ended the search, or time ran out before any rate missed an SLO."""
+    """The search ended early: either the caller stopped it, or it reached its time limit while still raising the
+    request rate."""
 
 
 @dataclass(frozen=True, slots=True)
 class SearchResult:
-    """The result of a search for the highest rate that meets the SLOs.
+    """The result of a search for the highest request rate that meets the SLOs.
 
     - ``rate``: that rate; 0 if no rate met the SLOs.
-    - ``low``, ``high``: its 95 % confidence interval. ``high`` is infinite if no rate missed the SLOs. After an early
-      stop, they may simply be the highest rate that passed and the lowest that failed.
+    - ``rate_lower_bound``, ``rate_upper_bound``: its 95 % confidence interval. The upper bound is infinite if no rate
+      missed the SLOs. After an early stop, the bounds may simply be the highest rate that passed and the lowest that
+      failed.
     - ``limiting_slo_index``: the index of the SLO that prevents a higher rate.
-    - ``stalled_seconds``: normally 0. If occasional stalls limited the rate, the number of seconds with a stall. The
-      interval is then unreliable.
+    - ``stalled_seconds``: the number of seconds in which the database briefly stalled. It is nonzero only if stalls,
+      rather than overload, caused the SLO violations. The confidence interval is then unreliable.
     """
 
     rate: float
@@ -146,7 +148,7 @@ class CapacitySearch:
         self._counts = [SloCountsAtTargetRate(rate) for _ in self._estimators]
 
     def discard_failed_steps_above(self, rate: float) -> None:
-        """Discard the steps above ``rate`` that missed an SLO."""
+        """Discard the measurements that were taken at request rates above ``rate`` and violated an SLO."""
         estimators = self._estimators
         for number in reversed(range(len(estimators[0].steps))):
             is_missed = any(estimator.slo_miss_ratio(estimator.steps[number]) > 1 for estimator in estimators)
@@ -254,13 +256,12 @@ class CapacitySearch:
         return max(1, round(seconds * self._duration_scale))
 
     def _probe_rate(self, rate: float) -> Iterator[SearchStep]:
-        """Yield one or two measurement steps that test whether ``rate`` meets the SLOs.
+        """Schedule a short test of whether the request ``rate`` meets the SLOs.
 
-        The second step is a retry after a narrow failure, so that a single stall does not keep the search from trying
-        higher rates.
+        If the test fails only moderately, it is repeated once, because the cause may have been a single stall.
 
-        If time permits, each step is long enough to have ten operations beyond the SLOs' highest percentile. For a p99,
-        that takes 1,000 operations.
+        The test lasts long enough to measure the SLOs' percentiles, if time permits. For example, a p99 needs 1,000
+        operations, so that ten lie above it.
         """
         needed = 10 / min(estimator.allowed_fraction for estimator in self._estimators) / rate
         step = SearchStep(rate, 2, min(self._scale_to_time_budget(30), max(5, round(needed))))
@@ -292,7 +293,7 @@ class CapacitySearch:
     # ---- the current step
 
     def _pass_counts_to_estimators(self) -> None:
-        """Pass the counts measured at the current rate to the capacity estimators. Do nothing if there are none."""
+        """Add the measurements taken at the current request rate, if any, to each SLO's capacity estimator."""
         if self._step is not None and self._counts[0].slo_misses:
             for estimator, counts in zip(self._estimators, self._counts, strict=True):
                 estimator.steps.append(counts)

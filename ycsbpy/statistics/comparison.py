@@ -68,7 +68,8 @@ _ASSUMED_SLOW_OPERATIONS_PER_BURST = 10
 Bursts increase the standard error of a percentile.
 """
 _MIN_STANDARD_ERROR = 0.003
-"""The lower limit for a metric's relative standard error."""
+"""The minimum relative standard error assumed for a run when runs are averaged. It keeps a run that looks very precise
+from getting too much weight."""
 
 _BASE_RUN_TO_RUN_STDDEV, _BASE_TAIL_LATENCY_STDDEV, MAX_RUN_TO_RUN_STDDEV = 0.02, 0.1, 0.3
 """The assumed relative standard deviations between repeated runs (0.02 is 2 %).
@@ -122,7 +123,7 @@ class Estimate(NamedTuple):
 
 
 class IntervalEstimate(NamedTuple):
-    """A metric's estimated value, with the bounds of its interval."""
+    """A metric's estimated value, with the bounds of its confidence interval."""
 
     value: float
     low: float
@@ -136,7 +137,8 @@ class Speed(Enum):
     SLOWER = "slower"
     SAME = "no difference"
     UNKNOWN = "inconclusive"
-    """The runs prove no change, and cannot exclude one that matters."""
+    """The results are too noisy to decide: the difference is not statistically significant, but could still be
+    large."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,7 +171,8 @@ class Change:
         return math.pow((1 + self.high) / (1 + self.low), (1 + _POWER_Z_SCORE / _critical_z(self._level)) / 2)
 
     def runs_to_show(self, share: float) -> float:
-        """Estimate how many runs of each build are needed to detect a relative change of ``share`` (0.05 is 5 %).
+        """Estimate how many runs are needed, both before and after a code change, to detect a relative difference of
+        ``share`` (0.05 is 5 %).
 
         This is the usual sample size formula for 80 % power. It adds Guenther's correction, ``z**2 / 4``, because the
         variance is estimated from the same runs.
@@ -178,7 +181,8 @@ class Change:
         return 2 * ((z + _POWER_Z_SCORE) * self.noise / math.log1p(share)) ** 2 + z**2 / 4 if share > 0 else math.inf
 
     def shown_by(self, runs: int) -> float:
-        """Estimate the smallest relative change that ``runs`` runs of each build would detect with 80 % probability."""
+        """Estimate the smallest relative change that would be detected with 80 % probability, if the old and the new
+        version were each benchmarked ``runs`` times."""
         return math.expm1((_critical_z(self._level) + _POWER_Z_SCORE) * self.noise * math.sqrt(2 / runs))
 
 
@@ -239,13 +243,11 @@ class _RunSegments:
     def estimate_percentile(self, percentile: float, level: float) -> Estimate:
         """Estimate a latency percentile and its standard error.
 
-        The standard error is found in two steps, shown here for the p99:
+        The standard error is derived from the lower half of the percentile's confidence interval, at the significance
+        ``level``. For example, if the true p99 could be as low as the measured p98.5, the gap between these two
+        latencies is used.
 
-        1. Find the lower confidence bound at the significance ``level``. For example, the true p99 may be as low as the
-           measured p98.5.
-        2. Convert the latency difference between the p98.5 and the p99 to a standard error.
-
-        The upper bound is not used, because too few operations lie above the p99 to measure it.
+        The upper half is not used, because too few operations lie above a high percentile to measure it.
         """
         z = _critical_z(level)
         t = critical_value(level, len(self._segments) - 1) if self._has_enough_segments else z
@@ -262,7 +264,10 @@ class _RunSegments:
         )
 
     def _tail_fraction_standard_error(self, percentile: float) -> float:
-        """Return the standard error of the fraction of operations above a percentile."""
+        """Return the standard error of a measured percentile's rank, as a fraction.
+
+        For example, 0.002 for the p99 means that the measured latency is really the 99 ± 0.2th percentile.
+        """
         share = 1 - percentile / 100
         by_chance = math.sqrt(self.total * share * (1 - share) + 1) / max(self.total, 1)
         if not self._has_enough_segments:
@@ -294,11 +299,12 @@ class _RunSegments:
 
 
 class PooledNoise:
-    """Estimates a metric's run-to-run variance from all tests of a sweep, because each test has only a few runs.
+    """Estimates how much a metric varies between repeated runs, by pooling the runs of many benchmark configurations.
 
-    A test is one combination of settings. ``rows`` has the metric's measurements, indexed by
-    ``[test][server][repetition]``. The tests must be statistically independent, so no run may appear in two of them,
-    even with different metrics.
+    A single configuration has too few runs for a reliable estimate.
+
+    ``rows`` has the measurements, indexed by ``[configuration][server][repetition]``. The rows must be independent, so
+    no run may appear in two rows, even with different metrics.
     """
 
     def __init__(self, rows: Iterable[Sequence[Sequence[Estimate]]]) -> None:
@@ -316,10 +322,10 @@ class PooledNoise:
         self._prior = RunToRunStddevPrior(likelihoods)
 
     def noise_prior_for(self, run_groups: Sequence[Sequence[Estimate]]) -> list[float]:
-        """Predict the run-to-run standard deviation of ``run_groups`` from the sweep's other runs.
+        """Predict how much the results in ``run_groups`` vary between runs, judging only by the other benchmark
+        configurations.
 
-        The result is a Bayesian prior. Entry ``i`` is the probability that the standard deviation is
-        ``STDDEV_MULTIPLIERS[i]`` times the expected one.
+        Return a Bayesian prior: one probability for each possible noise level in ``STDDEV_MULTIPLIERS``.
         """
         return self._prior.probabilities_excluding_tests(
             {self._row_of[key] for key in map(_run_group_key, run_groups) if key in self._row_of}
@@ -371,10 +377,13 @@ def combine_estimates(runs: Sequence[Estimate], level: float = 0.05) -> Interval
 
 
 class _RunGroupMean(NamedTuple):
-    """The weighted mean of a metric over a group of runs, computed for one assumed run-to-run standard deviation.
+    """The mean of a metric over repeated runs, in which more precise runs have more weight.
+
+    The weights also depend on the standard deviation between runs. That is unknown, so callers try several guesses, and
+    create one instance for each.
 
     - ``variance``: the variance of the mean.
-    - ``log_likelihood``: how well the assumed standard deviation explains the differences between the runs.
+    - ``log_likelihood``: how well the guess matches the observed differences between the runs.
     """
 
     mean: float
@@ -391,13 +400,12 @@ class _RunGroupMean(NamedTuple):
         return cls(mean, 1 / total, fit / 2, len(runs))
 
     def standard_error_of_difference(self, other: _RunGroupMean) -> float:
-        """Return the standard error of ``self.mean - other.mean``, for testing whether this group's mean is higher.
+        """Return a conservative standard error of ``self.mean - other.mean``, for testing whether ``self.mean`` is
+        higher.
 
-        The test depends on how much higher the true mean of ``other`` could be. ``other.variance`` may understate that,
-        because a percentile's error is estimated only from the latencies below it.
-
-        To be safe, the runs of ``other`` are assumed to be at least as noisy as this group's. That holds if the two
-        builds are equal, which is the null hypothesis.
+        ``other.variance`` may be too low, because a percentile's error is estimated without the latencies above that
+        percentile. So the runs of ``other`` are treated as at least as noisy as those of ``self``, as they would be if
+        nothing had changed.
         """
         alike = self.variance * self.run_count / other.run_count
         return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_TO_RUN_STDDEV**2 / other.run_count)))
@@ -412,7 +420,11 @@ def _run_group_key(runs: Sequence[Estimate]) -> tuple[float, ...]:
 
 
 def _fit_candidate_stddevs(run_groups: Sequence[Sequence[Estimate]]) -> dict[float, list[_RunGroupMean]]:
-    """Fit each group of runs at every candidate standard deviation."""
+    """Compute the weighted mean of each group of runs.
+
+    The weights depend on the standard deviation between runs, which is unknown, so a range of guesses is tried. Return
+    ``{guessed standard deviation: [mean of each group]}``.
+    """
     expected = fmean(min(run.spread, MAX_RUN_TO_RUN_STDDEV) for side in run_groups for run in side)
     return {
         expected * factor: [_RunGroupMean.from_runs(side, expected * factor) for side in run_groups]
@@ -423,14 +435,15 @@ def _fit_candidate_stddevs(run_groups: Sequence[Sequence[Estimate]]) -> dict[flo
 def _fit_and_weight_candidate_stddevs(
     run_groups: Sequence[Sequence[Estimate]], shared: PooledNoise | None = None
 ) -> tuple[list[list[_RunGroupMean]], list[float]]:
-    """Estimate the mean of each group of runs, once for each candidate run-to-run standard deviation.
+    """Compute the possible means of each group of runs, and how probable they are.
 
-    The true standard deviation is unknown, so callers average over the candidates. Return two lists:
+    A group's weighted mean depends on the standard deviation between runs. That is unknown, so a range of guesses is
+    tried. Return two lists:
 
-    - The means, indexed by ``[candidate][group]``.
-    - Each candidate's posterior probability. Candidates above ``MAX_RUN_TO_RUN_STDDEV`` are strongly penalised.
+    - The means, indexed by ``[guess][group]``.
+    - The probability that each guess is right. Guesses above ``MAX_RUN_TO_RUN_STDDEV`` are treated as unlikely.
 
-    ``shared`` supplies a prior learned from the other runs of a sweep.
+    ``shared`` improves the probabilities with data from other benchmark configurations.
     """
     fits, prior = _fit_candidate_stddevs(run_groups), (shared or PooledNoise([run_groups])).noise_prior_for(run_groups)
     weights = normalize_log_weights(

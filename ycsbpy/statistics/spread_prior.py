@@ -1,13 +1,14 @@
-"""Estimates a test's *noise*, the standard deviation between its repeated runs, from the other tests in a sweep.
+"""Estimates a benchmark's *noise*: the standard deviation of its results between repeated runs.
 
-A test's own three runs per server are too few to measure its noise. So the tests are pooled on the assumption that most
-are similarly noisy, as in a moderated t-test. Outliers are allowed: a noisy test keeps a wide confidence interval,
-without widening those of the steady tests.
+Three runs are too few to measure noise. But when many benchmarks run in one session, most are similarly noisy, so their
+data can be pooled, as in a moderated t-test. An unusually noisy benchmark still gets a wide confidence interval,
+without widening the others.
 
-The Bayesian model has two levels:
+The method is Bayesian:
 
-- Each test's noise is its expected noise times one of the ``STDDEV_MULTIPLIERS``.
-- The sweep has a typical multiplier. One of the ``_DISTRIBUTION_SHAPES`` describes how the tests scatter around it.
+1. The fluctuation within each run gives a first guess of a benchmark's noise.
+2. The true noise is that guess times an unknown factor, one of ``STDDEV_MULTIPLIERS``.
+3. The other benchmarks show which factors are probable.
 
 The constants were chosen with the simulations in ``test_error_rates.py``.
 """
@@ -28,11 +29,11 @@ __all__ = ["STDDEV_MULTIPLIERS", "RunToRunStddevPrior", "normalize_log_weights"]
 
 
 class _NoiseDistributionShape(NamedTuple):
-    """One assumption about how much the run-to-run noise differs between the tests of a sweep.
+    """A hypothesis about how alike benchmarks are in their repeatability, such as "nearly all are equally noisy".
 
-    - ``probability``: the prior probability that this assumption is right.
-    - ``outlier_fraction``: the fraction of tests that can be far noisier than the rest.
-    - ``log_noise_stddev``: how much the noise differs among the rest, as a standard deviation on a log scale.
+    - ``prior_probability``: the probability of the hypothesis before any results are seen.
+    - ``outlier_fraction``: the fraction of benchmarks that can be far noisier than the rest.
+    - ``log_noise_stddev``: how much the rest differ from each other, on a log scale (0.15 is about 15 %).
     """
 
     probability: float
@@ -57,11 +58,14 @@ _OUTLIER_LOG_NOISE_STDDEV = 1.0
 
 
 class RunToRunStddevPrior:
-    """The prior distribution of a test's run-to-run standard deviation, learned from the other tests in a sweep."""
+    """A Bayesian prior for how much a benchmark's result varies between runs, learned from other benchmarks in the same
+    session."""
 
     def __init__(self, rows: Sequence[Sequence[float]]) -> None:
-        """Build the prior. ``rows`` has, for each test, the likelihood of its runs at each noise level in
-        ``STDDEV_MULTIPLIERS``."""
+        """Learn from several benchmarks how much results typically vary between runs.
+
+        ``rows[b][i]`` is the likelihood of benchmark ``b``'s results if its noise level is ``STDDEV_MULTIPLIERS[i]``.
+        """
         self._evidence = [
             [math.log(_dot_product(row, each)) for each in _candidate_noise_distributions()] for row in rows
         ]
@@ -74,10 +78,10 @@ class RunToRunStddevPrior:
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
 
     def probabilities_excluding_tests(self, indexes: Collection[int]) -> list[float]:
-        """Return the prior probability of each run-to-run noise level in ``STDDEV_MULTIPLIERS``.
+        """Predict how noisy the benchmarks at ``indexes`` are, using only the results of the other benchmarks.
 
-        The prior is learned from all tests of the sweep except those at ``indexes``. Pass the tests that are being
-        compared. The comparison itself uses their runs, which would otherwise count twice.
+        Return one probability for each noise level in ``STDDEV_MULTIPLIERS``. The benchmarks' own results are excluded
+        because the caller adds them afterwards, and they must not count twice.
         """
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
         weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)
@@ -95,10 +99,10 @@ def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
 
 @cache
 def _candidate_noise_distributions() -> list[list[float]]:
-    """Return a table of how much run-to-run noise each of the ``_CANDIDATE_NOISE_MODELS`` predicts.
+    """Precompute the probability distribution of a benchmark's run-to-run noise under each hypothesis.
 
-    Entry ``[m][i]`` is the probability, under model ``m``, that a test is ``STDDEV_MULTIPLIERS[i]`` times as noisy as
-    expected.
+    The result has a row for each hypothesis in ``_CANDIDATE_NOISE_MODELS``, and a column for each noise level in
+    ``STDDEV_MULTIPLIERS``. Each row sums to 1.
     """
     distributions = []
     for typical, shape in _CANDIDATE_NOISE_MODELS:

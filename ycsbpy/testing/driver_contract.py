@@ -161,7 +161,7 @@ class DriverContract:
 
     @pytest.fixture
     def driver(self) -> Driver | SyncDriver:
-        """The driver to test, not open."""
+        """Return the driver to test. Do not open it; the test suite does that."""
         raise NotImplementedError("override the fixture `driver`")
 
     @pytest.fixture
@@ -176,7 +176,8 @@ class DriverContract:
 
     @pytest.fixture
     def neighbours(self, table: str) -> Sequence[str]:
-        """The names of further empty tables that sort right next to ``table``."""
+        """The names of empty tables that sort just before and after ``table``. Tests use them to check that scans and
+        writes stay within one table."""
         return [f"{table}0", f"{table}z", table[:-1]]
 
     @pytest.fixture
@@ -249,12 +250,14 @@ class DriverContract:
         assert list(row.items()) == list({**record, **change}.items())
 
     def test_an_update_adds_a_field_in_its_place(self, session: Session, table: str) -> None:
+        """Check that fields stay in their configured order when an update adds one."""
         first, second, third = self.fields[:3]
         session.insert(table, b"key", {first: b"1", third: b"3"})
         session.update(table, b"key", {second: b"2"})
         assert list((session.read(table, b"key").row or {}).items()) == [(first, b"1"), (second, b"2"), (third, b"3")]
 
     def test_an_update_of_a_missing_record_makes_none(self, session: Session, table: str) -> None:
+        """Check that updating a missing record does not create it."""
         assert session.update(table, b"key", self.record()) == Result(Outcome.NOT_FOUND)
         assert session.read(table, b"key").outcome is Outcome.NOT_FOUND
 
@@ -346,6 +349,7 @@ class DriverContract:
         assert session.scan(table, keys[100], 1000).rows == [{self.fields[0]: key} for key in keys[100:1100]]
 
     def test_without_scans_a_scan_fails(self, session: Session, table: str) -> None:
+        """Check that a scan succeeds if the driver declares support for scans, and fails otherwise."""
         session.insert(table, b"key", self.record())
         expected = Outcome.OK if capabilities_of(session.driver).data_limits.scans else Outcome.FAILED
         assert session.scan(table, b"key", 1).outcome is expected
@@ -353,6 +357,7 @@ class DriverContract:
     # -- parallel calls
 
     def test_calls_at_once_do_not_mix(self, session: Session, table: str) -> None:
+        """Check that concurrent calls each get their own result."""
         keys = [f"user{number}".encode() for number in range(64)]
         inserts = session.at_once([(OpKind.INSERT, table, key, self.record(key.decode())) for key in keys])
         assert {result.outcome for result in inserts} == {Outcome.OK}
@@ -364,6 +369,7 @@ class DriverContract:
         assert {result.outcome for result in results[1::2]} == {Outcome.NOT_FOUND}
 
     def test_one_record_takes_writes_from_many(self, session: Session, table: str) -> None:
+        """Check that concurrent updates of one record all succeed, and leave its other fields intact."""
         session.insert(table, b"key", self.record())
         name = self.fields[0]
         results = session.at_once([(OpKind.UPDATE, table, b"key", {name: b"%d" % number}) for number in range(16)])
@@ -373,7 +379,7 @@ class DriverContract:
         assert {**row, name: b""} == {**self.record(), name: b""}
 
     def test_it_agrees_with_the_reference(self, session: Session, table: str) -> None:
-        """150 random calls return the same results as ``MemoryTables``."""
+        """Check that 150 random calls give the same results as an in-memory reference database."""
         reference, rng = MemoryTables(self.fields), random.Random(20)  # noqa: S311  the same calls each time
         for _ in range(150):
             call = self._random_call(rng, table, capabilities_of(session.driver).data_limits)
@@ -408,8 +414,8 @@ class DriverContract:
         }[kind]
 
     def test_batches_answer_as_single_calls_would(self, session: Session, table: str) -> None:
-        """60 random batches return the same results for each row as ``MemoryTables``. Keys may repeat within a
-        batch."""
+        """Check that 60 random batches give the same result for each row as an in-memory reference database. Keys may
+        repeat within a batch."""
         if not session.driver.batches:
             pytest.skip("this driver has no batches")
         reference, rng = MemoryTables(self.fields), random.Random(21)  # noqa: S311  the same calls each time
@@ -470,6 +476,7 @@ class DriverContract:
         assert session.read(table, b"c").outcome is Outcome.NOT_FOUND
 
     def test_what_it_says_of_itself_is_text(self, session: Session) -> None:
+        """Check that the driver has a name, and that ``describe()`` returns only strings."""
         assert session.driver.name
         assert all(isinstance(text, str) for fact in session.driver.describe().items() for text in fact)
 
@@ -480,6 +487,7 @@ class DriverContract:
     def test_a_database_that_is_not_there_is_one_clear_line(
         self, unreachable_driver: Driver | SyncDriver | None
     ) -> None:
+        """Check that opening an unreachable database raises an error with a one-line message."""
         if unreachable_driver is None:
             pytest.skip("this driver has no database to miss")
         with pytest.raises((DriverError, ClusterError)) as caught, Session(unreachable_driver, type(self).loop_factory):

@@ -46,7 +46,11 @@ class Step:
 
 @dataclass(slots=True)
 class Call:
-    """A recorded call. ``ended_ns`` and ``result`` are ``None`` while it is running, or if it raised an exception."""
+    """The record of one call to a ``ScriptedDriver``.
+
+    ``number`` is the call's sequence number, from 0. ``ended_ns`` and ``result`` are ``None`` while the call is
+    running, or if it raised an exception.
+    """
 
     number: int
     kind: OpKind
@@ -120,7 +124,7 @@ class ScriptedDriver(Driver):
     async def read_modify_write(
         self, table: str, key: bytes, fields: Sequence[str] | None, values: Mapping[str, bytes]
     ) -> Result:
-        """Read and update a record as a single scripted call."""
+        """Read and update a record. An injected delay or failure applies once, to the whole operation."""
 
         def serve() -> Result:
             read = self.tables.read(table, key, fields)
