@@ -120,8 +120,9 @@ class CallRequestSequence {
                               [&](std::string_view one) { on_row_response(_requests.items[at++].row_index, one); });
     }
 
-    /// Called when etcd rejects the gRPC message in flight, to set the outcome of each record in that message. `error`
-    /// is the gRPC status name followed by `message`.
+    /// Called when etcd responds with an error, to set the outcome of each record in the failed request.
+    ///
+    /// `message` is etcd's error text. `error` is the same text, prefixed with the name of the gRPC status.
     void on_error(std::string_view error, std::string_view message) {
         if (_call->verb == Verb::update && method() == Method::put && message == _table.no_such_key) {
             return _call->mark_not_found(_call->rows[0]);
@@ -146,8 +147,9 @@ class CallRequestSequence {
             bodies.clear();
             items.clear();
         }
-        /// Add a request to this list. The caller must first append the encoded request to `bodies`. `row_index`
-        /// identifies the record of the batch that the request reads or writes.
+        /// Record where a newly encoded etcd request ends, and which row of the batch it serves.
+        ///
+        /// Call this right after appending the request's bytes to the buffer `bodies`.
         void register_request(std::uint32_t row_index) { items.push_back({row_index, bodies.size()}); }
         [[nodiscard]] std::size_t size() const noexcept { return items.size(); }
         [[nodiscard]] std::string_view body(std::size_t at) const noexcept {
@@ -169,8 +171,9 @@ class CallRequestSequence {
 
     /// Return the indexes of all batch rows that are sent in the same etcd request as the row `row_index`.
     ///
-    /// Inserts or updates of the same key share one request, because an etcd transaction may put a key only once. Any
-    /// other row has its own request. The span then points at the argument itself, so do not pass a temporary.
+    /// Inserts or updates of the same key share one request, because an etcd transaction may put a key only once.
+    ///
+    /// The result may point to `row_index`, so do not pass a temporary.
     [[nodiscard]] std::span<const std::uint32_t> rows_sharing_request(const std::uint32_t& row_index) const {
         if (_call->rows.size() > 1 && (_call->verb == Verb::insert || _call->verb == Verb::update)) {
             return _call->rows_with_key(_call->rows[row_index].key);

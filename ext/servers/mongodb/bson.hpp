@@ -134,7 +134,7 @@ class ElementReader {
     servers::Reader _remaining{{}};
 };
 
-/// Encodes BSON elements. `begin` and `open` return the offset to pass to `close`.
+/// Encodes BSON elements. Starting a document returns an offset, which the caller passes back to end the document.
 class Writer {
   public:
     explicit Writer(servers::Output& out) noexcept : _out(out) {}

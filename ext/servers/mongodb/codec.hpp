@@ -76,8 +76,8 @@ class Session final : public servers::Session {
         _call = nullptr;
     }
 
-    /// Call `work(row)` for each of these records that has no final outcome yet. If a record's key occurs in several
-    /// rows of the batch, `work` is called for each such row.
+    /// Call `work` for each unfinished operation of the batch that accesses one of `records`. A batch can have several
+    /// operations on the same record.
     template <class Work>
     void for_each_unfinished_row(RowIndexes records, Work work) {
         for (const std::uint32_t record : records) {

@@ -23,8 +23,9 @@ using RowIndexes = std::span<const std::uint32_t>;
 
 enum class WriteKind : std::uint8_t { insert, replace, update, remove };
 
-/// The collection and the options for each MongoDB command, which Python supplies with a new connection. Options, such
-/// as the write concern, are already encoded as BSON.
+/// The settings that a connection includes in its MongoDB commands, such as the collection and the write concern.
+///
+/// The Python driver provides them, with the read and write options already encoded as BSON.
 struct CommandOptions {
     explicit CommandOptions(const servers::CodecArgs& login)
         : table(login.at(0)),

@@ -230,8 +230,7 @@ class HashSession final : public Session {
 
     /// Whether an earlier update of the same key and field in this batch is still in progress.
     ///
-    /// Normally, an HSET that overwrites a field proves that the record existed. After such an earlier update it proves
-    /// nothing, because that update's HSET may have just created the field.
+    /// If so, HSET's reply cannot show whether the record existed: the earlier update may have just created the field.
     [[nodiscard]] static bool has_earlier_pending_update(Call& call, const Row& row) {
         if (call.rows.data() + call.finished_row_count() >= &row) {
             return false;

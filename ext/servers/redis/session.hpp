@@ -111,7 +111,8 @@ class Session : public servers::Session {
     /// Choose the first Redis command to send for one record of a batch. Returns `none` if the record needs no command,
     /// because the command for another occurrence of its key covers it.
     [[nodiscard]] virtual RecordCommand first_command_for(Call& call, const Row& row) = 0;
-    /// Send the Redis command that `sent` describes. An operation on one record can need several commands in sequence.
+    /// Encode one Redis command, such as HSET, into the output buffer. An operation can need several commands in
+    /// sequence.
     virtual void send(PendingCommand sent) = 0;
     /// Called for each reply that is not an error, to set the record's outcome or send its follow-up command.
     virtual void on_reply(PendingCommand sent, const Reply& reply, std::int64_t now_ns) = 0;
@@ -119,7 +120,8 @@ class Session : public servers::Session {
     [[nodiscard]] virtual RecordCommand command_after_redirect(const PendingCommand& sent) = 0;
     virtual void on_error_reply(const PendingCommand& sent, std::string_view code, std::string_view message) = 0;
 
-    /// Write a command's name and key. The caller must append `more` arguments.
+    /// Write the name and key of a Redis command. `more` is the number of arguments that the caller will append after
+    /// the key.
     void begin_command(const PendingCommand& sent, std::string_view name, std::size_t more = 0) {
         if ((sent.call->step & kAsking) != 0) {
             out.bytes("*1\r\n$6\r\nASKING\r\n");

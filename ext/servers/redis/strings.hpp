@@ -73,7 +73,8 @@ class StringSession final : public Session {
         }
     }
 
-    /// Apply the updates of all rows with this key in order, each on top of the previous one.
+    /// Apply a batch's updates of `key` to the key's current JSON value, `stored`. Sends one SET per update; each
+    /// includes the earlier updates' changes.
     void apply_updates(Call& call, std::string_view key, std::string_view stored) {
         std::string last;
         const auto row_indexes = call.rows_with_key(key);

@@ -42,8 +42,10 @@ class SingleStatementCodec final : public servers::Codec {
         }
     }
 
-    /// Create the session of a new connection. If the last item of `login` is not 0, the session prepares all the
-    /// scenario's statements before it accepts operations.
+    /// Create the protocol state of a new SQL connection.
+    ///
+    /// `login` lists the connection's settings. The last setting is a flag: if nonzero, all the workload's statements
+    /// are prepared before the first operation.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         const bool prepares_ahead = servers::parse_uint(login.back()) != 0;
         return std::make_unique<Session>(*this, _make_protocol(login, _settings.max_prepared), prepares_ahead);
@@ -152,8 +154,8 @@ class SingleStatementCodec final : public servers::Codec {
       private:
         /// Prepare the workload's next SQL statement on the server, ahead of its first use.
         ///
-        /// PostgreSQL needs the parameter types for this. All statements of a benchmark phase have the same types, so
-        /// they are copied from a sample operation.
+        /// PostgreSQL needs the parameter types, which are copied from a sample operation. One sample is enough,
+        /// because the statements differ only in their table.
         void prepare_next_statement() {
             const std::vector<Operation>& examples = _codec._context.source().python_workload_info()->examples;
             if (_prepared == _codec._to_prepare.size() || examples.empty()) {

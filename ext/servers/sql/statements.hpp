@@ -89,8 +89,8 @@ class SqlTextCache {
     /// Set `fields` to the columns that an INSERT of these rows must name. An empty list stands for all configured
     /// columns, which is the usual case.
     ///
-    /// A custom workload may write extra columns. The list then has all configured columns, because an insert replaces
-    /// the whole record, followed by the extra ones.
+    /// If a custom workload writes extra columns, they are listed after the configured ones. No configured column is
+    /// omitted, because an insert replaces the whole record.
     void choose_insert_fields(std::span<const servers::Row* const> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (!rows.front()->op->is_external) {
@@ -126,7 +126,8 @@ class SqlTextCache {
     static constexpr std::size_t kMaxCachedStatements = 4096;
     static constexpr std::size_t kMaxPreparedFields = 16;
 
-    /// Set `fields` to the union of the fields that the rows read.
+    /// Choose the columns to SELECT for a batch of reads. `fields` receives every column that any of the reads
+    /// requests. An empty list stands for all configured columns.
     void choose_query_fields(std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
         for (const servers::Row& row : rows) {
             if (row.op->fields_to_read().empty()) {

@@ -68,8 +68,9 @@ class Session {
     void retry_in_pool(Call& call, std::uint32_t pool) { ended.push_back({&call, pool}); }
 };
 
-/// One database protocol on one engine thread. It creates a `Session` per connection, and holds the sessions' shared
-/// state.
+/// The base class for implementations of a database's wire protocol. It creates a `Session` for each connection.
+///
+/// Each thread has its own codec, which holds the state that the thread's connections share.
 class Codec {
   public:
     virtual ~Codec() = default;

@@ -37,8 +37,8 @@ class Connection {
 
     /// Wait for a response with a blocking read into `buffer`, which saves the system call for polling.
     ///
-    /// Returns true if data arrived or the connection was lost. The caller must then call `receive` with the same
-    /// buffer, to process that result. After false, the caller must poll as usual.
+    /// - Returns true if data arrived or the connection was lost. Next, call `receive` with the same buffer.
+    /// - Returns false if nothing was read. Next, poll the socket as usual.
     [[nodiscard]] bool try_blocking_read(std::span<std::byte> buffer) noexcept {
         if (_can_prefetch && calls != 0 && !is_blocked) {
             _prefetched = loop::read_blocking(fd(), buffer);

@@ -20,7 +20,7 @@ class JsonRecord {
   public:
     explicit JsonRecord(const std::vector<std::string>& names) : _names(names) {}
 
-    /// Encode a new record from the values of this row.
+    /// Return a JSON object with the field values that a write operation generates.
     [[nodiscard]] std::string_view encode_new_record(const Call& call, const Row& row) {
         _members.clear();
         return encode_updated_record(call, row);
@@ -69,7 +69,7 @@ class JsonRecord {
         return _plain;
     }
 
-    /// Apply the row's new field values to the most recently parsed record, and return the updated JSON.
+    /// Apply an update operation to the JSON object last given to `parse`, and return the new JSON text.
     ///
     /// The result points into an internal buffer. To apply a further update, pass a copy of the result to `parse`.
     [[nodiscard]] std::string_view encode_updated_record(const Call& call, const Row& row) {

@@ -45,8 +45,9 @@ class Client : public engine::PhaseClient {
         return true;
     }
 
-    /// The outcome of the finished operation, combined over all records of a batch. Valid once no driver call is left,
-    /// that is, after `begin_update_after_read` has returned false.
+    /// Return the operation's outcome, such as success or failure. A batch has one combined outcome.
+    ///
+    /// Call this only after the operation has finished, which `begin_update_after_read` signals by returning false.
     [[nodiscard]] Outcome outcome() const noexcept {
         return batch == nullptr ? call.rows.front().outcome : batch->outcome(op.kind != OpKind::read);
     }

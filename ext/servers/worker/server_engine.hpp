@@ -79,15 +79,18 @@ class ServerEngine final : public engine::PhaseEngine {
     /// A descriptor that becomes readable when a connection is lost.
     [[nodiscard]] int lost_connection_event_fd() const noexcept;
     [[nodiscard]] std::vector<std::uint64_t> take_lost_connections();
-    /// Return the connections that were closed with a request in flight, for example by a forced stop of the run.
-    /// Python then cancels those requests on the server.
+    /// Return the connections that were closed with a request in flight, so that the caller can cancel those requests
+    /// on the server.
     ///
     /// Each item has the connection's `slot_id` and a duplicate of its socket, or -1 if duplicating failed. The caller
-    /// must close the duplicate. `take_lost_connections` never reports a connection before it is available here.
+    /// must close the duplicate.
+    ///
+    /// These connections appear here first, and only then in `take_lost_connections`.
     [[nodiscard]] std::vector<std::pair<std::uint64_t, int>> take_interrupted_connections();
 
-    /// Record why Python cannot connect to a pool's server. Operations that time out waiting for a connection report
-    /// this message. An empty string clears it.
+    /// Record why connecting to a database server failed. `pool` is the index of that server's connection pool.
+    ///
+    /// Operations that time out waiting for a connection report this message. An empty string clears it.
     void set_connect_error(std::uint32_t pool, const std::string& problem);
 
     /// Send new routing information, such as a Redis Cluster slot map, to the codec of each engine thread.

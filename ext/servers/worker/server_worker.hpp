@@ -215,8 +215,11 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         with_connection(connection, [&] { _received_ns = connection.receive(_read_buffer); });
     }
 
-    /// Run `work` on a connection, then send its output, collect finished calls and update its pool. Closes the
-    /// connection on an error.
+    /// Run the callback `work`, which uses `connection`, and close the connection if a protocol or network error
+    /// occurs.
+    ///
+    /// After the callback, this sends any new requests, completes the finished operations, and marks the connection as
+    /// free or busy.
     template <class Work>
     void with_connection(Connection& connection, Work&& work) {
         const bool was_busy = std::exchange(_is_busy, true);
@@ -235,8 +238,9 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _is_busy = was_busy;
     }
 
-    /// Send a connection's output now if it can take no more calls. Otherwise wait until the end of this event loop
-    /// iteration, so that several requests share one write.
+    /// Send a connection's buffered requests, now or at the end of this event loop iteration.
+    ///
+    /// Sending is deferred while more requests can be pipelined on the connection, so that they share one system call.
     void send_or_defer(Connection& connection) {
         if (!connection.session().accepts_call()) {
             send(connection);
@@ -293,8 +297,9 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
-    /// Close a connection, and end its calls with this error. Python reports the loss and reconnects, except after a
-    /// forced stop.
+    /// Close a connection, and end its operations in flight with `error`.
+    ///
+    /// Unless the run is being aborted, this also notifies the Python driver, which reports the loss and reconnects.
     void close(Connection& connection, std::string_view error, std::string_view detail) {
         if (std::exchange(connection.is_closed, true)) {
             return;
