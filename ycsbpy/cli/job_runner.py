@@ -109,12 +109,10 @@ def _announce_written_files(job: Job, document: Document, notify: Callable[[str]
 
 
 def _keep_or_remove_recovery_journal(job: Job, document: Document, *, was_printed: bool) -> None:
-    """Clean up the run's crash-recovery file, unless the result could not be printed.
+    """Keep a finished run's crash-recovery file only while it holds the sole copy of the result.
 
-    An unprinted result is saved in the recovery file, where ``ycsbpy report`` can find it.
-
-    After a printed result, the recovery file is deleted. If the job has a JSON or HTML report, this deletion is left to
-    the code that writes the report.
+    If printing the result failed, the result is saved in that file for ``ycsbpy report``. Otherwise the file is
+    deleted: here, or by the report writer if the job has a JSON or HTML report.
     """
     if not was_printed:
         with ignore_first_interrupt():

@@ -67,10 +67,10 @@ STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
 @dataclass
 class ParentProcess:
-    """The link from a background playground to the process that started it.
+    """The pipes between a local cluster's background supervisor and the process that started it.
 
-    The pipe ``owner_fd`` closes when the parent exits. The pipe ``ready_fd`` carries startup messages to the parent.
-    Both are None for a foreground playground.
+    ``owner_fd`` closes when the parent exits. ``ready_fd`` carries startup messages to the parent. Both are None if the
+    supervisor runs in the foreground.
     """
 
     owner_fd: int | None = None

@@ -45,7 +45,7 @@ class _NotReadyError(ClusterError):
 
 
 class ClusterSource(enum.Enum):
-    """How the cluster was chosen. ``GIVEN`` is the user's address, and ``FOUND`` is a PD at the default address."""
+    """How the TiKV cluster for a command was chosen."""
 
     GIVEN = "given"
     PLAYGROUND = "playground"

@@ -1,8 +1,9 @@
-"""Reads and writes ``playground.json``, which lists the servers that keep their data in a data folder.
+"""Reads and writes ``playground.json``, the list of a local TiKV cluster's servers in its data folder.
 
-A restarted playground uses the file to start the same stores on the same ports. The file is first written when the
-cluster is ready. From then on, every store's folder must be kept, because even a store that has just joined may hold
-replicas.
+The file lets the cluster restart with the same stores on the same ports. It is first written when the cluster is ready.
+
+The file's presence also stops the cleanup after a failure from deleting store folders. In a working cluster, even a
+store that has just joined may hold replicas.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Monitoring of a playground: configuration files for Prometheus, and a small web site with the dashboard.
+"""Monitoring for a local TiKV cluster: writes Prometheus configuration files, and serves a web dashboard.
 
-``prometheus.yml`` and ``targets.json`` have the same jobs as those of ``tiup playground``, so the usual Grafana
-dashboards work. The web page itself is in ``dashboard``.
+The Prometheus ``job`` labels match those that TiUP uses, so TiKV's usual Grafana dashboards work. The web page itself
+is in the module ``dashboard``.
 """
 
 from __future__ import annotations

@@ -150,8 +150,10 @@ class Playground:
             host.detach()
 
     def stop(self) -> None:
-        """Stop the playground. Its data are deleted unless it has a tag or a data folder. Can be called more than
-        once."""
+        """Stop the local cluster. Can be called more than once.
+
+        The data are deleted, unless the cluster was started with a name (``tag``) or a ``data_dir``.
+        """
         home, self._home = self._home, None
         host, self._host = self._host, None
         self._topology = None

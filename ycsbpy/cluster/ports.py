@@ -50,7 +50,8 @@ def is_port_free(host: str, port: int) -> bool:
 
 
 class PortRegistry:
-    """Reserves ports for this process. ``file`` is shared by all playgrounds of a user."""
+    """Reserves TCP ports in a per-user file, so that local clusters which start at the same time get different
+    ports."""
 
     def __init__(self, file: Path) -> None:
         self._file = file

@@ -1,6 +1,6 @@
-"""The state folders of a user's playgrounds: ``$XDG_STATE_HOME/ycsbpy/playgrounds/TAG``.
+"""Manages the state folders of playgrounds, the local TiKV clusters that ycsbpy starts.
 
-::
+Each has a folder ``$XDG_STATE_HOME/ycsbpy/playgrounds/NAME``::
 
     lock          locked while the playground runs
     state.json    the processes and addresses (``Topology``); mode 0600, replaced atomically
@@ -9,7 +9,7 @@
     data/         the servers' files, unless the user chose another folder
 
 A killed playground may leave a *stale* folder, whose ``lock`` is not held. Such a playground is still listed. It can be
-restarted by its tag, provided that it has started successfully before.
+restarted by its name, provided that it has started successfully before.
 
 ``ycsbpy clean`` removes a stale folder and kills leftover processes. So that no unrelated process is killed,
 ``state.json`` records each process's pid, start time and boot id.
@@ -130,7 +130,7 @@ class PlaygroundDir:
 
     @property
     def socket_path(self) -> Path:
-        """The path of the host process's control socket."""
+        """The path of the Unix socket on which the local cluster accepts commands, such as ``stop``."""
         return self.path / "control.sock"
 
     @property
@@ -140,7 +140,7 @@ class PlaygroundDir:
 
     @property
     def data_dir(self) -> Path:
-        """The default folder for the processes' files."""
+        """The default folder for the data and logs of the PD and TiKV servers."""
         return self.path / "data"
 
     def read_topology(self) -> Topology | None:

@@ -101,6 +101,7 @@ class Instance:
     - ``start``: the start time as the operating system reports it. With ``pid``, it identifies the process.
     - ``started_at``: the start time in seconds since 1970.
     - ``address``, ``status_address``, ``peer_address``: host:port for clients, for ``/metrics`` and for peers.
+    - ``log``: the path of the log file.
     - ``store_id``: the TiKV store's id; 0 for PD, or if not yet known.
     - ``ended``: how the process exited, such as ``exit status 1`` or ``signal 9``; empty while it runs.
     - ``leaving``: whether the store is being removed, and waits for PD to move its Regions.
@@ -146,9 +147,10 @@ class Topology:
     - ``why``: one line that explains the choice of ``backend``.
     - ``endpoints``: PD's addresses (host:port).
     - ``dashboard``: the dashboard's URL, if there is one.
-    - ``data_id``: a random id that is also stored in the data folder.
+    - ``keeps_data``: whether the data are kept when the cluster stops.
+    - ``data_id``: a random id that identifies the data folder, and is also stored there.
     - ``owns_data``: whether this playground created the data, and so may delete them.
-    - ``pid``, ``start``, ``boot_id``: identify the host process, which supervises the servers.
+    - ``pid``, ``start``, ``boot_id``: the process id, start time and boot id of the servers' supervisor.
     """
 
     tag: str
@@ -195,9 +197,11 @@ class Topology:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One process in the output of ``playground display``.
+    """The status of one PD or TiKV process, as listed by ``ycsbpy playground display``.
 
-    ``state`` is a store's state in PD, such as ``Up``. ``ended`` is the exit status, and empty while the process runs.
+    - ``state``: a store's state in PD, such as ``Up``.
+    - ``ended``: the exit status; empty while the process runs.
+    - ``regions``, ``leaders``: how many Region replicas and Region leaders a store holds.
     """
 
     name: str
@@ -231,7 +235,7 @@ class Display:
     problem: str = ""
 
     def to_json(self) -> dict[str, Any]:
-        """Return the state as a JSON-compatible dict."""
+        """Return the cluster's topology and the status of its processes as a JSON-compatible dict."""
         return {
             "topology": self.topology.to_json(),
             "rows": [row.to_json() for row in self.rows],

@@ -155,8 +155,8 @@ def with_check_results(checks: Iterable[Callable[[], str]], document: Document) 
 def _mark_replicas_recovered(document: Document) -> Document:
     """Return a chaos test's report with the current time recorded as the moment when replication recovered.
 
-    Replicas can still be missing when the workload ends, so that the report has no recovery time. Call this once a
-    later check finds all Regions fully replicated. A report without missing replicas is returned unchanged.
+    Call this when a check after the run finds all Regions fully replicated. The report changes only if replicas were
+    still missing when the run ended.
     """
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:

@@ -55,9 +55,9 @@ class ChaosRun(NamedTuple):
 
 
 class ChaosPlan:
-    """Prepares the playground, workloads and fault schedule for ``ycsbpy chaos``.
+    """Prepares a fault injection test: a local TiKV cluster, the workloads and the fault schedule.
 
-    The playground runs inside the ``with`` block of ``prepare_built_in`` or ``prepare_scenario``.
+    The cluster runs inside the ``with`` block of ``prepare_built_in`` or ``prepare_scenario``.
     """
 
     def __init__(
@@ -117,7 +117,8 @@ class ChaosPlan:
             yield ChaosRun(job, partial(run_jobs_under_faults, others, faults), partial(with_check_results, checks))
 
     def scenario_property_overrides(self) -> dict[str, str]:
-        """Return the property overrides that a scenario needs for a chaos run."""
+        """Return the chaos test's settings, such as the thread count and seed, as properties for a user's workload
+        script."""
         given = (("recordcount", self._records), ("history", self._history))
         return self._common_properties | {name: str(value) for name, value in given if value}
 

@@ -275,8 +275,10 @@ class _SloViolationCounter(NullObserver):
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
         """Count the SLO violations in one second of a trial run, and pass them to the capacity search.
 
-        Stops the trial once the search has enough data. Warm-up seconds are skipped. The trial's last interval can be
-        shorter than a second; if under half a second, it is passed on only if it has violations.
+        Stops the trial once the search has enough data. The search does not receive:
+
+        - seconds of the warm-up;
+        - a final fragment of under half a second that has no violations.
 
         ``series`` has the measurements by operation type, and ``inner`` those of the steps of read-modify-writes.
         """
@@ -293,7 +295,7 @@ class _SloViolationCounter(NullObserver):
             self.stop.request("the search")
 
     def progress(self, progress: Progress) -> None:
-        """Called once a second, after ``window``, to save the operation counts while a trial run is warming up.
+        """Save the operation counts while a trial run is warming up. Called once a second.
 
         The saved counts are later subtracted from the trial's totals, so that its result excludes the warm-up.
         """
@@ -347,8 +349,8 @@ class _RateTrialRunner:
         return await self._run_phase(replace(self._order, plan=plan))
 
     async def run(self, step: SearchStep, counter: _SloViolationCounter) -> Summary:
-        """Run the workload at one target rate. ``counter`` ends the run early once it has enough data, and so does
-        Ctrl-C."""
+        """Run the workload at one target rate. The run ends early on Ctrl-C, or once ``counter`` has collected enough
+        data."""
         self._steps_started += 1
         seed = self._plan.arrival_seed
         self.clients = max(
@@ -603,17 +605,17 @@ class RateSearch:
 def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -> Objective:
     """Choose the latency SLO whose percentile, such as p99, is shown in the output of a capacity search.
 
-    The SLO that limits the capacity, ``slos[limiting_index]``, is preferred. An error-rate SLO has no percentile, so
-    the first latency SLO is used in its place. Keep this rule in sync with ``Capacity.shown_objective``.
+    This is normally the SLO that limits the capacity, ``slos[limiting_index]``. If that SLO is about errors rather than
+    latency, the first latency SLO is chosen. Keep this rule in sync with ``Capacity.shown_objective``.
     """
     return next(each for each in (slos[limiting_index], *slos) if each.figure != "errors")
 
 
 def _mark_failed_if_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
-    """Return the summary ``probe``, marked as failed if the user's script raised more errors than ``plan`` allows.
+    """Return a run's summary, marked as failed if the user's script raised more errors than ``plan`` allows.
 
-    A capacity search begins with a short probe run that has no error limit, so the limit is applied here afterwards. A
-    summary that is marked as failed lists the script errors and omits all warnings.
+    The short first run of a capacity search has no error limit, so the limit is applied here afterwards. A failed
+    summary lists the script errors and omits all warnings.
     """
     if script_errors := find_script_errors(plan, probe):
         return replace(probe, problems=worst_first((*script_errors, *(one for one in probe.problems if one.exit_code))))

@@ -116,11 +116,11 @@ def verify_data(
 
 
 def _merge_results(results: Sequence[Verification], expected_records: ExpectedRecords) -> Verification:
-    """Combine the results of verifying several ranges of a table's records into one result.
+    """Combine the verification results for several ranges of a table into one result.
 
-    The ranges exclude records that may be missing for a good reason, such as a delete or a failed insert in an earlier
-    run. The combined text starts with a warning about those records. If more are missing than the table's metadata
-    explains, the result reports possible data loss as an error.
+    Records outside the ranges were not verified, because an earlier run may have deleted them or failed to insert them.
+    The result's message mentions this first. If more records are missing than the table's metadata explains, the result
+    reports possible data loss as an error.
     """
     texts, error = [result.text for result in results], results[-1].error
     if len(expected_records.record_range_configs) > 1:

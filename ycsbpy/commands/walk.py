@@ -64,7 +64,8 @@ REPLICATION_TIMEOUT_S = 120.0
 STOP_GRACE_S = 30.0
 STALL_TIMEOUT_S = 60.0
 MIN_METRICS_WINDOW_S = 0.5
-"""The shortest sampling interval included in the scale-out metrics. Shorter ones have too few operations to compare."""
+"""The minimum duration of a throughput and latency sample, in seconds. Shorter samples have too few operations to be
+reliable, and are dropped."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,7 +94,8 @@ class Plan:
 
     @property
     def all_records(self) -> int:
-        """The number of records after both loads."""
+        """The final number of records in the table. The tutorial loads it twice from the first key, so the larger load
+        counts."""
         return max(self.records, self.more_records)
 
 
@@ -112,7 +114,7 @@ class Step:
     good: bool = False
     seconds: float = 0.0
     ended_at_s: float = 0.0
-    """The step's end time, in seconds since the start of ``Proof.timeline``."""
+    """When this step of the scale-out tutorial ended, in seconds since the tutorial began."""
     facts: dict[str, Any] = field(default_factory=dict)
 
 
@@ -134,7 +136,8 @@ class Proof:
         return self.error is None and bool(self.steps) and all(step.good for step in self.steps)
 
     def to_json(self) -> dict[str, Any]:
-        """Return the results as a JSON-compatible dict, as written by ``--json``."""
+        """Return the scale-out tutorial's settings, step results and Region counts over time as a JSON-compatible
+        dict."""
         return {
             **VersionedFormat("walk document").version_field,
             "good": self.good,

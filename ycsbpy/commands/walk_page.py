@@ -32,11 +32,14 @@ COLUMN_TITLE_BY_STEP = {
     "replication again": "After the second load",
     "scale out": "After the scale-out",
 }
-"""Maps a tutorial step to its column title in the table of Region replicas per store. Other steps have no column."""
+"""The column titles for the HTML table of Region replicas per store.
+
+Each key names the step of TiKV's scale-out tutorial after which the replicas are counted.
+"""
 
 
 def render_walk_html(result: Proof) -> str:
-    """Render the results of ``ycsbpy walk`` as an HTML page."""
+    """Render the results of an automated run of TiKV's scale-out tutorial as an HTML page."""
     parts = [_render_header(result)]
     during = next((step.facts["during"] for step in result.steps if "during" in step.facts), None)
     if during is not None:
@@ -128,7 +131,10 @@ def _render_scale_out(metrics: dict[str, Any], timeline: Timeline) -> str:
 
 
 def _render_regions(result: Proof, *, with_chart: bool) -> str:
-    """Render the HTML section on Region distribution after the main steps; ``with_chart`` adds a chart over time."""
+    """Render an HTML table of Region replicas per store, after each data load and after adding stores.
+
+    ``with_chart`` adds a chart of the counts over time.
+    """
     replicas = {
         step.name: _replica_counts_after_step(step, result.timeline)
         for step in result.steps
@@ -153,8 +159,8 @@ def _render_regions(result: Proof, *, with_chart: bool) -> str:
 def _replica_counts_after_step(step: Step, timeline: Timeline) -> dict[int, int]:
     """Return the number of Region replicas on each store after a tutorial step, keyed by store id.
 
-    The counts that the step itself verified are preferred, because PD may have moved more replicas before the step
-    ended. A step that failed early has no such counts, so the last sample in ``timeline`` up to its end is used.
+    The counts come from the step's own check, because PD may have moved more replicas afterwards. If the step failed
+    before its check, they come from the periodic samples in ``timeline``.
     """
     if "stores" in step.facts:
         return {store["id"]: store["regions"] for store in step.facts["stores"]}

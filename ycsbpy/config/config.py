@@ -284,12 +284,13 @@ def load_config(
     - `arguments`: Python values with the same precedence as `overrides`. ``None`` sets nothing.
     - `user_file`: the user's defaults, which have the lowest precedence.
     - `lenient`: warn about unknown properties instead of failing.
-    - `extra`: the selected driver's properties, or a version of ``tikv.driver`` with more choices.
+    - `extra`: further property definitions from the database driver. They may also add choices to ``tikv.driver``.
     - `as_go_ycsb`: default to go-ycsb's key format, output format and workload values.
 
-    Pass a string as ``Placed`` to name its origin in error messages. Raises ``UsageError``, or its subclasses
-    ``PropertyError`` and ``NotSupportedError``, for the first invalid input, and ``DriverError`` if `extra` conflicts
-    with known properties.
+    To make error messages say where a value came from, wrap it with a label: ``Placed("8", "MY_ENV_VAR")``.
+
+    Raises ``UsageError`` (or its subclasses ``PropertyError`` and ``NotSupportedError``) for the first invalid input.
+    Raises ``DriverError`` if `extra` conflicts with known properties.
     """
     warnings: list[str] = []
     hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHostProperty)}

@@ -58,8 +58,8 @@ def should_use_default(entry: Property, text: str) -> bool:
 
     That is an empty value, or 0 for ``minscanlength`` and ``maxscanlength``.
 
-    An empty address or name is an exception, and returns False. Silently using its default could write data to the
-    wrong server or table.
+    An empty address or name never selects the default, because data could then silently go to the wrong server or
+    table.
     """
     if text.strip() == "0" and entry.name in _PROPERTIES_UNSET_IF_ZERO:
         return True

@@ -34,7 +34,10 @@ _COLUMN_VALUE_PATTERN = re.compile(r'[^\s,;"]+')
 
 @dataclass(frozen=True, slots=True)
 class LengthHistogram:
-    """A histogram of value lengths. Values in bucket b have (b + 1) * ``block_size`` bytes. The last count is not 0."""
+    """A histogram of value lengths.
+
+    ``counts[b]`` is the frequency of values with ``(b + 1) * block_size`` bytes. Trailing empty buckets are omitted.
+    """
 
     block_size: int
     counts: tuple[int, ...]

@@ -75,7 +75,10 @@ _ACCOUNT_NAME_PATTERN = re.compile(r"\.(user|username|db|authdb|database|host)$|
 _SCHEME_OR_DSN_PATTERN = re.compile(r"^\s*[\w+:.-]++://|@(?:tcp|unix)\(")
 _ENDS_INSIDE_URL_PATTERN = re.compile(r"://\S*\Z")
 _AT_HOST_PATTERN = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-9]+\.){3}[0-9])")
-"""Matches the ``@host`` of ``user:password@host``, if a port, a path or an IP address shows that it is a server."""
+"""Matches the ``@host`` of ``user:password@host``.
+
+To avoid false matches such as ``tikv:v8@prod``, the host must be an IP address, or be followed by a port or path.
+"""
 _IMAGE_TAG_OR_TIME_PATTERN = re.compile(
     r"[^@]*@sha\d+:|(?:[0-9]+/[^@:]*:)?(?:v?[0-9]+\.[0-9][\w.+-]*|latest|nightly)@|[0-5][0-9](?::[0-5][0-9])?@"
 )
@@ -98,7 +101,8 @@ _CONTROL_CHARS_PATTERN = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u
 _MIN_SECRET_LENGTH = 4
 """The minimum length for masking a secret wherever it occurs.
 
-Shorter secrets would match unrelated text, so they are masked only by property name or position in an address.
+Shorter secrets would match unrelated text. They are masked only in context, as in ``password=abc`` or
+``user:abc@host``.
 """
 _MIN_SUBSTRING_SECRET_LENGTH = 7
 """The minimum length for masking a secret even inside a longer word."""
@@ -313,7 +317,10 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
 
 
 def _is_plain_name_property(name: str) -> bool:
-    """Return whether a property holds a plain name, such as a label, an image or a key prefix, not an address."""
+    """Return whether a property is known not to hold a server address, such as ``label`` or ``keyprefix``.
+
+    In these properties, a value like ``tikv:v8@prod`` should not be mistaken for ``user:password@host``.
+    """
     return not _ADDRESS_NAME_PATTERN.search(name) and (
         name in PROPERTY_TABLE or _LABEL_NAME_PATTERN.search(name) is not None
     )
@@ -336,8 +343,10 @@ def _secret_spans_in_assignments(text: str, is_hidden: Callable[[str, str], obje
 
 
 def _password_spans(text: str, address_pattern: re.Pattern[str]) -> Iterator[tuple[int, int]]:
-    """Yield the (start, end) offsets of each password in ``:password@``. ``address_pattern`` matches the candidate
-    addresses."""
+    """Yield the (start, end) offsets of the password in each ``user:password@host`` in ``text``.
+
+    ``address_pattern`` splits the text into pieces, and each piece is searched for one password.
+    """
     for part in address_pattern.finditer(text) if "@" in text else ():
         colon, at = text.find(":", *part.span(1)), text.rfind("@", *part.span(1))
         if 0 <= colon < at - 1:

@@ -29,18 +29,18 @@ class Origin(StrEnum):
     DEFAULT_BATCH_SIZE = "the size of the load"
     """A ``batch.size`` that was chosen automatically."""
     DETECTED_SIZE = "the contents of the tables"
-    """The value is a data size that the scenario detected by inspecting the existing tables."""
+    """The setting is a data size, which the workload script detected by inspecting the existing tables."""
     PARTIAL_LOAD = "a load in parts"
-    """The value is a default for loading a table with several ``ycsbpy load`` commands, each writing a range of
-    records."""
+    """The setting was chosen automatically because the table is loaded in parts, by several ``ycsbpy load``
+    commands."""
     USER_TABLES = "your tables"
-    """A value that a sweep took from tables which the user had already loaded."""
+    """The setting was read from tables that the user had loaded before starting ``ycsbpy sweep``."""
     RESUME = "--resume"
     """A value that a resumed load restored from its checkpoint."""
     RESUME_REWRITE = "--resume, which repeats records"
-    """Marks an ``insertcount`` that ``load --resume`` computed, when some of the records to insert may already exist.
+    """The setting (``insertcount``) was computed by ``load --resume``, and may cover records that already exist.
 
-    A scenario's load checks for this origin to learn that it may be writing records for the second time.
+    The loading code checks for this enum member to find out that it may be inserting records for the second time.
     """
 
 
@@ -61,8 +61,8 @@ class FileOrigin(str):
 def is_origin_one_of(origin: str, *members: Origin) -> bool:
     """Return whether a setting came from one of the given sources, such as ``Origin.URL``.
 
-    Use this instead of ``origin in members``. ``Origin`` is a string enum, so ``in`` would also match an ordinary
-    string that happens to have the same text.
+    Use this instead of ``origin in members``, which compares strings. A free-form label that happened to read "the URL"
+    would then be mistaken for ``Origin.URL``.
     """
     return isinstance(origin, Origin) and origin in members
 

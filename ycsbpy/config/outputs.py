@@ -21,15 +21,13 @@ _MAX_PERCENTILE_DIGITS = 12
 
 @dataclass(frozen=True, slots=True)
 class OutputSettings:
-    """The formats and files in which a job's results are written.
+    """The formats and files in which a job's results are written. File names are stored exactly as the user typed them.
 
     - ``tables_file``: the file for result tables; empty for standard output.
     - ``raw``: whether to write one latency line per operation.
     - ``raw_file``: the file for those lines; empty for standard output.
-    - ``hlog``: the file for the HdrHistogram log.
-
-    An empty ``hlog``, ``history`` or ``write_log`` means that the file is not written. File names are stored exactly as
-    the user typed them.
+    - ``hlog``: the file for the HdrHistogram log; empty for none.
+    - ``warnings``: messages for the user about questionable settings.
     """
 
     style: str = "plain"
@@ -52,11 +50,11 @@ class OutputSettings:
     metrics: tuple[str, int] | None = None
     """The host and the port at which Prometheus metrics are served during the run."""
     logs: str | None = None
-    """The prefix of interval logs per operation; None for no such files."""
+    """The path prefix for HdrHistogram log files, one per operation type. None disables these files."""
     history: str = ""
-    """The file that records every call and its response, for the linearizability check."""
+    """The file that records every call and its response, for the linearizability check; empty for none."""
     write_log: str = ""
-    """The file for the log of acknowledged writes."""
+    """The file for the log of acknowledged writes; empty for none."""
     width: int | None = None
     """The terminal's width, if tables are shown on a terminal."""
     log_unit: str = "ns"
@@ -101,6 +99,7 @@ class OutputSettings:
 
     @property
     def raw_on_stdout(self) -> bool:
+        """Whether the latency of every single operation is written to standard output."""
         return self.raw and not self.raw_file
 
     @property

@@ -1,6 +1,6 @@
-"""The class ``Property``: the name, type, default, meaning and unsupported values of a property.
+"""The class ``Property``, which defines a configuration property: its name, type, default and description.
 
-All properties are listed in ``properties``. Drivers declare their own properties with the same class.
+All properties are listed in the module ``properties``. Drivers declare their own properties with the same class.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _PROPERTY_NAME_PATTERN = re.compile(r"[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.\*)?")
 
 
 class Tool(enum.Enum):
-    """Another YCSB implementation that also supports a property."""
+    """The other YCSB implementations: go-ycsb and Java YCSB. Used to document which of them accept each property."""
 
     GO = "go-ycsb"
     JAVA = "YCSB"
@@ -52,8 +52,11 @@ class Refusal:
 class Property:
     """The definition of a configuration property: its name, type, default and description.
 
-    ``default`` and ``example`` are written as in a properties file; a default of None means unset. Raises
-    ``ValueError`` for an invalid name or default.
+    - ``default``, ``example``: written as in a properties file. A default of None means unset.
+    - ``tools``: the other YCSB implementations that have this property.
+    - ``refused``: rules that reject values which ycsbpy does not implement.
+
+    Raises ``ValueError`` for an invalid name or default.
     """
 
     name: str

@@ -34,10 +34,11 @@ def unsupported_values(entry: Property) -> list[str]:
 
 
 def describe_support_in_other_tools(entry: Property) -> str:
-    """Return a phrase that names the other tools with this property, such as "also in go-ycsb"."""
+    """Return a phrase that says which other YCSB implementations have this property, such as "also in go-ycsb"."""
     return f"also in {' and '.join(tool.value for tool in entry.tools)}" if entry.tools else "only here"
 
 
 def format_supporting_tools(entry: Property) -> str:
-    """Return the other tools that have this property, separated by commas, or "only here"."""
+    """Return which other YCSB implementations have this property, such as "go-ycsb, YCSB", or "only here" if none
+    does."""
     return ", ".join(tool.value for tool in Tool if tool in entry.tools) or "only here"

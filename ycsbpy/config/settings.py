@@ -178,7 +178,14 @@ class WorkloadSettings:
 
 @dataclass(frozen=True, slots=True)
 class RunSettings:
-    """The concurrency, rate and limits of a load or run. Times are in seconds; None means unlimited or unset."""
+    """The concurrency, rate and limits of a load or run. Times are in seconds; None means unlimited or unset.
+
+    - ``max_seconds``: the maximum duration.
+    - ``insert_retry_seconds``: the delay before each retry of a failed insert.
+    - ``catch_up``: whether overdue operations are sent at once (``burst``), at twice the rate (``paced``) or dropped
+      (``none``).
+    - ``warnings``: messages for the user about questionable settings.
+    """
 
     threadcount: int
     operations: int | None
@@ -273,7 +280,13 @@ class RunSettings:
 
 @dataclass(frozen=True, slots=True)
 class TikvSettings:
-    """How to connect to TiKV. ``pd`` is empty if no address is set; the certificate files are None without TLS."""
+    """The settings for connecting to TiKV.
+
+    - ``pd``: PD's addresses; empty if none is set.
+    - ``type``: the TiKV API to use, ``raw`` or ``txn``.
+    - ``ca``, ``cert``, ``key``: the CA certificate, client certificate and private key files; None without TLS.
+    - ``txn_timestamps``: the value of the property ``txn.timestamps``.
+    """
 
     pd: tuple[str, ...]
     driver: str
@@ -359,7 +372,7 @@ def _check_txn_settings(config: Config) -> None:
 
 
 def _effective_insert_order(config: Config) -> str:
-    """Return the ``insertorder`` for the key generator, with go-ycsb's variant of ``hashed`` if that profile is set.
+    """Return the ``insertorder`` for the key generator. With ``profile=go-ycsb``, "hashed" becomes "hashed-big-endian".
 
     go-ycsb hashes a record number's bytes in big-endian order, and Java YCSB in little-endian order.
     """
@@ -541,7 +554,10 @@ def _reject_batched_scans(config: Config) -> None:
 
 
 def allows_eviction(config: Config) -> bool:
-    """Return whether the database is treated as a cache that may evict data (``allowmisses`` above 1%)."""
+    """Return whether the database is treated as a cache that may evict data.
+
+    This is the case if the user allows over 1% of operations to find no record (the property ``allowmisses``).
+    """
     return (config.allowed_errors("allowmisses").percent or 0) > 1
 
 
@@ -652,7 +668,7 @@ def _read_field_length_histogram(config: Config) -> LengthHistogram | None:
 
 
 def _check_row_size(config: Config, max_field_length: int) -> None:
-    """Check that rows and batches are within their limits."""
+    """Raise ``PropertyError`` if a record could exceed ``MAX_ROW_BYTES``, or a batch ``MAX_BATCH_BYTES``."""
     row = config.integer("fieldcount") * max_field_length
     if row > MAX_ROW_BYTES:
         size = f"records would have up to {row} bytes; the limit is {MAX_ROW_BYTES}"

@@ -78,7 +78,10 @@ class MeasurementInterval:
 
 @dataclass(frozen=True, slots=True)
 class AllowedErrors:
-    """The allowed number of failed or unknown operations, as a count or as a percentage of all started operations."""
+    """How many operations may fail, as a count or as a percentage of all started operations.
+
+    A write whose outcome is unknown, for example after a timeout, counts as failed.
+    """
 
     count: int = 0
     percent: float | None = None

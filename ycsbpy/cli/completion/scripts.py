@@ -108,7 +108,10 @@ class ZshCompletion(ZshComplete):
 
 @add_completion_class
 class FishCompletion(FishComplete):
-    """Fish completion. Fish already omits the space after ``=`` and ``/``."""
+    """Tab completion for the fish shell.
+
+    Unlike bash and zsh, fish needs no custom script to suppress the trailing space after ``NAME=`` or a folder.
+    """
 
     def format_completion(self, item: CompletionItem[Any]) -> str:
         if item.type == NO_TRAILING_SPACE:

@@ -52,7 +52,8 @@ __all__ = [
 MEASUREMENT_FLAGS = ("catchup", "interval", "shard", "start_at", "allow_errors", "slo", "slo_abort", "give_up_after",
              "no_events", "no_diagnosis", "summary",
              "html_file", "metrics_listen", "verbose", "exporter", "hlog", "hgrm", "history")  # fmt: skip
-"""The shared flags that control measurement and reports. Commands that send no operations remove them."""
+"""The flags that control measurement and reports. Commands that run no benchmark, such as ``trace``, do not offer
+them."""
 PROPERTY_FILE_HELP = (
     "A file of properties, a built-in workload such as workloada, or a scenario (FILE.py). Can be repeated."
 )
@@ -241,7 +242,8 @@ def warn_of_wrong_extension(
 
 
 def report_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--report`` to a command, which is called with ``html_file``."""
+    """Add the flag ``--report FILE`` to a command. The command's function receives the path as its argument
+    ``html_file``."""
     return click.option(
         "--report",
         "html_file",
@@ -444,7 +446,10 @@ def _to_property_value(value: str | tuple[str, ...]) -> str:
 
 
 def pre_split_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--pre-split``. The command must use ``bench_options``, which converts the flag to a property."""
+    """Add the flag ``--pre-split``, which splits a table into TiKV Regions before loading it.
+
+    The command also needs the decorator ``@bench_options``, which copies the flag's value into the configuration.
+    """
     return click.option(
         "--pre-split",
         cls=SharedOption,
@@ -454,14 +459,20 @@ def pre_split_option(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def warmup_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--warmup``. The command must use ``bench_options``, which converts the flag to a property."""
+    """Add the flag ``--warmup``, which sets how long the workload runs before measuring starts.
+
+    The command also needs the decorator ``@bench_options``, which copies the flag's value into the configuration.
+    """
     return click.option(
         "--warmup", cls=SharedOption, metavar="TIME", help="Warm up for this long before measuring. [default: 0]"
     )(command)
 
 
 def ack_log_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--log``, which records acknowledged writes. The command must also use ``bench_options``."""
+    """Add the flag ``--log``, which records acknowledged writes in a file.
+
+    The command also needs the decorator ``@bench_options``, which copies the flag's value into the configuration.
+    """
     return click.option(
         "--log",
         metavar="FILE",

@@ -1,8 +1,8 @@
-"""An open driver with blocking calls that Ctrl-C can interrupt.
+"""The interactive shell's database connection, whose requests Ctrl-C can interrupt.
 
-The driver runs on an event loop in a separate thread, so the main thread can handle Ctrl-C while it waits. An
-interrupted call is cancelled. Drivers with blocking calls run in one more thread; their calls cannot be cancelled and
-are abandoned instead.
+The driver runs on an event loop in a separate thread, so the main thread can handle Ctrl-C while it waits. Ctrl-C
+cancels the request of an asyncio driver. A synchronous driver runs in a third thread; its request cannot be cancelled,
+so the shell only stops waiting.
 """
 
 from __future__ import annotations

@@ -30,7 +30,12 @@ CLIENTS_PER_THREAD = 128
 
 @dataclass(frozen=True)
 class PeakThroughput:
-    """One measurement of the client's peak rate, CPU time per operation and median service time (0 if not measured)."""
+    """One measurement of the load generator's peak rate. The field names are keys in the JSON output.
+
+    - ``name``: what was measured, such as "generating operations".
+    - ``cpu_ns``: the CPU time per operation.
+    - ``p50_ns``: the median latency, or 0 if not measured.
+    """
 
     name: str
     threads: int

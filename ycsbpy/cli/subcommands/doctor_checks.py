@@ -1,6 +1,6 @@
 """The checks of ``ycsbpy doctor``. Each check is a function that returns its results.
 
-Only checks marked as *needed* can make the command fail. They cover what ycsbpy cannot work without, and what the user
+Only checks marked ``needed`` can make the command fail. They cover what ycsbpy cannot work without, and what the user
 has asked for, such as a specific PD address.
 
 This module must be importable without the compiled extension modules, so that it can report that they are missing.
@@ -56,7 +56,7 @@ MIN_FREE_BYTES = 1 << 30
 """The recommended minimum free disk space for an embedded cluster's data, in bytes."""
 SLOW_CLOCK_SOURCES = ("hpet", "acpi_pm", "jiffies", "refined-jiffies", "pit")
 VERSION_FLAG_BY_PROGRAM = {"tiup": "--version", "pd-server": "-V", "tikv-server": "-V"}
-"""The programs that playgrounds run, each with the flag that prints its version."""
+"""Maps each program that can run a local TiKV cluster to the flag that prints its version."""
 CLOCK_SAMPLE_COUNT = 2_000
 NON_FLAG_ENV_VARS = (
     "YCSBPY_OWN_CLUSTERS", "YCSBPY_PORT_OFFSET", "YCSBPY_SUPERVISOR",
@@ -81,7 +81,7 @@ class CheckStatus(enum.StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class DoctorCheck:
-    """The result of one ``doctor`` check. If a ``needed`` check fails, the command exits with ``exit_code``."""
+    """The result of one ``doctor`` check. If it fails and ``needed`` is set, the command exits with ``exit_code``."""
 
     name: str
     state: CheckStatus
@@ -292,7 +292,8 @@ def check_writable_folders(state_dir: Path) -> list[DoctorCheck]:
 
 
 def check_tikv_programs() -> list[DoctorCheck]:
-    """Check for TiUP and TiKV programs on PATH, and show which backend a playground would use."""
+    """Check whether tiup, pd-server and tikv-server are on PATH, and report how a local TiKV cluster would be
+    started."""
     from ycsbpy.cluster.backends import choose_backend
     from ycsbpy.cluster.topology import Spec
 

@@ -89,9 +89,9 @@ remove_options(trace, *MEASUREMENT_FLAGS, "threads", "duration", "json_file")
 
 
 def _with_trace_file_arguments(command: Callable[..., None]) -> Callable[..., None]:
-    """Decorate a command to split its positional arguments into trace ``files`` and an optional trailing database.
+    """Decorate a command to parse the arguments ``FILE... [DATABASE]`` into its parameters ``files`` and ``database``.
 
-    The command must use ``bench_options``.
+    The command also needs the decorator ``@bench_options``, which declares the database argument.
     """
 
     @wraps(command)

@@ -200,7 +200,10 @@ def _verify_and_print(
 
 
 def _print_wrong_and_ambiguous_records(result: Verification, *, verbose: bool) -> None:
-    """Print the records that failed verification, and the keys for which several values would be correct."""
+    """Print the records that failed verification, and the keys whose expected value is ambiguous.
+
+    The expected value is ambiguous after concurrent writes, or after a write that may or may not have been applied.
+    """
     for finding in result.wrong:
         echo.print_result(str(finding))
     if uncertain := result.uncertain:

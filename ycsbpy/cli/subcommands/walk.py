@@ -168,8 +168,10 @@ def _print_to_stderr(line: str) -> None:
 
 
 def _print_step_line(columns: str, text: str) -> None:
-    """Print a tutorial step's status ``columns`` and description. On a terminal, ``text`` wraps with a hanging
-    indent."""
+    """Print one progress line: the fixed-width prefix ``columns`` (status, step name, duration), then ``text``.
+
+    On a terminal, long text wraps with a hanging indent.
+    """
     line = columns + text
     if sys.stdout.isatty():
         width = max(shutil.get_terminal_size().columns, len(columns) + 20)

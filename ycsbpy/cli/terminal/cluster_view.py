@@ -31,7 +31,8 @@ MAX_EVENTS_SHOWN = 6
 
 
 def live_cluster_view(timeline: Timeline, footer: str = "") -> RenderableType:
-    """Build the live cluster view of ``top`` and ``walk``, as wide as the terminal. ``footer`` is its last line."""
+    """Build a terminal-wide view of a TiKV cluster's stores, Region counts and recent events. ``footer`` is its last
+    line."""
     return _LiveClusterView(timeline, footer)
 
 

@@ -77,8 +77,10 @@ class ResultPrinter(ABC):
         """The warning about too few clients, if one was printed during the run."""
 
     def set_job(self, job: Job) -> None:
-        """Replace the printer's job with its final version, which includes the properties that the load stored in the
-        database."""
+        """Replace the job whose settings are printed.
+
+        Settings can change after connecting: for example, an unset ``recordcount`` is read from the table's metadata.
+        """
         self._job = job
 
     @abstractmethod

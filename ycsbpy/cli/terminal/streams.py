@@ -107,8 +107,8 @@ class _BackgroundWriter(WritingThread):
 def _detect_broken_pipe(output: ErrorHandlingOutput) -> OSError | None:
     """Return a ``BrokenPipeError`` if ``output`` is a pipe whose reader has closed it, else None.
 
-    This polls the pipe instead of waiting for a write to fail, because there may be no write through ``output``. For
-    example, per-operation latencies (raw output) bypass that buffer.
+    This polls the pipe, because a write to ``output`` that reveals the error may never come. For example, per-operation
+    latencies reach the pipe without going through ``output``.
     """
     poll = select.poll()
     poll.register(output, 0)

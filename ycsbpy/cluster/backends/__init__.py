@@ -29,9 +29,10 @@ TIKV_SELECTION_FLAGS: dict[str, tuple[str, tuple[str, ...]]] = {
     "--pd.binpath": ("pd_binpath", ("binaries", "tiup")),
     "--kv.binpath": ("kv_binpath", ("binaries", "tiup")),
 }
-"""Maps each flag that selects a TiKV installation to its ``Spec`` field and the backends that support it.
+"""The command-line flags that select a TiKV installation.
 
-``auto`` only chooses a backend that supports all given flags.
+Each maps to the name of the setting that holds its value, and to the cluster launchers (backends) that support it.
+``--backend auto`` only considers launchers that support all the user's flags.
 """
 
 BACKEND_IMPORT_PATHS = {
@@ -42,10 +43,10 @@ BACKEND_IMPORT_PATHS = {
 
 
 def choose_backend(spec: Spec) -> tuple[str, str]:
-    """Return the name of the backend to use, and the reason in one line.
+    """Choose how to launch a local TiKV cluster. Return "tiup", "binaries" or "minicluster", and a one-line reason.
 
-    Raises ``UsageError`` for an unknown backend or an unsupported version flag, and ``ClusterError`` if no suitable
-    backend is available.
+    Raises ``UsageError`` if the user's ``--backend`` is unknown or cannot install a requested TiKV version. Raises
+    ``ClusterError`` if no suitable launcher is available.
     """
     if spec.version and spec.backend in BACKEND_NAMES and spec.backend not in TIKV_SELECTION_FLAGS["--version"][1]:
         raise UsageError(f"the backend {spec.backend} cannot choose a version ({spec.version}): use --backend tiup")

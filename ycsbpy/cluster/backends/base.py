@@ -57,10 +57,10 @@ class BackendContext:
     stopping: threading.Event = field(default_factory=threading.Event)
 
     def create_folder(self, name: str) -> Path:
-        """Create a subfolder of the data folder for a process or for the backend, and return its path.
+        """Create a subfolder such as ``tikv-0`` in the local cluster's data folder, and return its path.
 
-        The folder is removed if the playground's first start fails. Raises ``ClusterError`` if it cannot be created, is
-        a symbolic link, or does not belong to this playground.
+        The subfolder is removed if the cluster's first start fails. Raises ``ClusterError`` if it cannot be created, is
+        a symbolic link, or does not belong to this cluster.
         """
         path = self.data_dir / name
         previous = self.previous_topology

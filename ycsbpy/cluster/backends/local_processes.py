@@ -348,7 +348,7 @@ class ProcessBackend(ABC):
         return views is not None and running.instance.address not in {view.address for view in views}
 
     def _stop_and_delete_store(self, running: _ServerProcess) -> None:
-        """Stop a store that is not part of the cluster, and remove its data."""
+        """Stop a TiKV process that failed to join the cluster or has been removed from it, and delete its data."""
         running.child.stop()
         self._context.supervisor.untrack(running.child)
         if self._is_absent_from_pd(running):  # it may have joined just before it ended
