@@ -31,7 +31,7 @@ OTHER_STATEMENTS = "(all others)"
 
 BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _MISSING_ROWS_EVENT = "missing rows"
-"""The name of the event that a scenario counts when a statement finds no row but should have."""
+"""The name of the counter that a scenario script increments when an expected row is missing."""
 _MAX_MISSING_ROWS_FRACTION = 0.01
 _REDIS_COMMAND_PATTERN = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
@@ -40,7 +40,8 @@ _REDIS_COMMAND_PATTERN = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 class StatementCounts:
     """The execution count, failure count and latency of one statement or command.
 
-    ``places`` has the source locations in the scenario that first sent it, such as ``shop.py:12``.
+    ``sum_ns`` is the total latency of all executions. ``places`` shows where the scenario's code sends the statement,
+    such as ``shop.py:12``. The location is recorded only at first use.
     """
 
     count: int = 0
@@ -126,8 +127,8 @@ class CallCounts:
 def reads_rows(counts: CallCounts) -> bool:
     """Whether an operation reads with SQL or MongoDB queries, rather than by key.
 
-    Such an operation has no meaningful hit ratio: its ``keys_found`` counts rows, but its ``keys_absent`` counts
-    queries that returned nothing.
+    Reports show no hit ratio for queries, because one query can return many rows, while an empty result counts as a
+    single miss.
 
     The check uses the recorded statement texts, so that it also works for stored reports.
     """
@@ -140,12 +141,12 @@ def first_attempts(counts: CallCounts) -> int:
 
 
 def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
-    """Return the count and latency of an operation's database calls, without counting any time twice.
+    """Return the count and latency of an operation's database calls, by call name or statement text.
 
-    - If the operation made key-value calls such as ``db.get``, return only those. On an SQL server, their time is
-      recorded a second time under the SQL statements that implement them.
-    - If it made none, return its statements. ``BEGIN`` and its equivalents are omitted, because they may be timed
-      together with the next statement.
+    On an SQL server, a key-value call such as ``db.get`` is timed twice: under its own name, and as SQL. So if there
+    are key-value calls, only they are returned.
+
+    ``BEGIN`` and its equivalents are omitted, because they may be timed together with the next statement.
     """
     named = counts.key_calls or counts.statements
     return {text: each for text, each in named.items() if each.count and not text.startswith(BEGINNINGS)}
@@ -161,7 +162,10 @@ def missing_share(calls: Mapping[str, CallCounts]) -> float:
 
 
 def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
-    """Return a warning if over 1 % of the statements unexpectedly found no row, which is less work for the server."""
+    """Return a warning if over 1 % of the statements found no row although they should have.
+
+    A statement that finds nothing is cheaper for the server, so the results then look too good.
+    """
     if (share := missing_share(calls)) <= _MAX_MISSING_ROWS_FRACTION:
         return None
     return make_problem(

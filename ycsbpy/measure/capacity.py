@@ -19,7 +19,7 @@ class Limit(Enum):
     """The reason why a capacity search ended."""
 
     CLUSTER = "cluster"
-    """The database misses the SLOs at higher rates."""
+    """The search found the database's limit: higher rates miss the SLOs."""
     CLIENT = "client"
     """The client cannot generate a higher rate. The database may be able to sustain one."""
     TOO_STRICT = "too strict"
@@ -34,6 +34,7 @@ class Limit(Enum):
 class CapacityPoint:
     """The measurements of a capacity search at one ``rate``, in operations per second.
 
+    - ``seconds``: how long this rate was measured.
     - ``met``: whether all SLOs were met.
     - ``late``: the fraction of operations that violated the SLO which limits the capacity.
     - ``percentiles_ns``: the response times by percentile.

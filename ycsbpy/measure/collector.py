@@ -121,11 +121,11 @@ class Collector:
     def close_window(
         self, now_ns: int, dropped: Iterable[tuple[int, int]] = (), stores: Mapping[int, StoreWindow] | None = None
     ) -> Window:
-        """End the current time window, and return it with the latencies recorded since the previous call.
+        """End the current measurement interval (usually a second), and return the latencies recorded in it.
 
         ``dropped`` has (wait time, count) pairs for operations that were scheduled but never started. Their waits are
-        recorded as response times, so that a stalled database does not look fast. The waits are divided proportionally
-        among the operation types.
+        recorded as response times, so that a stalled database does not look fast. If 95 % of the successful operations
+        are reads, 95 % of these waits count as reads.
         """
         fresh: HistogramsByKey = {}
         for recorder in self._recorders:
@@ -151,10 +151,10 @@ class Collector:
         return window
 
     def _drain_read_modify_write_recorder(self, waited: HistogramsByKey) -> HistogramsByKey:
-        """Collect the new latencies of the two halves of each read-modify-write: its read and its update.
+        """Collect the newly recorded latencies of the read step and the update step of read-modify-writes.
 
-        ``waited`` has the queueing times of operations that were scheduled but never started. A read-modify-write that
-        never started delayed both halves, so its queueing time is added to the response times of both.
+        ``waited`` has the queueing times of operations that never started. For a read-modify-write, this time is
+        recorded for both steps, because both were delayed.
         """
         fresh: HistogramsByKey = {}
         if self._inner is None:
@@ -188,7 +188,7 @@ class Collector:
         )
 
     def series(self) -> dict[str, Series]:
-        """Return the totals of the phase, by name of series."""
+        """Return the latency histograms of the whole phase, keyed by names such as ``READ`` and ``READ-FAILED``."""
         return self._series_with_total(self._totals)
 
     def series_inside_read_modify_writes(self) -> dict[str, Series]:
@@ -201,7 +201,10 @@ class Collector:
         return truncated_time_series_warnings(self.windows) if isinstance(self.windows, WindowLog) else ()
 
     def outcome_counts_by_operation(self) -> dict[str, Accounting]:
-        """Count the finished operations of each kind by outcome. ``planned`` is set to the number that finished."""
+        """Count how many operations of each type succeeded, found no record, failed or had an unknown outcome.
+
+        The collector sees only finished operations, so each result's ``planned`` field is simply their total.
+        """
         ended: dict[int, list[int]] = {}
         for (kind, outcome, response), counts in self._totals.items():
             if not response:

@@ -18,7 +18,10 @@ FEW_CLIENTS = "few_clients"
 """The name of the diagnosis rule that recommends more clients."""
 
 RESTART_RULE, EVICTIONS_RULE = "restart", "evictions"
-"""The diagnosis rules whose findings are also reported as problems."""
+"""The identifiers of the checks that detect a server restart and evicted keys.
+
+Their results are shown at the top of a report.
+"""
 
 SLOW_NETWORK_RULE, UNEXPLAINED_TIME_RULE, SLOW_STORES_RULE = "slow_network", "unexplained_time", "slow_stores"
 
@@ -58,7 +61,7 @@ They are used when TiKV's own metrics give no finer breakdown.
 """
 
 CLIENT_WAIT_COMPONENTS = ("python", "engine", "core")
-"""The parts of the latency in which a response waits for a client thread."""
+"""The latency components caused by a busy client: a response has arrived, but is not yet being processed."""
 
 SERVER_WAIT_COMPONENTS = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
 
@@ -129,10 +132,10 @@ class Breakdown:
         return self.mean_ns - self.of("client")
 
     def of(self, *parts: str) -> float:
-        """Return the summed mean time of the named latency components, in nanoseconds.
+        """Return the sum of the named latency components, such as ``"network"``, in nanoseconds per operation.
 
-        As a special case for backward compatibility, ``of("server")`` returns all time spent in database calls, not
-        only the ``server`` component. This does not apply to a run directly on TiKV.
+        For backward compatibility, ``of("server")`` returns the total time in database calls, on every database except
+        TiKV.
         """
         if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_STORE_WAIT_COMPONENTS)):
             parts = (
@@ -210,10 +213,14 @@ class KeyMap:
 
 @dataclass(frozen=True, slots=True)
 class Diagnosis:
-    """The latency breakdown and bottlenecks of a phase that ran ``rate`` operations per second.
+    """The bottleneck analysis of one benchmark phase.
 
-    ``findings`` has at most three bottlenecks, the most important first. ``ruled_out`` names the causes that were
-    excluded, and ``gap`` describes what could not be measured.
+    - ``rate``: the analysed throughput, in operations per second.
+    - ``findings``: at most three bottlenecks, the most important first.
+    - ``breakdowns``: where each operation type spent its time.
+    - ``keys``: a heat map of requests by key range.
+    - ``ruled_out``: the causes that were excluded.
+    - ``gap``: a description of what could not be measured.
     """
 
     rate: float
@@ -276,12 +283,12 @@ class Diagnosis:
 
 
 def get_server_counters(diagnosis: Diagnosis) -> ServerCounters | None:
-    """Return a diagnosis's server counters, which are not part of the public API."""
+    """Return the server-side statistics stored in a diagnosis, if any."""
     return diagnosis._counters  # noqa: SLF001
 
 
 def get_most_time_consuming_call(diagnosis: Diagnosis) -> MostTimeConsumingCall | None:
-    """Return the call that a diagnosis singles out as taking the most time. It is not part of the public API."""
+    """Return the statement or command that took the most time, if the diagnosis identified one."""
     return diagnosis._subject  # noqa: SLF001
 
 

@@ -72,8 +72,10 @@ class RecordDeltaCounter:
         self._earlier: Mapping[str, int] = {}
 
     def take_delta(self, records_by_kind: Mapping[str, int]) -> dict[str, int]:
-        """Return how many records each load step wrote since the previous call. ``records_by_kind`` has running
-        totals."""
+        """Return the number of records written since the previous call, given the running totals.
+
+        Both mappings are keyed by the name of the scenario's load function.
+        """
         earlier, self._earlier = self._earlier, records_by_kind
         return {name: records - earlier.get(name, 0) for name, records in records_by_kind.items()}
 

@@ -34,22 +34,25 @@ def field_merged_by(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
 
 
 def summed_field(**options: Any) -> Any:
-    """Declare a field that is merged with ``+``."""
+    """Declare a dataclass field whose values are added when two workers' results are merged."""
     return field_merged_by(operator.add, **options)
 
 
 def summed_mapping_field() -> Any:
-    """Declare a mapping field that is merged by adding the values of equal keys."""
+    """Declare a mapping field whose values are added key by key when two workers' results are merged."""
     return field_merged_by(lambda left, right: added((left, right)), default_factory=dict)
 
 
 def first_nonempty_field(default: object) -> Any:
-    """Declare a field that is merged by taking the first non-empty value."""
+    """Declare a dataclass field that keeps the first non-empty value when two workers' results are merged."""
     return field_merged_by(lambda left, right: left or right, default=default)
 
 
 def optional_field_merged_by(rule: Callable[[Any, Any], Any]) -> Any:
-    """Declare an optional field that is merged by ``rule``, or becomes ``None`` if either value is ``None``."""
+    """Declare an optional dataclass field that becomes ``rule(left, right)`` when two workers' results are merged.
+
+    If either worker's value is ``None``, so is the merged value.
+    """
     return field_merged_by(
         lambda left, right: None if left is None or right is None else rule(left, right), default=None
     )

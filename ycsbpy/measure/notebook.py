@@ -25,7 +25,7 @@ def to_data_frame(rows: Sequence[Mapping[str, object]], index: str | None) -> An
 
 
 def plot(points: Sequence[Mapping[str, float]]) -> Any:
-    """Plot the rate above the latencies, on one time axis."""
+    """Return a matplotlib figure with two charts over time: throughput, and p50 and p99 latency."""
     pyplot = _import_optional("matplotlib.pyplot", "plot")
     figure, (rates, latencies) = pyplot.subplots(2, 1, sharex=True, figsize=(9, 5), layout="constrained")
     seconds = [point["second"] for point in points]

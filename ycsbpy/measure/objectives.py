@@ -1,7 +1,7 @@
 """Parses and evaluates SLOs, such as ``READ.p99 < 5ms``, ``errors < 0.1%`` or ``rate >= 99%`` (of the target).
 
-``Objective.judge`` evaluates an SLO, and ``Objective.late`` counts the operations that miss it. As everywhere,
-latencies are response times in runs with a target rate.
+``Objective.judge`` evaluates an SLO, and ``Objective.late`` counts the operations that miss it. In a run with a target
+rate, latency is measured from each operation's scheduled start.
 """
 
 from __future__ import annotations
@@ -63,7 +63,10 @@ class LatencyHistogram(Protocol):
 
 
 class LatencySeries(Protocol):
-    """The latencies of one kind of operation with one outcome."""
+    """The latency histograms of one operation type with one outcome, such as failed reads.
+
+    ``service`` is timed from sending, and ``response`` from the scheduled start.
+    """
 
     @property
     def service(self) -> LatencyHistogram: ...
@@ -87,7 +90,10 @@ class SloMetrics(Protocol):
 
 
 class PeriodMetrics(NamedTuple):
-    """The metrics of a time span within a phase, for evaluating SLOs."""
+    """The metrics of a time span within a phase, for evaluating SLOs.
+
+    ``target_share`` is the achieved throughput as a fraction of the target rate.
+    """
 
     series: Mapping[str, LatencySeries]
     throughput: float
@@ -323,7 +329,7 @@ def resolve_slo_operations(slos: Sequence[Objective], names: Sequence[str] | Non
 
 
 def count_responses(series: Mapping[str, LatencySeries]) -> int:
-    """Count the operations that count towards a rate SLO: successful ones and those that found no record."""
+    """Return the number of operations that succeeded or found no record. Throughput SLOs use this number."""
     return sum(part.service.total for name, part in series.items() if name == TOTAL or name.endswith("-NOT_FOUND"))
 
 

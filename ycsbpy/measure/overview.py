@@ -58,10 +58,10 @@ class Glance:
     ) -> Glance:
         """Compute the throughput, latencies and error counts of the operation ``name``.
 
-        ``ended`` has the numbers of finished operations, such as ``{"READ": 990, "READ-FAILED": 10}``. Only the entries
-        for ``name`` are used.
-
-        To count records instead of batches in a data load, pass each operation's batch size in ``block_sizes``.
+        - ``ended``: the numbers of finished operations, such as ``{"READ": 990, "READ-FAILED": 10}``. Only the entries
+          for ``name`` are used.
+        - ``block_sizes``: how many records each operation writes, such as ``{"orders": 1000}``. If given, the
+          throughput is in records per second.
         """
         kinds = {key: operation_name_of(key) for key in ended if key != TOTAL}
         ended = {key: ended[key] for key, kind in kinds.items() if name in (TOTAL, kind)}

@@ -53,11 +53,10 @@ def _merge_engine_names(left: str, right: str) -> str:
 
 
 def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
-    """Cap each statement's maximum latency after the warm-up has been subtracted from a phase's counters.
+    """Limit each statement's maximum latency to that of the operation ``kind``, which sent the statement.
 
-    A maximum cannot be subtracted, so it may still come from the warm-up. But a statement cannot take longer than the
-    operation that sent it. The cap is therefore the highest latency of the operation ``kind`` in ``series``, which
-    excludes the warm-up.
+    This removes outliers from the warm-up. The statement maximums in ``calls`` still include the warm-up, while the
+    operation latencies in ``series`` do not.
     """
     max_ns = max((one.service.max_ns for name, one in series.items() if operation_name_of(name) == kind), default=0)
     statements, key_calls = (
@@ -79,7 +78,7 @@ class PhaseCounts:
     batch: int = field_merged_by(max, default=1)
     # Counted while the phase runs.
     begun: int = summed_field(default=0)
-    """The number of operations started so far, including those in flight. ``Summary`` has no such field."""
+    """The number of operations started so far, including those in flight."""
     started_wall_ns: int = field_merged_by(min, default=0)
     elapsed_ns: int = field_merged_by(max, default=0)
     cpu_ns: int = summed_field(default=0)

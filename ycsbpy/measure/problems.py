@@ -1,6 +1,7 @@
-"""Problems of a run: why it failed, or why its metrics may be misleading. Reports show them before the metrics.
+"""Defines the errors and warnings that explain why a run failed, or why its metrics may be misleading.
 
-They determine the headline of the text, ``problems`` and ``warnings`` in the JSON document, and the exit code.
+These messages appear at the top of a report and in its JSON fields ``problems`` and ``warnings``. The worst one
+determines the exit code.
 """
 
 from __future__ import annotations
@@ -154,7 +155,7 @@ class ProblemCause(StrEnum):
 
 
 PROBLEM_KIND_BY_RULE = {RESTART_RULE: ProblemKind.SERVER_RESTARTED, EVICTIONS_RULE: ProblemKind.KEYS_EVICTED}
-"""The ``ProblemKind`` for each diagnosis rule whose result is also shown as a problem, such as a server restart."""
+"""Maps the checks for a server restart and for evicted keys to the kind of message that each one reports."""
 
 # Titles that earlier releases exported as constants.
 TARGET_MISSED = ProblemKind.TARGET_MISSED.heading

@@ -34,13 +34,13 @@ def _merge_lost_stores(left: tuple[LostStore, ...], right: tuple[LostStore, ...]
 class Progress:
     """A snapshot of a running phase's progress.
 
-    - ``begun``, ``ended``: the numbers of started and finished operations.
     - ``planned``: the total number of operations; ``None`` if there is no limit.
     - ``batch``: the maximum number of records per operation.
-    - ``target``: the target rate in records per second, at the middle of the latest time window.
-    - ``objectives``: whether each SLO was met in the latest time window.
+    - ``target``: the target in records per second, at the middle of the latest measurement interval.
+    - ``objectives``: whether each SLO was met in that interval.
 
-    When several workers' snapshots are merged, fields that declare no merge function keep the first worker's value.
+    When several workers' snapshots are merged, counts and rates are added. Plain fields, such as ``phase``, keep the
+    first worker's value.
     """
 
     phase: Phase
@@ -60,9 +60,12 @@ class Progress:
     """The latest events in the cluster, the newest last."""
     batch: int = 1
     keys: tuple[tuple[bytes, int, int], ...] = ()
-    """A uniform sample of the requests in the latest time window, as (first key, Region id, store id)."""
+    """A uniform sample of recent TiKV requests, as (key, Region id, store id).
+
+    A request for several keys is listed under its first key.
+    """
     steps: tuple[LoadStepSize, ...] = ()
-    """The sizes of a scenario's load steps, for all load generators together."""
+    """The record count and batch size of each of the scenario's load functions. The counts cover all workers."""
     records_in_window: Mapping[str, int] = summed_mapping_field()
     """The number of records that each step of a batched load wrote in the latest window."""
 

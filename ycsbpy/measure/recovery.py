@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 __all__ = ["PD_RECOVERED_TEXT", "REPLICAS_COMPLETE_TEXT", "Recovery", "measure_recovery"]
 
 REPLICAS_COMPLETE_TEXT = "all replicas are complete"
-"""The text of the cluster event that all replicas are restored."""
+"""The message logged when the cluster has restored all missing replicas."""
 PD_RECOVERED_TEXT = "PD responds again"
-"""The text of the cluster event that PD is reachable again."""
+"""The message logged when PD is reachable again."""
 _LEGACY_PD_RECOVERED_TEXT = "PD answers again"
 """The wording of ``PD_RECOVERED_TEXT`` up to ycsbpy 0.6.0. ``ycsbpy merge`` needs it for reports of those versions."""
 RECOVERED_RATE_FRACTION = 0.95
@@ -41,13 +41,15 @@ class Recovery:
     """The impact of a fault on a phase, and the time to recover. Rates are successful operations per second.
 
     - ``first_error_ns``: when the first error occurred, relative to the start of the phase.
+    - ``rate_before``: the rate before the fault.
     - ``back_ns``: the time from the first error until the rate returned to 95 % of ``rate_before``; ``None`` if it
       never did.
+    - ``failed``, ``unknown``: the numbers of operations with these outcomes.
     - ``replicas_ns``: the time from the first error until all replicas were restored; ``None`` if not observed.
     - ``replicas_missing``: whether PD still reported missing replicas at the end.
     - ``worst_rate``: the lowest rate of the whole phase.
-    - ``worst_ns``: when ``worst_rate`` occurred, relative to the start of the phase. It is set only if that was before
-      the first error or after the recovery.
+    - ``worst_ns``: when the lowest rate occurred, relative to the start of the phase; ``None`` in the usual case that
+      it occurred during the fault.
     """
 
     first_error_ns: int
@@ -97,15 +99,14 @@ def measure_recovery(
     *,
     is_steady: bool = True,
 ) -> Recovery | None:
-    """Measure how the throughput recovered from a phase's first fault. Return ``None`` if no fault is found.
+    """Measure how the throughput recovered from a phase's first fault. Return ``None`` if there was no fault.
 
-    A fault is detected by an unreachable store in ``events``, or by a failed operation in the time series ``windows``.
-    Events after the end of the phase are ignored.
-
-    ``conflicts`` counts the failures that are not faults: transaction conflicts and bugs in the scenario. The time
-    series does not record why an operation failed. So if ``conflicts`` is not 0, only ``events`` is used for detection.
-
-    Pass ``is_steady=False`` if the target rate varies, so that a planned slowdown is not reported as the worst rate.
+    - ``windows``: the per-second metrics. A failed operation in them indicates a fault.
+    - ``events``: the cluster events. An unreachable store indicates a fault. Events after the phase are ignored.
+    - ``conflicts``: how many operations failed from transaction conflicts or scenario bugs. In ``windows``, these look
+      like faults, so if there are any, only ``events`` is searched.
+    - ``is_steady``: whether the target rate is constant. If not, low throughput outside the fault is ignored, because
+      it may be planned.
     """
     if not windows:
         return None
@@ -165,7 +166,10 @@ def _measure_replica_recovery(events: Iterable[tuple[int, str, str]], fault_ns: 
 
 
 def _throughput_per_window(index: WindowIndex, numbers: range, too_short_s: float) -> Iterator[tuple[float, int]]:
-    """Yield the throughput and start time of each selected window that is longer than ``too_short_s``."""
+    """Yield (throughput, start time) for the measurement intervals whose indexes are in ``numbers``.
+
+    Intervals of ``too_short_s`` seconds or less are skipped.
+    """
     for number in numbers:
         if (length_s := (index.ends_ns[number] - index.starts_ns[number]) / NS_PER_SECOND) > too_short_s:
             yield index.successes[number] / length_s, index.starts_ns[number]

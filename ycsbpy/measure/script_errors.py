@@ -69,9 +69,9 @@ class _ScriptErrorDetails(NamedTuple):
 
     @classmethod
     def from_stored_text(cls, text: str) -> _ScriptErrorDetails:
-        """Split a problem's text into the error message and the failed statement. This is the inverse of ``text``.
+        """Parse a string of the form ``MESSAGE; the statement: STATEMENT``.
 
-        Both share one string because a new field in ``Problem`` would change the JSON report format.
+        Reports store both in one string, because a separate field would change their JSON format.
         """
         message, _, statement = text.partition(_STATEMENT_SEPARATOR)
         return cls(message, statement)
@@ -115,7 +115,10 @@ def always_failing_operations(
 
 
 def script_error_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:
-    """Build a ``Problem`` for the most frequent scenario bug in each named operation. Equal messages appear once."""
+    """Build error messages for the named operations, which failed because of bugs in the user's scenario.
+
+    Only the most frequent error of each operation is reported, and duplicates are removed.
+    """
     problems: dict[str, Problem] = {}
     for name in names:
         error = next((one for one in summary.errors if one.kind == name and one.is_mistake), None)
@@ -127,14 +130,15 @@ def script_error_problems(summary: Summary, names: Iterable[str]) -> list[Proble
 
 
 def filter_script_errors(problems: Iterable[Problem]) -> list[Problem]:
-    """Return the problems that were caused by script errors."""
+    """Return only the errors that were caused by bugs in the user's scenario."""
     return [problem for problem in problems if problem.cause == ProblemCause.MISTAKE]
 
 
 def format_rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCounts], *, is_load: bool) -> str:
-    """Return a suffix for a problem's text that lists the statements which the server rejected; empty if none.
+    """Format the statements that the server rejected, for appending to an error message; empty if there are none.
 
-    An error's line number is not enough, because one line can send many statements.
+    For example: ``; failed statement: SELECT …``. The scenario's source line alone would not identify the statement,
+    because one line can send many.
     """
     script_errors = [error for error in errors if error.is_mistake]
     statements = list(dict.fromkeys(text for error in script_errors for text in _failed_statements(calls, error)))

@@ -51,9 +51,11 @@ class Setup:
 
 @dataclass(frozen=True, slots=True)
 class LivenessProbe:
-    """A liveness check sent to the servers while operations were stalled. Times are in nanoseconds since 1970.
+    """A liveness check sent to the servers while operations were stalled.
 
-    ``is_answered`` is whether all ``servers`` responded. ``silent`` has the addresses known not to have responded.
+    - ``asked_wall_ns``, ``ended_wall_ns``: when the check was sent and when it ended, in nanoseconds since 1970.
+    - ``servers``, ``is_answered``: the number of servers checked, and whether all responded.
+    - ``silent``: the addresses known not to have responded.
     """
 
     asked_wall_ns: int
@@ -101,15 +103,15 @@ class ServerCounters:
 
     - ``growth``: how much each of the server's counters increased. ``databases/common/watcher.py`` defines their names.
     - ``seconds``, ``servers``: the duration and the number of servers that ``growth`` covers.
-    - ``lag_s``: how many seconds before the phase ``growth`` may also cover, as when a server updates its counters
-      late.
+    - ``lag_s``: how far the counters can lag behind. ``growth`` may include this many seconds of earlier work.
     - ``requests_per_record``: for each operation type, the maximum number of requests needed for one record.
     - ``cache_setting``: the name of the server's cache size setting.
     - ``probes``: the liveness checks sent during stalls.
+    - ``restarted``: the addresses of the servers that restarted during the phase.
     - ``replaced``: the addresses that another server took over during the phase, as in a failover.
     - ``waits``: the sampled activity of the benchmark's sessions, if the database provides it.
     - ``round_trip_s``: the latency of a trivial query; 0 if not measured.
-    - ``record_bytes``: the record size of a built-in workload.
+    - ``record_bytes``: the size of one record of a built-in workload.
 
     Only for TiDB:
 
@@ -138,10 +140,10 @@ class ServerCounters:
     low_plan_cache: tuple[PoorlyCachedStatement, ...] = ()
 
     def of(self, name: str) -> float:
-        """Return the growth of a counter, or 0 if the database lacks it."""
+        """Return how much a server counter increased during the phase, or 0 if the database has no such counter."""
         return self.growth.get(name, 0.0)
 
     def increase_by_table_or_command(self, counter: str) -> dict[str, float]:
-        """Return the growth of a counter for each table or command."""
+        """Return how much a server counter increased during the phase, for each table or command."""
         prefix = f"{counter}:"
         return {name.removeprefix(prefix): value for name, value in self.growth.items() if name.startswith(prefix)}

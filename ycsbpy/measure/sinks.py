@@ -18,7 +18,10 @@ __all__ = ["Sinks", "WindowSink"]
 
 
 class WindowSink(Protocol):
-    """Receives the histograms of each window. It is called on the event loop, so its methods must return quickly."""
+    """Receives new latency histograms during a run, usually once a second.
+
+    Its methods run on the event loop, so they must return quickly.
+    """
 
     def begin(self, started_wall_ns: int) -> None:
         """Called when the phase starts, with the time in nanoseconds since 1970."""

@@ -15,9 +15,12 @@ if TYPE_CHECKING:
 __all__ = ["SKIPPED_RECORDS_EVENT", "skipped_records"]
 
 SKIPPED_RECORDS_EVENT = "records that were there already"
-"""The name of the event that counts the skipped records."""
+"""The name of the counter for records that a resumed data load skips because they already exist."""
 
 
 def skipped_records(calls: Mapping[str, CallCounts], steps: Iterable[str]) -> int:
-    """Return how many records a resumed data load skipped in these steps, because they already existed."""
+    """Return how many records a resumed data load skipped because they already existed.
+
+    ``steps`` names the scenario's load functions to include.
+    """
     return sum(calls[step].events.get(SKIPPED_RECORDS_EVENT, 0) for step in steps if step in calls)

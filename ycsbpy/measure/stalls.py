@@ -53,7 +53,7 @@ class _ServerState(Enum):
 
 
 class _Stall(NamedTuple):
-    """A period in which no operation got a response. Times count from the phase's start, in whole time windows."""
+    """A period in which no operation got a response. Times count from the phase's start, to about a second."""
 
     start_ns: int
     end_ns: int
@@ -197,11 +197,10 @@ def _has_slow_scenario_code(summary: Summary, operation: str) -> bool:
 
 
 def _find_periods_without_responses(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
-    """Yield (period, total latency, maximum latency) for each period in which no operation got a response.
+    """Yield each period in which no operation got a response, as (period, total latency, maximum latency).
 
-    The latencies let the caller decide whether the period was a stall. They are high if clients were waiting for the
-    server, and low if clients were idle or failed immediately. They cover the operations that ended during the period
-    or in the next time window.
+    The latencies are those of the operations that ended during or just after the period. High latencies mean that the
+    server stalled. Low ones mean that the clients were idle, or failed immediately.
     """
     start_ns, end_ns, waited_ns, max_wait_ns = None, 0, 0, 0
     index = index_windows(windows)

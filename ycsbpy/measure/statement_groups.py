@@ -1,7 +1,7 @@
-"""Groups the statements that differ only in the numbers of their tables, such as ``sbtest1`` to ``sbtest32``.
+"""Groups copies of one statement that run on numbered tables, such as ``sbtest1`` to ``sbtest32``.
 
-Results store each statement by itself. Pages, comparisons and the diagnosis add up a group under a name with
-``sbtest*``.
+JSON reports store each copy separately. HTML reports, comparisons and the diagnosis show one total for all copies, with
+the table name ``sbtest*``.
 """
 
 from __future__ import annotations
@@ -36,10 +36,10 @@ def statement_group_key(text: str) -> str:
 
 
 def group_statements(statements: Mapping[str, StatementCounts], *, keep_slow: bool = True) -> dict[str, list[str]]:
-    """Group statements that differ only in their table numbers. Return the statements by group name.
+    """Group copies of one statement that run on numbered tables, such as ``sbtest1`` and ``sbtest2``.
 
-    With ``keep_slow``, a statement that is much slower on one table stays separate, because that table may lack an
-    index.
+    Each group's key is the statement with a wildcard: ``sbtest*``. With ``keep_slow``, a statement that is much slower
+    on one table stays separate, because that table may lack an index.
     """
     by_key: dict[str, list[str]] = {}
     for text in statements:

@@ -84,7 +84,7 @@ class Store:
 
 
 def shift_timestamps(store: Store, seconds: float) -> Store:
-    """Return a copy of the store with all its timestamps increased by ``seconds``."""
+    """Return a copy of a TiKV store's metrics in which every sample time is ``seconds`` later."""
     points = tuple(point._replace(second=round(point.second + seconds, 1)) for point in store.points)
     return replace(store, begin_s=round(store.begin_s + seconds, 3), points=points)
 

@@ -175,14 +175,17 @@ class Interval:
     block_sizes: Mapping[str, float] = field(default_factory=dict)
     """For each step of a data load, the mean number of records per batch in this interval."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
-    """The number of records that each load step has written since the phase began."""
+    """The number of records written since the phase began, by the name of the scenario's load function."""
 
     @property
     def seconds(self) -> float:
         return (self.end_ns - self.start_ns) / NS_PER_SECOND
 
     def glance(self, *, service: bool = False) -> Glance:
-        """Return the key metrics of all operations that ended in this interval."""
+        """Return the throughput, latencies and error counts of this interval.
+
+        With ``service``, latencies are measured from sending rather than from the scheduled start.
+        """
         series = self.window.get(TOTAL)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
         return _compute_overview_metrics(TOTAL, self.seconds, stats, self.window, self.block_sizes)
@@ -197,6 +200,9 @@ class Summary:
 
     - ``elapsed_ns``: the time from the start of the phase to the end of its last operation.
     - ``cpu_ns``: this process's CPU time during the phase.
+    - ``accounting``, ``by_kind``: the operation counts by outcome, in total and for each operation type.
+    - ``series``: the latency histograms, by names such as ``READ`` and ``READ-FAILED``.
+    - ``integrity_example``: a description of one read that returned wrong data.
     - ``stopped_by``: why the phase was stopped; empty if it completed. Values include ``time limit``, ``interrupt``,
       ``no progress``, ``missing records``, ``a mistake in the scenario`` (a bug) and ``a missed objective`` (an SLO).
     - ``objectives``: a verdict for each SLO.
@@ -207,14 +213,14 @@ class Summary:
     - ``attempts``: request counts including retries. They exist if the native engine ran, or inserts were retried.
     - ``client_load``: the CPU utilisation of the native engine's busiest thread.
     - ``batch``: the number of records per operation.
-    - ``short_batch``: how many more records would have fitted into the batches that were not full.
+    - ``short_batch``: the unused slots in partly filled batches, such as 50 for 250 records in batches of 100.
     - ``inner``: the latencies of the reads and updates inside read-modify-writes. ``with_inner`` adds them to
       ``series``.
     - ``target``: the target rate, or its average if it changed.
     - ``targets``: the schedule of a changing target rate, as (seconds since the start, operations per second). The rate
       changed linearly between these points.
-    - ``scheduled_ns``: the time span over which the operations were scheduled. It is left at 0 if they were scheduled
-      exactly at the target rate.
+    - ``scheduled_ns``: the length of the operations' schedule, used to compute the actual arrival rate. 0 means that
+      this rate equals ``target``.
     """
 
     phase: str
@@ -255,11 +261,11 @@ class Summary:
     why_python: str = ""
     """The reason why the clients ran in Python, although the native engine supports the database."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
-    """The number of records that each load step has written. Only a scenario's batched load has this."""
+    """The number of records written by each of a scenario's load functions. Empty unless they write in batches."""
     sql_scenario: str = ""
     """The name of the scenario, if it ran on an SQL server. Reports before version 0.7.0 have none."""
     tpmc_operation: str = ""
-    """The operation that ``tpmc`` counts, if the scenario declares one."""
+    """The name of the operation counted for TPC-C's tpmC metric, such as ``new_order``; empty if there is none."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
@@ -311,8 +317,8 @@ class Summary:
     def tpmc(self) -> float | None:
         """Unofficial tpmC: TPC-C's New-Order transactions per minute, including those that roll back on purpose.
 
-        The value is ``None`` unless the phase is a run of ``tpcc``, or of a scenario that declares ``tpmc`` in its
-        ``traits``.
+        The value is ``None`` unless the phase ran ``tpcc``, or a custom scenario that names the operation to count
+        (``tpmc`` in the scenario's ``traits`` argument).
         """
         return sql_throughputs(self).get("tpmc")
 
@@ -330,12 +336,10 @@ class Summary:
 
     @property
     def _records_short_of_full_batches(self) -> int:
-        """How many more records would have fitted into the batches that were not full.
+        """The number of unused record slots in partly filled batches.
 
-        For example, 250 records in batches of 100 leave space for 50.
-
-        A resumed load skips the records that already exist. They were scheduled like any others, so their space is not
-        counted as free.
+        For example, 250 records in batches of 100 leave 50 slots unused. A record that a resumed load skips still uses
+        a slot, because it was scheduled like any other.
         """
         return self.short_batch - skipped_records(self.calls, self.records_by_kind)
 
@@ -422,7 +426,10 @@ class Summary:
         return self.percentile(99.0, name)
 
     def glance(self, name: str = TOTAL, *, service: bool = False) -> Glance:
-        """Return the key metrics of one kind of operation, or of all operations together."""
+        """Return the throughput, latencies and error counts of one operation type, or of all together.
+
+        With ``service``, latencies are measured from sending rather than from the scheduled start.
+        """
         series = self.series.get(name)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
         return _compute_overview_metrics(name, self.seconds, stats, self.series, self.block_sizes)
@@ -472,7 +479,10 @@ class Summary:
         ]
 
     def _rows_per_second(self) -> list[dict[str, Any]]:
-        """Return a row of metrics for each second and series. ``TOTAL`` has a row even if no operation succeeded."""
+        """Return a row of metrics for each second, operation type and outcome.
+
+        Every second also has a ``TOTAL`` row, even if no operation succeeded.
+        """
         points = []
         for window in without_short_end(self.windows):
             total = window.get() or WindowSeries(CoarseCounts())

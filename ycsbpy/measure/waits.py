@@ -38,7 +38,7 @@ class Activity(StrEnum):
     IN_TRANSACTION = "in_transaction"
     IDLE = "idle"
     FOREIGN = "foreign"
-    """The lock is held by a session that does not belong to the benchmark."""
+    """Marks a session outside the benchmark that holds a lock which the benchmark is waiting for."""
 
 
 LOCK_ACTIVITIES = (Activity.ROW_LOCK, Activity.TABLE_LOCK, Activity.GLOBAL_LOCK, Activity.ADVISORY_LOCK)
@@ -125,9 +125,9 @@ class Waits:
         return sum(wait.seconds for wait in self.waits if wait.activity in activities)
 
     def lock_holder_fraction(self, part: str) -> float:
-        """Return the fraction of sampled lock-holding sessions whose activity was in the category ``part``.
+        """Return the fraction of sampled lock-holding sessions that were themselves in the given kind of wait.
 
-        For example, ``part="log"`` gives the fraction that held a lock while they waited for the transaction log.
+        For example, ``"log"`` gives the fraction that held a lock while they waited for the transaction log.
         """
         found = sum(
             count for activity, count in self.holders.items() if LATENCY_COMPONENT_BY_ACTIVITY.get(activity) == part

@@ -33,11 +33,15 @@ class WindowStats(Window):
         super().__init__(start_ns, end_ns, {name: self._series(name) for name in names})
 
     def get(self, name: str = TOTAL) -> WindowSeries | None:
-        """Return a series, or ``None`` if the window has none with this name."""
+        """Return the latencies recorded under a name such as ``READ`` or ``READ-FAILED``; ``None`` if there are
+        none."""
         return self._series(name) if name in self.stats else None
 
     def until(self, other: Window) -> Window:
-        """Join this window and a later one. Each percentile is the higher of the two, which is an upper bound."""
+        """Merge this time interval's statistics with those of the following interval, ``other``.
+
+        Percentiles cannot be merged exactly, so the higher value is kept as an upper bound.
+        """
         assert isinstance(other, WindowStats)
         both = {
             name: _merge_stats(self.stats[name], stats) for name, stats in other.stats.items() if name in self.stats

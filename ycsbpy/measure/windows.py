@@ -1,6 +1,7 @@
-"""The time line of a phase: a window for each second, with small histograms per operation and per leader store.
+"""The time series of a phase: small latency histograms for each second, by operation and by TiKV store.
 
-A run of a day has 86,400 windows, so they are written to a temporary file while the phase runs, and read when needed.
+Each second's entry is a ``Window``. A day-long run has 86,400 of them, so they are written to a temporary file while
+the phase runs, and read when needed.
 """
 
 from __future__ import annotations
@@ -62,9 +63,9 @@ class WindowSeries:
 
 @dataclass(frozen=True, slots=True)
 class StoreWindow:
-    """Statistics of the requests sent to one TiKV store, as Region leader, in one time window.
+    """Statistics of the requests sent to one TiKV store in one measurement interval, usually a second.
 
-    - ``service``: the latencies of requests that succeeded, or that the client gave up waiting for.
+    - ``service``: the latency histogram of requests that succeeded, or that the client gave up waiting for.
     - ``failed``: the number of failed requests.
     """
 
@@ -117,12 +118,16 @@ class Window:
         return Glance.of(name, self.seconds, ended, latencies.max_ns, percentiles_ns, block_sizes, mean_ns=mean_ns)
 
     def until(self, other: Window) -> Window:
-        """Return one window from this window's start to the end of ``other``, with the counts of both."""
+        """Merge this time interval with the following one, ``other``, by adding their histograms."""
         series, stores = added((self.series, other.series)), added((self.stores, other.stores))
         return Window(self.start_ns, other.end_ns, series, stores)
 
     def to_json(self) -> list[Any]:
-        """Return ``[start, end, {series: [service, response]}, {store: [service, failed]}]``."""
+        """Serialise this time interval as the JSON list ``[start_ns, end_ns, operations, stores]``.
+
+        ``operations`` maps names such as ``READ`` to encoded histograms: service time, then response time if measured.
+        ``stores`` maps each TiKV store id to its encoded histogram and failure count.
+        """
         return [
             self.start_ns,
             self.end_ns,
@@ -229,7 +234,10 @@ def window_json_lines(windows: Sequence[Window]) -> Iterator[str]:
 
 
 def without_short_end(windows: Iterable[Window]) -> list[Window]:
-    """Merge the last window into the previous one if it is too short for meaningful metrics."""
+    """Return a time series in which a very short final interval is merged into the previous interval.
+
+    A run rarely ends on a whole second, and the remainder can be too short for meaningful metrics.
+    """
     joined = list(windows)
     if len(joined) > 1 and joined[-1].seconds < joined[0].seconds / 2:
         joined[-2:] = [joined[-2].until(joined[-1])]
