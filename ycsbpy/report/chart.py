@@ -1,7 +1,7 @@
-"""Charts: figures for HTML pages, and bars made of characters for terminals.
+"""Renders interactive charts for HTML reports, and sparklines for terminals.
 
-A figure has panels with a common horizontal axis. Its data are JSON inside the HTML; the script of the page
-(``page/page.js``) draws them in the browser. So the reader can read values and zoom, and a chart fits each screen.
+An HTML chart has one or more panels that share an x axis. Its data is embedded as JSON, and ``page/page.js`` draws it
+in the browser. Readers can therefore inspect values and zoom, and the chart fits any screen.
 """
 
 from __future__ import annotations

@@ -68,7 +68,7 @@ class Comparison:
 
     - ``old``, ``new``: the file names of the reports.
     - ``warnings``: messages on failed old runs and differing settings, which are shown first.
-    - ``notes``: the statement whose time changed most, and advice for more conclusive results.
+    - ``notes``: remarks below the table, such as which query's latency changed most, or how many more runs are needed.
     - ``labels``: the user's labels for the old and the new runs, or empty strings.
     - ``is_service``: whether latencies are measured from sending, rather than from the scheduled start.
 
@@ -295,7 +295,10 @@ def _label_shared_by_runs(side: Sequence[NamedDocument]) -> str:
 
 
 def _worst_problem_of_run(named: NamedDocument) -> Problem | None:
-    """Return the worst problem of a failed run. For a run that passed, return a warning if any operation failed."""
+    """Return a run's most serious error, or ``None`` if nothing went wrong.
+
+    If some operations failed, but few enough to be tolerated, the result is only a warning.
+    """
     if worst := named.failure:
         return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
     if not named.has_metrics:

@@ -1,9 +1,9 @@
-"""The result of a command as a document: its settings, the environment and the results. Converts it to JSON and back.
+"""Reads and writes JSON reports, which hold a command's settings, environment and results.
 
 The schema has a version (``"schema": 2``), and readers ignore unknown fields. Times are integers in nanoseconds, and
 the names of fields end with their unit. Histograms are in HdrHistogram's V2 compressed encoding as base64, so
-percentiles can be computed again and runs can be merged without loss. Windows have smaller histograms in an encoding of
-their own (``CoarseCounts``).
+percentiles can be computed again and runs can be merged without loss. The per-second time series uses smaller
+histograms with a custom encoding (``CoarseCounts``).
 """
 
 from __future__ import annotations
@@ -82,13 +82,15 @@ class Document:
 
     - ``config``: the properties that differ from their defaults, as text.
     - ``everything``: all properties.
-    - ``cluster``: the measured cluster. Its ``kind`` is ``given``, ``playground``, ``local`` or ``embedded``.
+    - ``cluster``: details of the measured cluster. Its ``kind`` is ``given`` if the user supplied the address. For a
+      test cluster that ycsbpy started, it is ``playground``, ``local`` or ``embedded``.
+    - ``driver``: details of the database driver, such as its name and client library.
     - ``phases``: the result of each phase, in the order in which they ran.
     - ``events``: the cluster events during the phases.
     - ``warnings``: messages about the settings and about limits of the results.
     - ``problems``: the problems outside the phases, such as a file that could not be written.
-    - ``proofs``: a sentence for each check that passed after the run.
-    - ``unchecked``: how to run the workload's checks, if they were skipped.
+    - ``proofs``: a sentence for each consistency check that passed after the run.
+    - ``unchecked``: if the consistency checks were skipped, a hint on how to run them.
     - ``private``: whether the document came from a file that other users cannot read.
     """
 
@@ -145,16 +147,20 @@ class Document:
 
 
 def non_problem_warnings(document: Document) -> tuple[str, ...]:
-    """Return the document's warnings without those that repeat one of its problems.
+    """Return a report's warnings for display, without those that ``document.headlines`` already shows.
 
-    Non-fatal problems are also stored in ``warnings``, for external tools, and would otherwise be shown twice.
+    Reports store some messages in both lists, for the benefit of external tools.
     """
     repeated = set(map(str, document.headlines))
     return tuple(line for line in dict.fromkeys(document.warnings) if line not in repeated)
 
 
 def replace_document_fields(document: Document, **changes: Any) -> Document:
-    """Return a copy of a document with changed fields, keeping ``warnings`` in sync with its problems."""
+    """Return a copy of a report with changed fields.
+
+    Use this instead of ``dataclasses.replace``. The ``warnings`` field repeats the text of each non-fatal ``Problem``,
+    and this function refreshes those copies.
+    """
     changed = replace(document, **{"warnings": non_problem_warnings(document), **changes})
     repeated = (str(problem) for problem in changed.headlines if not problem.exit_code)
     return replace(changed, warnings=(*non_problem_warnings(changed), *repeated))
@@ -242,7 +248,7 @@ def _stream_windows_as_json(windows: Sequence[Window]) -> Iterator[str]:
 
 
 def read_document(path: str) -> Document:
-    """Read a document of this or an earlier version. Raises ``UsageError`` if this version cannot read the file."""
+    """Read a JSON report written by this or an earlier ycsbpy version. Raises ``UsageError`` if it is unreadable."""
     try:
         document = from_json(read_json(path, _MAX_REPORT_BYTES), file_name(path))
         for index, phase in enumerate(document.phases):

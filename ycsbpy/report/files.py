@@ -118,7 +118,7 @@ class StreamedOutputFiles:
                 raise RunError(f"{replacement.path}: cannot replace {printable(path)}: {error.strerror}") from error
 
     def discard(self) -> None:
-        """Delete the temporary files, and keep the existing ones."""
+        """Delete the temporary files. The files that they would have replaced stay unchanged."""
         for replacement in self._files.values():
             replacement.discard()
 

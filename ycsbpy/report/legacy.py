@@ -115,9 +115,9 @@ def legacy_redis_warnings(drivers: Mapping[str, Mapping[str, str]]) -> Iterator[
 
 
 def legacy_unused_settings(warnings: Sequence[str]) -> dict[str, str]:
-    """Extract the properties that a scenario did not use from a report's warnings, each with the reason.
+    """Parse an old report's "the scenario does not use …" warnings into a mapping of property name to reason.
 
-    Reports from before ycsbpy 0.7.0 have no separate field for them.
+    Reports from before ycsbpy 0.7.0 have no separate field for unused properties.
     """
     prefix = "the scenario does not use "
     lists = (warning.removeprefix(prefix) for warning in warnings if warning.startswith(prefix))

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 __all__ = ["NamedDocument", "differing_settings", "fill_default_session_variables"]
 
 _MIN_FULL_WINDOW_S = 0.9
-"""The minimum length of a complete window, in seconds. Only a run's last window is shorter."""
+"""Measurement intervals shorter than this many seconds are incomplete. Only a run's last interval can be."""
 _RATE_LIMITED_THROUGHPUT_STDDEV = 0.002
 """The relative standard deviation of throughput between runs that reach their target rate."""
 _POST_RUN_PROBLEM_KINDS = (
@@ -53,7 +53,7 @@ _PROPERTIES_NOT_AFFECTING_RESULTS = {entry.name for entry in PROPERTIES if not e
 
 @dataclass(frozen=True)
 class NamedDocument:
-    """A report and its file name, with the settings and estimates that comparisons need."""
+    """A run's report and its file name. Provides the run's settings, throughput and latencies for comparisons."""
 
     name: str
     document: Document
@@ -135,7 +135,7 @@ class NamedDocument:
         return self.measured_phase.series[TOTAL].response is not None and not self.has_missed_target_rate
 
     def has_sustained_rate(self, target: float) -> bool:
-        """Whether this run had at least this target rate, and reached it."""
+        """Whether this run kept up with a target rate of ``target`` or more operations per second."""
         return (self.measured_phase.target or 0.0) >= target and not self.has_missed_target_rate
 
     @cached_property
@@ -176,7 +176,11 @@ class NamedDocument:
         return self.estimate_percentiles(TOTAL, (), 0.05)[RATE]._replace(value=value)
 
     def estimate_overall_metrics(self, level: float, *, service: bool = False) -> dict[str, Estimate]:
-        """Estimate the sysbench-style totals: ``mean`` and ``p95``, plus ``tps``, ``qps`` and ``tpmc`` for SQL."""
+        """Estimate the metrics of all operations together, each with its standard error.
+
+        The metrics are ``mean`` and ``p95`` latency, plus ``tps``, ``qps`` and ``tpmc`` for SQL. With ``service``,
+        latencies are measured from sending rather than from the scheduled start.
+        """
         metrics, rate = {}, self.estimate_throughput()
         if self.document.capacity is None:
             error_of_mix = self.measured_phase.accounting.ok**-0.5 if len(self.successful_operation_names) > 1 else 0.0

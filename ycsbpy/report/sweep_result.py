@@ -95,17 +95,17 @@ class SweepResult:
 
     @property
     def points(self) -> list[Point]:
-        """The runs of all variants."""
+        """The results of all individual runs in the sweep."""
         return [point for variant in self.variants for point in variant.points]
 
     @property
     def best(self) -> list[Variant]:
-        """The best variant for each workload and data size. A variant is listed only if it is significantly ahead."""
+        """The fastest configuration for each workload and data size, if its lead is statistically significant."""
         return [each.best for each in self._winner_decisions if each.best is not None]
 
     @property
     def is_trend(self) -> bool:
-        """Whether the result tracks one configuration over time, from separate reports."""
+        """Whether the result tracks one configuration over time, as with a folder of nightly reports."""
         return not self.is_sweep and not self.variants[0].values
 
     @cached_property
@@ -150,8 +150,10 @@ class SweepResult:
 
     @cached_property
     def rows(self) -> tuple[Variant, ...]:
-        """The rows of the result table: one per variant, or one per run if a single configuration is tracked over
-        time."""
+        """The rows of the result table: one per tested configuration.
+
+        If the result tracks a single configuration over time, each run gets a row.
+        """
         if not self.is_trend:
             return self.variants
         return tuple(
@@ -175,13 +177,14 @@ class SweepResult:
         return [[names, "runs", rate, "", "p50", "p99", "limited by"], *map(_variant_table_row, self.rows)]
 
     def to_pandas(self, *, runs: bool = False) -> Any:
-        """Return a ``pandas.DataFrame`` with a row for each variant, or with ``runs`` for each run."""
+        """Return a ``pandas.DataFrame`` with a row per tested configuration. Pass ``runs=True`` for a row per run."""
         return notebook.to_data_frame(self._export_rows(runs=runs), None)
 
     def to_csv(self) -> str:
-        """Return CSV text with a row for each variant, or for each run of a trend.
+        """Return the results as CSV text, with a row for each tested configuration.
 
-        Text that a spreadsheet would evaluate is prefixed with an apostrophe.
+        If the result tracks a single configuration over time, each run gets a row. Text that a spreadsheet would
+        evaluate is prefixed with an apostrophe.
         """
         records, file = self._export_rows(runs=self.is_trend), io.StringIO()
         names = list(dict.fromkeys(name for record in records for name in record))
@@ -287,7 +290,7 @@ class SweepResult:
             yield make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones")
 
     def _engine_mismatch_problems(self) -> Iterator[Problem]:
-        """Yield a warning if some variants of a workload ran in the native engine and others in Python."""
+        """Yield a warning if some runs of a workload used the C++ client, and others the slower Python client."""
         for rivals in group_by_workload_and_size([row for row in self.rows if row.figures]):
             if paths := engine_mismatch_warning(
                 (row.name, run_info_of(point).client_engine) for row in rivals for point in row.points
@@ -392,14 +395,17 @@ def _short_server_names(urls: Collection[str]) -> dict[str, str]:
 
 
 def traffic_by_variant(rows: Sequence[Variant]) -> list[tuple[str, str]]:
-    """Return the name of each variant that ran a scenario, with its hit ratio and data rates as text."""
+    """Return (configuration name, text) pairs, with text such as ``hit ratio 93.1%, 12.5 MB/s read``.
+
+    Only scripted workloads (scenarios) record these metrics.
+    """
     return [
         (row.name, text) for row in rows if (text := format_hit_ratio_and_data_rates(*_sum_calls_and_duration(row)))
     ]
 
 
 def _summarize_bottlenecks(rows: Sequence[Variant]) -> str:
-    """Format a line such as ``Limited by: This client (2 variants)``; empty if nothing was measured."""
+    """Format a line that lists each bottleneck and how many configurations it limited; empty without measurements."""
     counts = Counter(row.limit for row in rows if row.limit)
     text = "; ".join(f"{limit} ({format_count(count, 'variant')})" for limit, count in counts.most_common())
     return text and f"Limited by: {text}"
@@ -413,7 +419,7 @@ def _variant_call_totals(row: Variant) -> DatabaseCallTotals:
 
 
 def _sum_calls_and_duration(row: Variant) -> tuple[CallCounts, float]:
-    """Return the summed call statistics and total duration of a variant's measured runs."""
+    """Sum the database call statistics and the durations of all measured runs of one configuration."""
     runs = [run_info_of(point) for point in row.points if point.figures]
     return sum((run.calls for run in runs if run.calls), CallCounts()), sum(run.duration_s for run in runs)
 

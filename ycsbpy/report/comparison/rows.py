@@ -79,7 +79,7 @@ class FailOn:
 
     @classmethod
     def parse(cls, text: str) -> FailOn:
-        """Parse a condition. Raises ``UsageError`` if it is invalid."""
+        """Parse a ``--fail-on`` argument, such as ``READ.p99 +5%``. Raises ``UsageError`` if it is invalid."""
         match = _FAIL_ON_PATTERN.fullmatch(text.strip())
         if match is None or (match["sign"] == "-") != (match["name"] in (RATE, CAPACITY)):
             examples = '"p99 +5%", "READ.p99 +5%" or "rate -5%"'
@@ -91,7 +91,7 @@ class FailOn:
 
     @property
     def rank(self) -> float | None:
-        """The percentile that the condition limits; None for the rate."""
+        """The latency percentile to check, such as 99 for ``p99 +5%``; ``None`` for a throughput threshold."""
         if self.name in (RATE, CAPACITY):
             return None
         _, _, digits = self.name.rpartition("p")
@@ -134,7 +134,7 @@ def format_percent_change(change: float) -> str:
 
 
 def format_confidence_interval(change: Change) -> str:
-    """Format the interval of a change; empty if it is too wide to be useful."""
+    """Format a metric change's confidence interval, such as ``-4% to +2%``; empty if it is too wide to be useful."""
     low, high = change.low, change.high
     if 1 + high > _MAX_CONFIDENCE_BOUNDS_RATIO * (1 + low):
         if low > 0:
@@ -155,5 +155,9 @@ def format_largest_plausible_change(*changes: Change) -> str:
 
 
 def format_change_verdict(change: Change) -> str:
-    """Format a change's verdict. "No difference" is shown as ``within ±N%``, so that it is not taken literally."""
+    """Describe a metric's change in a word, such as ``faster`` or ``slower``.
+
+    An unchanged metric is shown with its measurement uncertainty, such as ``within ±3%``, because a small difference
+    may still exist.
+    """
     return f"within ±{format_largest_plausible_change(change)}" if change.speed is Speed.SAME else change.speed.value

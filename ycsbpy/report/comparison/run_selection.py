@@ -1,4 +1,4 @@
-"""Chooses the runs and the conditions of a comparison, for ``compare`` and for ``--baseline``."""
+"""Selects the baseline runs and parses the ``--fail-on`` thresholds, for ``ycsbpy compare`` and ``--baseline``."""
 
 from __future__ import annotations
 

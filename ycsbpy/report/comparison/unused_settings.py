@@ -29,7 +29,7 @@ def unused_settings(document: Document) -> dict[str, str]:
 
 
 def _inapplicable_properties(document: Document) -> Iterator[tuple[str, str]]:
-    """Yield (name patterns, reason) for the properties that could have no effect on this run.
+    """Yield (name patterns, reason) for the properties that do not apply to this run.
 
     An example is ``native.threads`` if the clients ran in Python. The run itself does not warn about these properties,
     because workload files often set them just in case.

@@ -155,7 +155,11 @@ def comparison_headlines(comparison: Comparison) -> Iterator[ComparisonHeadline]
 
 
 def describe_fail_on_results(comparison: Comparison) -> Iterator[tuple[str, str]]:
-    """Yield a sentence and the worst result for each ``--fail-on`` condition."""
+    """Yield (message, status) for each ``--fail-on`` threshold, such as ``("gate 'p99 +5%': passed", "passed")``.
+
+    The status is ``failed``, ``inconclusive`` or ``passed``. A threshold that covers several metrics gets the worst of
+    their statuses.
+    """
     for condition in comparison.conditions:
         results = {check.result for check in comparison.checks if check.condition == condition}
         if comparison.failed or comparison.behind:

@@ -59,7 +59,8 @@ def build_stats_rows(
     """Return a row of latency statistics for each operation type and outcome, sorted by name.
 
     - ``show``: whether a run with a target rate gets rows for service times, response times or both.
-    - ``batch_sizes``: the records per batch in a data load. If given, rows of successful batches count records.
+    - ``batch_sizes``: the records per batch in a data load. Pass it to count the records written instead of the
+      batches.
 
     Operations that were scheduled but never started affect only the response times, not a row's count or rate.
     """

@@ -84,7 +84,7 @@ class _HdrLogWriter:
 
 
 class CombinedHdrLog(_HdrLogWriter):
-    """Writes one HdrHistogram log for all series, with each line tagged by its series."""
+    """Writes one HdrHistogram log for all operation types. Each line has a tag, such as ``Tag=READ``."""
 
     def __init__(self, path: str, unit: str = "ns") -> None:
         """Open the log file. Raises ``UsageError`` if it cannot be written."""
@@ -106,7 +106,7 @@ class CombinedHdrLog(_HdrLogWriter):
 
 
 class PerSeriesHdrLogs(_HdrLogWriter):
-    """Writes a separate HdrHistogram log for each series, such as ``<prefix>READ.hdr``, as Java YCSB does."""
+    """Writes a separate HdrHistogram log for each operation type, such as ``<prefix>READ.hdr``, as Java YCSB does."""
 
     def __init__(self, prefix: str, resolve_path: Callable[[str], str] = str, unit: str = "ns") -> None:
         """Check that files with this prefix can be created, or raise ``UsageError``.

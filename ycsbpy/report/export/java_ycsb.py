@@ -39,7 +39,7 @@ def export_summary(exporter: str, summary: Summary, show: Latency, percentiles: 
 
 
 def format_entries(exporter: str, entries: Sequence[ExportEntry]) -> str:
-    """Format entries for a Java YCSB exporter. As in Java, integers and floats are written differently."""
+    """Format metrics as Java YCSB's ``text``, ``json`` or ``jsonarray`` exporter does. Floats keep their ``.0``."""
     if exporter == "text":
         return "".join(
             f"[{metric}], {measurement}, {_format_java_number(value)}\n" for metric, measurement, value in entries

@@ -160,8 +160,10 @@ class MeasurementWriters:
 def open_measurement_writers(
     settings: OutputSettings, show: Latency, names: Sequence[str] = KIND_NAMES
 ) -> Iterator[MeasurementWriters]:
-    """Open the files of a phase, and always close them at the end. Raises ``UsageError`` if a file cannot be
-    written."""
+    """Open a phase's output files, such as histogram logs and raw latencies, for a ``with`` block.
+
+    Raises ``UsageError`` if a file cannot be written.
+    """
     check_outputs_writable(settings)
     writers = MeasurementWriters(settings, show, names)
     try:

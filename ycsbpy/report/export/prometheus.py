@@ -1,7 +1,7 @@
-"""Prometheus metrics of a running phase, for ``--metrics-listen``.
+"""Serves a running benchmark's metrics to Prometheus over HTTP, for ``--metrics-listen``.
 
-The run's windows are accumulated once a second. Histograms are computed only when they are scraped, so the metrics cost
-next to nothing. The server ends with the run.
+The totals are updated once a second. Histogram buckets are computed only during a scrape, so the overhead is tiny. The
+HTTP endpoint closes when the run ends.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ _CALL_COUNTER_HELP_TEXTS = {
 
 
 class PrometheusMetrics(NullObserver):
-    """Accumulates a phase's windows and exposes them as Prometheus metrics. Resets with each phase."""
+    """Exposes the running phase's operation counts and latencies as Prometheus metrics. Resets with each phase."""
 
     def __init__(self, slos: Sequence[Objective] = ()) -> None:
         self._slos = slos
@@ -63,7 +63,7 @@ class PrometheusMetrics(NullObserver):
         self._stores: dict[int, StoreWindow] = {}
 
     def progress(self, progress: Progress) -> None:
-        """Add the latest window to the totals."""
+        """Add the counts and latencies from a progress update to the exported totals."""
         if self._last is None or progress.phase != self._last.phase:
             self._series, self._stores, self._records_due = {}, {}, 0.0
         self._last = progress

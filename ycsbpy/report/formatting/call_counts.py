@@ -41,9 +41,9 @@ _TRAFFIC_COLUMN_TITLES = {"hit_ratio": _HIT_RATIO_TITLE, "read_mb_s": "MB/s read
 
 
 def describe_notable_calls(summary: Summary) -> list[tuple[str, str]]:
-    """Return (title, sentence) pairs on anything notable in a scenario's database calls.
+    """Return (title, sentence) pairs that describe anything notable in a scenario's database calls.
 
-    Examples are frequent retries, expected errors and ``db.count`` events. Most runs have none.
+    Examples are frequent retries, expected errors and the scenario's custom counters. Most runs have none.
     """
     lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
@@ -92,7 +92,7 @@ def call_statistics_table(summary: Summary) -> list[list[str]]:
 
 
 def format_scenario_event_table(summary: Summary) -> list[list[str]]:
-    """Return a row of (operation, event, count) for each event that the scenario counted."""
+    """Return an (operation, counter name, value) row for each custom counter that the scenario incremented."""
     return [
         [name, event, f"{count:,}"]
         for name, counts in sorted(summary.calls.items())

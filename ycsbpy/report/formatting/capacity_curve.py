@@ -30,16 +30,17 @@ _BAR_WIDTH = 24
 
 
 def capacity_report_lines(document: Document) -> list[str]:
-    """Format the capacity result in a document, preceded by a warning if the cluster was embedded."""
+    """Format the report of ``ycsbpy capacity`` as text, with a warning first if it did not measure a real TiKV."""
     assert document.capacity is not None
     lines = format_capacity_result(document.capacity, document.phases)
     return ["The stores were embedded ones: this is not a benchmark.", *lines] if document.is_embedded else lines
 
 
 def format_capacity_result(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[str]:
-    """Format a capacity result in lines of at most 80 characters.
+    """Format the result of a capacity search in lines of at most 80 characters.
 
-    The lines have the rate, its interval, a table with a bar chart, and the bottlenecks diagnosed in ``phases``.
+    The lines show the highest sustainable rate with its confidence interval, a bar chart of latency by rate, and the
+    bottlenecks diagnosed in ``phases``.
     """
     pairs = [("Writes", describe_durability(get_server_settings(phase))) for phase in phases if has_writes(phase)]
     pairs += [pair for phase in phases for pair in format_diagnosis(phase)]

@@ -101,7 +101,11 @@ class HitRatio(NamedTuple):
 
 
 def hit_ratio_warning(sides: Iterable[Sequence[HitRatio]]) -> str:
-    """Return a warning if the hit ratios of the groups of runs differ significantly; otherwise an empty string."""
+    """Return a warning if requests found their rows significantly more often in some runs than in others.
+
+    Each item of the argument is one set of runs in the comparison, such as all old runs or all new runs. Return an
+    empty string if the sets agree.
+    """
     totals = [
         HitRatio(fmean(run.fraction for run in runs), sum(run.operations for run in runs)) for runs in sides if runs
     ]

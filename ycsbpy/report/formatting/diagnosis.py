@@ -1,4 +1,4 @@
-"""Formats a phase's diagnosis as the few lines that results show under "Why"."""
+"""Formats a phase's bottleneck diagnosis as a few lines of text, for the report section titled "Why"."""
 
 from __future__ import annotations
 
@@ -81,10 +81,10 @@ _MAX_SOURCE_LOCATIONS = 3
 
 
 class DiagnosisIntro(NamedTuple):
-    """The first sentences of a bottleneck diagnosis, which say where operations spent their time.
+    """The opening text of a bottleneck diagnosis, which says where operations spent their time.
 
-    The sentences may quote the database statement that took the most time. They are split into three fields so that
-    this ``statement`` can be shown on its own line.
+    The text may quote the query that took the most time. The query and the text around it are stored separately, so
+    that the query can be shown on its own line.
     """
 
     text_before_statement: str
@@ -104,9 +104,9 @@ def format_diagnosis(summary: Summary) -> list[tuple[str, str]]:
 
 
 def describe_missing_diagnosis_data(summary: Summary) -> str:
-    """Describe the measurements that the bottleneck diagnosis lacked.
+    """Return a message about the measurements that were unavailable for the bottleneck diagnosis.
 
-    Return an empty string if they were not needed: a root cause was found, or most of the latency is explained.
+    Return an empty string if the diagnosis still found a root cause, or explained most of the latency.
     """
     diagnosis = summary.diagnosis
     if diagnosis is None or any(each.rule not in _RULES_WITHOUT_ROOT_CAUSE for each in diagnosis.findings):
@@ -136,9 +136,9 @@ def is_too_short_to_diagnose(summary: Summary) -> bool:
 
 
 def select_findings_to_show(summary: Summary) -> list[Finding]:
-    """Return the diagnosed bottlenecks to list under "Why".
+    """Return the bottlenecks to list in a report's diagnosis section.
 
-    Those already shown as problems at the top of the result, such as a server restart, are omitted.
+    Anything already shown at the top of the report, such as a server restart, is omitted.
     """
     reported = {rule for rule, kind in PROBLEM_KIND_BY_RULE.items() if has_problem(summary.problems, kind)}
     if has_problem(summary.problems, ProblemKind.TARGET_MISSED):

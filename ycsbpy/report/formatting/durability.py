@@ -51,7 +51,7 @@ def describe_durability(setup: Setup | None) -> str:
 
 
 def describe_write_acknowledgement(setup: Setup) -> str:
-    """Describe when a write is acknowledged, without the settings: ``after a sync, on 2 of 3 replicas``."""
+    """Describe when the server acknowledges a write, such as ``after a sync, on 2 of 3 replicas``."""
     when = "before or after a sync" if setup.syncs is None else _DISK_SYNC_DESCRIPTIONS[setup.syncs]
     if _only_leader_syncs(setup):
         when = "after a sync of only the leader"

@@ -1,4 +1,4 @@
-"""Describes what reports measured, for page titles: ``Workload A on TiKV, 64 clients``."""
+"""Builds the titles of HTML reports, such as ``Workload A on TiKV, 64 clients``."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ Reports do not store the workload's file name, so the workload is recognised by 
 
 
 class ReportTitle(NamedTuple):
-    """The workload, database and client count of a report, as text for titles."""
+    """The parts of a report's title: ``work`` ("workload A"), ``database`` ("TiKV") and ``clients`` ("64 clients")."""
 
     work: str
     database: str
@@ -52,7 +52,7 @@ class ReportTitle(NamedTuple):
 
 
 def format_report_title(subjects: Iterable[ReportTitle]) -> str:
-    """Combine the workloads, databases and client counts of several reports into one title; empty without any."""
+    """Build one title for several reports, such as ``Workloads A and B on TiKV``; empty if there are no reports."""
     found = list(subjects)
     if not found:
         return ""

@@ -31,6 +31,9 @@ def build_rate_stage_table(summary: Summary, *, service: bool = False) -> list[l
 
 
 def format_rate_stage_table(summary: Summary, *, service: bool = False) -> list[str]:
-    """Format the table of stages as text, followed by an empty line."""
+    """Format a text table with the metrics for each segment of the target rate schedule, such as a ramp-up.
+
+    An empty line follows the table.
+    """
     rows = build_rate_stage_table(summary, service=service)
     return [*format_text_table(rows, numeric_columns=range(1, len(rows[0]))), ""] if rows else []

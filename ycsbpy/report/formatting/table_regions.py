@@ -25,7 +25,7 @@ def get_region_counts(summary: Summary) -> Sequence[RegionCounts]:
 
 
 def describe_regions_per_store(summary: Summary) -> list[tuple[str, str]]:
-    """Return a (title, sentence) pair on the Regions per store, if TiDB keeps its data in TiKV."""
+    """Describe how many Regions each TiKV store holds, as a (title, text) report line. Only for TiDB on TiKV."""
     diagnosis, counts = summary.diagnosis, get_region_counts(summary)
     if (
         diagnosis is None

@@ -108,7 +108,10 @@ def _render_latency_chart(comparison: Comparison, old: Sequence[NamedDocument], 
 
 
 def _render_percentile_change_chart(comparison: Comparison) -> str:
-    """Chart each percentile's change, with a panel per operation. Empty if the runs were too short for intervals."""
+    """Chart how each latency percentile changed from the old to the new runs, with a panel per operation.
+
+    Return an empty string if the runs were too short to give useful confidence intervals.
+    """
     rows = [
         (row.kind, row.rank, row.change)
         for row in comparison.rows

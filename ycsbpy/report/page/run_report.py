@@ -125,7 +125,10 @@ def _render_server_and_date(document: Document) -> str:
 
 
 def render_verdict_section(document: Document, title: str) -> str:
-    """Render the list of failures, passed checks, warnings and SLO verdicts, except the one used as ``title``."""
+    """Render a run's failures, passed checks, warnings and SLO results as an HTML list.
+
+    A message that equals ``title`` is skipped, because the page's heading already shows it.
+    """
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in document.headlines]
     lines += [("warn", text) for text in non_problem_warnings(document)]
     lines = [(kind, text) for kind, text in lines if text != title]

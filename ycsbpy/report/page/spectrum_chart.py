@@ -41,7 +41,10 @@ def percentile_chart(name: str, summary: Summary) -> str:
 
 
 def percentile_points(counts: LatencyCounts) -> list[tuple[float, float]]:
-    """Return (percentile, microseconds) points, up to the percentile that only one operation exceeds."""
+    """Return (percentile, latency in microseconds) points for a chart.
+
+    The points go as far as the sample size allows, for example to p99.9 for 1,000 operations.
+    """
     if not counts.total:
         return []
     last = math.floor(_POINTS_PER_DECADE * math.log10(counts.total))

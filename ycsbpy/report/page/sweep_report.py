@@ -54,7 +54,7 @@ _LINE_COLOUR_INDEXES = (0, 1, 2, 3, 4, 6, 7, 5)
 
 
 class _VariantChartPoint(NamedTuple):
-    """One point in a sweep's chart: a variant and its x coordinate."""
+    """One point in a sweep's chart: the results of one tested configuration, and their x coordinate."""
 
     position: float
     variant: Variant
@@ -138,8 +138,8 @@ def _describe_sweep(result: SweepResult) -> str:
 def _render_metric_vs_setting_charts(variants: Sequence[Variant]) -> list[str]:
     """Render charts that show how each metric depends on the settings that a sweep varied.
 
-    The x axis is the numeric setting with the most values. Each combination of the other settings is a line. The metric
-    that decides the winner comes first.
+    The x axis is the numeric setting with the most values. Each combination of the other settings is a line. The first
+    chart shows throughput, or p99 latency if all runs had the same target rate.
     """
     if not any(variant.figures for variant in variants):
         return []
@@ -182,9 +182,9 @@ def _render_metric_vs_setting_charts(variants: Sequence[Variant]) -> list[str]:
 
 
 def _latency_throughput_chart(groups: Mapping[str, Sequence[Variant]]) -> str:
-    """Chart the p99 latency against throughput, with a point per variant and a line per entry of ``groups``.
+    """Chart p99 latency against throughput, with a point per tested configuration and a line per group.
 
-    If the runs were capacity searches, each variant gets its own curve, from its last search.
+    If the runs were capacity searches, each configuration gets its own curve, from its last search.
     """
     variants = [variant for group in groups.values() for variant in group if variant.figures]
     searches = {each.name: point.capacity for each in variants for point in each.points if point.capacity}
@@ -200,7 +200,7 @@ def _latency_throughput_chart(groups: Mapping[str, Sequence[Variant]]) -> str:
 
 
 def _render_trend_section(variants: Sequence[Variant]) -> str:
-    """Render the section "Trend", with a dot for each run; empty if no variant has several runs."""
+    """Render charts of throughput and latency by run date; empty if no configuration was run more than once."""
     series = {}
     for variant in variants:
         if len(variant.points) > 1 and variant.figures:

@@ -35,8 +35,8 @@ def page(title: str, body: str, *, head: str = "") -> str:
 def render_standalone_page(title: str, body: str) -> str:
     """Return a self-contained HTML document, which can be mailed and archived.
 
-    Its content security policy forbids network requests and other scripts, in case a name from the cluster contains
-    markup.
+    Its content security policy blocks network requests, and allows only ycsbpy's chart script. This guards against HTML
+    injection through names that come from the cluster.
     """
     policy = (
         f"default-src 'none'; style-src {_csp_hash(read_page_css())}; "

@@ -31,7 +31,7 @@ _MIN_OPERATIONS_FOR_P999 = 1000
 
 
 def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent] = ()) -> str:
-    """Chart a phase's throughput and latency over time, with cluster events; empty if it has no windows."""
+    """Chart a phase's throughput and latency over time, with cluster events; empty without per-second metrics."""
     if not summary.windows:
         return ""
     kinds = sorted(summary.by_kind)

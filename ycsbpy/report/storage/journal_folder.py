@@ -71,16 +71,19 @@ class JournalFolder:
         self._saved_bytes = os.fstat(self._fd).st_size
 
     def copy_time_series_from(self, earlier: JournalFolder) -> None:
-        """Copy the time series from the run's previous journal folder, which became unwritable or was deleted."""
+        """Copy the saved per-second metrics from ``earlier``, a folder that can no longer be written to.
+
+        The data is read through an open file descriptor, so this works even if that folder was deleted.
+        """
         with (self._folder / "windows").open("ab") as file:
             for offset in range(0, earlier._saved_bytes, MIB):
                 file.write(os.pread(earlier._fd, min(MIB, earlier._saved_bytes - offset), offset))
 
     def save_document(self, document: Document) -> None:
-        """Replace the report saved in the journal folder. Raises ``RunError``.
+        """Overwrite the copy of the report that is kept for crash recovery. Raises ``RunError``.
 
-        If the run has finished, ``document`` must include its time series. Recovery adds the separately saved time
-        series only to reports of unfinished runs.
+        While the run is in progress, its time series is saved in a separate file. Once the run has finished, that file
+        is ignored, so ``document`` must include the time series.
         """
         write_document(document, str(self._folder / "document"))
 

@@ -45,19 +45,22 @@ _CONTENT_DETECTION_BYTES = 1 << 14
 
 
 class FileWithRole(NamedTuple):
-    """A file's path and its role for error messages, such as ``the trace``. As an input, ``-`` is standard input."""
+    """A file's path, and the label by which error messages refer to it, such as ``the JSON report``.
+
+    For a file that is read, the path ``-`` means standard input.
+    """
 
     role: str
     path: str
 
 
 def files_with_role(role: str, *paths: FileName) -> list[FileWithRole]:
-    """Label each path with a role for error messages. Empty paths are skipped."""
+    """Pair each non-empty path with a label for error messages, such as ``the JSON report``."""
     return [FileWithRole(role, os.fspath(path)) for path in paths if path]
 
 
 def report_files(json_file: FileName, html_file: FileName = None, junit_file: FileName = None) -> list[FileWithRole]:
-    """Return a command's JSON, HTML and JUnit output files, labelled with their roles."""
+    """Return a command's JSON, HTML and JUnit output files, each with a label for error messages."""
     return [
         *files_with_role("the JSON report", json_file),
         *files_with_role("the HTML report", html_file),

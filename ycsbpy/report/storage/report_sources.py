@@ -46,13 +46,13 @@ def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]
 
 
 def select_folder_sources(sources: Sources) -> tuple[str, ...]:
-    """Return the report sources that are folders."""
+    """Return the folder paths in ``sources``, skipping files and in-memory results."""
     paths = [os.fspath(source) for source in _as_sequence(sources) if isinstance(source, str | os.PathLike)]
     return tuple(filter(os.path.isdir, paths))
 
 
 def _wrap_in_document(summary: Summary) -> Document:
-    """Wrap a phase's summary in a document without settings."""
+    """Build a minimal report around one phase's results. The configuration and cluster fields are left empty."""
     return Document(
         command=summary.phase,
         database="",

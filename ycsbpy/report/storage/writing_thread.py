@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 __all__ = ["WritingThread"]
 
 _FINAL_JOIN_TIMEOUT_S = 1.0
-"""How long ``finish`` waits for a slow reader after ``stop_waiting``."""
+"""The grace period for the writer thread at a forced shutdown, in case it is blocked on a full output pipe."""
 _SIGNAL_POLL_S = 0.2
 """How often ``finish`` wakes up so that Python can handle signals such as Ctrl-C.
 
@@ -35,7 +35,7 @@ class WritingThread:
         self._thread.start()
 
     def stop_waiting(self) -> None:
-        """Make ``finish`` stop waiting for a blocked pipe."""
+        """Make ``finish`` return even if writes are blocked, as when the output is a pipe that nobody reads."""
         self._done.set()
 
     def finish(self) -> bool:

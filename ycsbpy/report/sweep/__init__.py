@@ -1,1 +1,1 @@
-"""Combines the runs of a sweep into variants, compares them, and picks the best."""
+"""Analyses a parameter sweep: groups its runs by configuration, compares the groups, and picks the best."""

@@ -50,7 +50,7 @@ DATA_SIZE_PROPERTIES = {"recordcount", "fieldcount", "fieldlength", "minfieldlen
 
 
 def group_by_workload_and_size(variants: Sequence[Variant]) -> list[list[Variant]]:
-    """Group measured variants by their test and the size of their data."""
+    """Group the tested configurations, so that each group ran the same workload on the same amount of data."""
     points = [variant.points[-1] for variant in variants]
     defining = _WORKLOAD_DEFINING_PROPERTIES.union(
         DATA_SIZE_PROPERTIES, *(run_info_of(point).workload_defining_parameters for point in points)
@@ -65,9 +65,9 @@ def group_by_workload_and_size(variants: Sequence[Variant]) -> list[list[Variant
 
 
 def describe_workload_mismatch(variants: Sequence[Variant]) -> str:
-    """Explain why variants of the same workload did unequal work: their SQL or their hit ratios differed.
+    """Explain why these runs of one workload cannot be compared fairly; empty if they can.
 
-    Return an empty string if the work was equal.
+    Either they sent different SQL, or some found their rows more often than others.
     """
     if has_sql_changed_between_runs(variants):
         return "the runs sent different statements"
@@ -75,9 +75,9 @@ def describe_workload_mismatch(variants: Sequence[Variant]) -> str:
 
 
 def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
-    """Find the sweep variants that differ from another one only in settings that had no effect.
+    """Find the tested configurations that differ from another one only in settings that had no effect.
 
-    Return a mapping from each such variant's name to an explanation.
+    Return a mapping from each such configuration's name to an explanation.
     """
     points = {variant.name: (variant, point) for variant in variants for point in variant.points if point.figures}
     reasons = {name: text for _, point in points.values() for name, text in run_info_of(point).unused_settings.items()}
@@ -97,7 +97,7 @@ def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
 
 
 def find_varied_server_setting(variants: Sequence[Variant]) -> str:
-    """Return the name of the varied setting that selects the server, such as ``database``; empty if there is none."""
+    """Return the sweep parameter that switches between servers, such as ``database``; empty if there is none."""
     varied = differing_settings([variant.values for variant in variants])
     names = [
         name for name in varied if name in ("database", SERVER_SETTING_NAME) or name.endswith((".pd", ".host", ".port"))
@@ -107,7 +107,10 @@ def find_varied_server_setting(variants: Sequence[Variant]) -> str:
 
 
 def pair_with_baseline_server(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
-    """Pair each variant on the first server with the same variant on every other server."""
+    """Return (baseline, other) pairs of configurations that differ only in the server.
+
+    The baseline is the first server that the sweep lists.
+    """
     if not (variable := find_varied_server_setting(variants)):
         return []
     by_name, baseline = {each.name: each for each in variants}, {variable: variants[0].values[variable]}
@@ -131,5 +134,5 @@ def estimate_pooled_noise(variants: Sequence[Variant], metric: str) -> PooledNoi
 
 
 def throughput_metric_name(variants: Sequence[Variant]) -> str:
-    """Return the name of the throughput metric: tpmC if all variants have it, and otherwise the rate."""
+    """Choose the throughput metric: ``tpmc`` if all results have it, or else ``rate`` (operations per second)."""
     return "tpmc" if {"tpmc" in each.figures for each in variants if each.figures} == {True} else RATE

@@ -51,7 +51,7 @@ class RunInfo:
     unused_settings: Mapping[str, str] = field(default_factory=dict)
     """Maps each setting that had no effect on the run to the reason."""
     workload_defining_parameters: tuple[str, ...] = ()
-    """The scenario parameters that select the test or the data size."""
+    """The names of the scenario parameters that determine which operations run, or on how much data."""
 
     @classmethod
     def from_report(cls, named: NamedDocument) -> RunInfo:

@@ -63,7 +63,7 @@ class ServerComparison(NamedTuple):
 
 
 def compare_servers(variants: Sequence[Variant]) -> list[ServerComparison]:
-    """Compare each server's throughput and p95 with the first server's; empty unless the server is varied."""
+    """Compare each server's throughput and p95 with the first server's; empty if only one server was tested."""
     variable, pairs = find_varied_server_setting(variants), pair_with_baseline_server(variants)
     with_tpmc = [pair for pair in pairs if throughput_metric_name(pair) == "tpmc"]
     changes = []
@@ -109,9 +109,10 @@ def server_comparison_title(changes: Sequence[ServerComparison]) -> str:
 
 
 def summarize_server_verdicts(changes: Sequence[ServerComparison]) -> Iterator[str]:
-    """Yield a summary for each metric, such as ``p95 of db2 (new) against db1 (old): 2 slower, 1 faster``.
+    """Yield a line per metric that counts in how many configurations the new server was slower or faster.
 
-    Metrics with only one comparison are skipped.
+    For example: ``p95 of db2 (new) against db1 (old): 2 slower, 1 faster``. Metrics with only one comparison are
+    skipped.
     """
     for title, rows in _group_by_metric(changes).items():
         if len(rows) > 1:
@@ -152,7 +153,7 @@ def _format_comparison_cells(row: ServerComparison) -> list[str]:
 
 
 def _group_by_metric(changes: Sequence[ServerComparison]) -> dict[str, list[ServerComparison]]:
-    """Group the displayed changes by their metric's title."""
+    """Group the rows of the server comparison table under metric headings, such as ``TPS`` and ``p95``."""
     measured = [side.figures for row in changes for side in (row.old, row.new) if side.figures]
     titles = {
         **THROUGHPUT_TITLES,

@@ -25,7 +25,10 @@ _STATE_FILE_FORMAT = VersionedFormat("sweep")
 
 @dataclass(frozen=True, slots=True)
 class PlannedVariant:
-    """A variant in a sweep's state file: its varied values, and the report file of each repetition."""
+    """One configuration that a sweep plans to test.
+
+    ``values`` has its settings, such as ``{"threadcount": "8"}``. ``files`` names the report file of each repetition.
+    """
 
     values: dict[str, str]
     files: tuple[str, ...]
@@ -50,7 +53,10 @@ class SweepOwnedTable:
 class SweepState:
     """The saved plan and progress of a sweep, which allow an interrupted sweep to be resumed.
 
-    ``checksums`` has a checksum of each run's settings. ``failures`` has the error of each run that wrote no report.
+    - ``identity``: the sweep's id, which is part of its tables' names.
+    - ``checksums``: a checksum of each run's settings.
+    - ``failures``: the error of each run that wrote no report.
+    - ``loads``: a counter that numbers the tables which the sweep loads.
     """
 
     identity: int

@@ -1,4 +1,4 @@
-"""Groups runs into variants, and combines the metrics of each variant's runs."""
+"""Groups the runs that have equal settings, and combines their metrics. Each group is called a variant."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ __all__ = [
 
 WORKLOAD_SETTING_NAME = "workload"
 SERVER_SETTING_NAME = "server"
-"""The name shown for a varied ``database`` setting once its URLs are replaced by names such as ``MariaDB 10.11``."""
+"""The heading of the column that lists server names, such as ``MariaDB 10.11``, in a sweep over several databases."""
 _PERCENTILES = (50.0, 99.0, 99.9)
 SIGNIFICANCE_LEVEL = 0.05
 _CAPACITY_LIMIT_LABELS = {Limit.CLIENT: "This client", Limit.MAX_RATE: "--max-rate"}
@@ -55,8 +55,12 @@ _CAPACITY_LIMIT_LABELS = {Limit.CLIENT: "This client", Limit.MAX_RATE: "--max-ra
 class Point:
     """A compact summary of one run's report, so that hundreds of runs fit into memory.
 
-    ``figures`` has the metrics, such as ``rate``, ``p99`` and ``READ.p99``. A run that missed an SLO keeps its metrics.
-    After any other ``failure``, ``figures`` is empty.
+    - ``file``: the report's path.
+    - ``figures``: the metrics, such as ``rate``, ``p99`` and ``READ.p99``. Empty after any ``failure`` other than a
+      missed SLO.
+    - ``started_s``, ``target``: the run's Unix start time and its target rate.
+    - ``subject``: the workload, database and client count, for titles.
+    - ``capacity``, ``is_embedded``, ``is_private``: copied from the report's ``Document``.
     """
 
     file: str
@@ -86,7 +90,7 @@ class Point:
 
     @classmethod
     def of(cls, named: NamedDocument) -> Point:
-        """Summarise a report."""
+        """Extract a run's metrics, settings and bottleneck from its full report."""
         document, failure = named.document, named.failure
         cluster = "embedded" if document.is_embedded else document.cluster.get("pd", document.database)
         if failure is None and not named.has_metrics:
@@ -129,7 +133,7 @@ class Point:
 
 
 def run_info_of(point: Point) -> RunInfo:
-    """Return a run's environment and server settings. This accessor keeps them out of ``Point``'s public API."""
+    """Return a run's client environment and server settings."""
     return point._run_info  # noqa: SLF001
 
 
@@ -177,13 +181,13 @@ class Variant:
 
     @property
     def limit(self) -> str:
-        """The most frequent bottleneck among the variant's runs."""
+        """The most frequent bottleneck among the runs of this configuration, in a few words."""
         counts = Counter(each.limit for each in self.points if each.limit)
         return max(counts, key=lambda limit: counts[limit], default="")
 
     @property
     def limit_rule(self) -> str:
-        """The diagnosis rule that found the variant's bottleneck, if any."""
+        """The identifier of these runs' most frequent bottleneck, such as ``few_clients``; empty if it has none."""
         return next((each.limit_rule for each in self.points if each.limit == self.limit), "")
 
     @cached_property
@@ -213,7 +217,7 @@ def has_sql_changed_between_runs(variants: Sequence[Variant]) -> bool:
 
 
 def variant_name(values: Mapping[str, str]) -> str:
-    """Return the name of the variant with these values: ``workload=a threadcount=8``."""
+    """Build a configuration's display name from its settings, such as ``workload=a threadcount=8``."""
     words = (value if name in ("label", SERVER_SETTING_NAME) else f"{name}={value}" for name, value in values.items())
     return " ".join(words) or "all runs"
 

@@ -41,7 +41,7 @@ class WinnerDecision(NamedTuple):
     """The winner's lead, or the names of the variants that prevented a decision."""
     notes: tuple[str, ...] = ()
     inconclusive_comparisons: Sequence[Change] = ()
-    """The differences between the leading variant and each other one. Set only if the lead was not significant."""
+    """The differences between the fastest configuration and each other one. Set only if it was too close to call."""
 
     @property
     def text(self) -> str:
@@ -49,7 +49,11 @@ class WinnerDecision(NamedTuple):
 
 
 def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
-    """Pick the best sweep variant for each workload and data size. Variants with a failed run are excluded."""
+    """Pick the fastest configuration for each workload and data size.
+
+    Configurations are ranked by throughput, or by p99 latency if all have the same target rate. Those with a failed run
+    are excluded.
+    """
     measured = [variant for variant in variants if variant.points and not variant.failures]
     contests = group_by_workload_and_size(measured)
     if len(contests) == len(measured) > 1:
@@ -70,7 +74,7 @@ def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
 
 
 def ranking_metric(variants: Sequence[Variant]) -> str:
-    """Return the metric that ranks the variants: the rate, or the p99 if all have the same target rate."""
+    """Return the metric by which to rank a sweep's results: throughput, or p99 if all had the same target rate."""
     targets = {point.target for variant in variants for point in variant.points if point.figures}
     return "p99" if len(targets) == 1 and None not in targets else RATE
 
@@ -128,7 +132,7 @@ def _metric_title(metric: str) -> str:
 
 
 def _disk_sync_settings(variant: Variant) -> set[bool | None]:
-    """Return the distinct values of ``Setup.syncs`` (whether writes wait for a disk sync) in a variant's runs."""
+    """Return whether writes waited for a disk sync in a configuration's runs, as a set. ``None`` means unknown."""
     return {
         info.server_settings.syncs
         for info in map(run_info_of, variant.points)

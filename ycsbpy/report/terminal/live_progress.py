@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 __all__ = ["LiveProgress", "format_cluster_event", "format_progress", "format_store_metrics", "make_live_progress"]
 
 _PROGRESS_TEXT_WIDTH = 78
-"""The width of the line without its progress bar."""
+"""The number of terminal columns reserved for the text beside the progress bar."""
 
 
 def make_live_progress(stream: TextIO | None = None) -> LiveProgress | None:
@@ -135,7 +135,7 @@ def format_progress(progress: Progress) -> str:
 
 
 def format_store_metrics(progress: Progress) -> str:
-    """Return the rate and the p99 of each leader store, the slowest first: ``store 4: 1,340/s p99 1.2 ms``."""
+    """Format each TiKV store's request rate and p99, the slowest store first: ``store 4: 1,340/s p99 1.2 ms``."""
     window = progress.window
     if window is None or not window.stores or window.seconds <= 0:
         return ""
