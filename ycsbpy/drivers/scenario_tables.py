@@ -44,8 +44,10 @@ class ScriptRefusedError(NotSupportedError):
 
 
 class DatabaseObject(NamedTuple):
-    """A schema object such as a table, view, type or trigger. The field names are stored as JSON keys in ycsbpy's
-    metadata."""
+    """A schema object such as a table, view, type or trigger.
+
+    Do not rename the fields: they are saved in the database as JSON keys.
+    """
 
     kind: str
     """The object type as written after ``DROP``, in lower case."""
@@ -58,7 +60,7 @@ class DatabaseObject(NamedTuple):
     table: str = ""
     """The table or extension whose drop also drops this object, such as an index's table."""
     parent: str = ""
-    """The SQL name (``reference``) of the table or extension that this object belongs to."""
+    """The qualified SQL name of the table or extension that this object belongs to, such as an index's table."""
 
     def __str__(self) -> str:
         return f"the {self.kind} {self.reference}"
@@ -69,8 +71,8 @@ class ObjectsNamedInDdl(NamedTuple):
 
     created: Sequence[DatabaseObject] = ()
     renamed: Sequence[DatabaseObject] = ()
-    """The existing objects whose names appear as the new name in a ``RENAME`` statement. Such an object may originally
-    have been the user's."""
+    """The existing database objects that have the new name in one of the script's renames, such as ``b`` in ``RENAME
+    TABLE a TO b``."""
 
 
 class ScenarioOwnedObjects(NamedTuple):
@@ -78,13 +80,13 @@ class ScenarioOwnedObjects(NamedTuple):
     ``schema`` has run."""
 
     tables: Sequence[str]
-    """The tables in ``tables=`` that certainly belong to the scenario."""
+    """The names of the benchmark's tables that the benchmark script is known to have created itself."""
     objects: Sequence[DatabaseObject]
     """The views, types and other objects that the load created, apart from those in ``Scenario(tables=…)``."""
     replaceable_objects: Sequence[DatabaseObject]
-    """The objects that are protected from ``ycsbpy drop``, but not from the scenario's own SQL.
+    """The objects that ``ycsbpy drop`` never deletes, but that the benchmark script may drop and recreate.
 
-    An example is a scratch table that a ``before_run`` hook drops and recreates before each run.
+    An example is a scratch table that the script rebuilds before each run.
     """
     created_by_before_run: Sequence[DatabaseObject] = ()
     """The database objects that the ``before_run`` hook has just created. ``ycsbpy drop`` leaves them in place, because
@@ -106,21 +108,22 @@ class SchemaHook(StrEnum):
 
 @dataclass(slots=True)
 class HookPermissions:
-    """The tables and objects that a scenario's schema hook may drop, truncate or replace."""
+    """The information needed to check a benchmark script's DDL, mainly which objects it may drop, truncate or
+    replace."""
 
     hook: SchemaHook
     declared_tables: Sequence[str]
-    """All table names declared in ``tables=``."""
+    """The names of all tables that the benchmark script lists in ``Scenario(tables=…)``."""
     owned_tables: Sequence[str]
-    """The declared tables that are verified to belong to the scenario."""
+    """The names of the benchmark's tables that the benchmark script is known to have created itself."""
     owned_objects: Sequence[DatabaseObject]
-    """The objects besides its declared tables, such as views and functions, that the scenario is recorded to have
-    created."""
+    """The views, functions and other database objects that the benchmark script has created in addition to its main
+    tables."""
     replaceable_objects: Sequence[DatabaseObject]
-    """The objects that the hook may drop and recreate, although they are not recorded as created by the scenario's
-    load.
+    """Additional database objects that the benchmark script may drop and recreate, such as a scratch table left by the
+    previous run.
 
-    An example is a scratch table from the previous ``before_run`` call. ``ycsbpy drop`` leaves such objects in place.
+    ``ycsbpy drop`` never deletes these objects, because the data load is not known to have created them.
     """
     notify: Callable[[str], None]
     unowned_table_ids: Collection[str] = ()
@@ -132,7 +135,8 @@ class HookPermissions:
     """Whether the hook may also drop or truncate objects that the scenario did not create. Always false during a
     load."""
     rejection_hint: str = ""
-    """The hint appended to a rejection message, explaining how to allow the statement."""
+    """Advice to append to the error message when an SQL statement is rejected as unsafe, such as which flag overrides
+    the check."""
     is_schema_done: bool = False
     """Whether the ``schema`` hook has completed without an error."""
     earlier_ddl_checksums: frozenset[str] | None = frozenset()
@@ -152,17 +156,18 @@ class HookPermissions:
 
 
 class SchemaGuard:
-    """Keeps a scenario hook, such as ``schema``, from destroying the user's data, and tracks the objects that the hook
-    creates.
+    """Keeps a benchmark script's setup and cleanup code from destroying the user's data, and tracks the database
+    objects that the code creates.
 
-    This base class checks nothing. It serves databases without SQL scripts, where a scenario creates only its declared
-    tables.
+    This base class checks nothing. It serves non-SQL databases, where a script creates only the tables that it lists in
+    advance.
     """
 
     may_still_be_running = True
-    """Whether the server may still be executing an abandoned statement after the hook has failed."""
+    """Whether the server may still be executing a statement that the client has given up on, for example after a
+    timeout."""
     is_retryable = False
-    """Whether the hook has sent only reads and DDL so far, so that a retry writes nothing twice."""
+    """Whether the statements sent so far are safe to send again, because they were only reads and DDL."""
 
     def __init__(self, permissions: HookPermissions) -> None:
         self.permissions = permissions
@@ -176,15 +181,16 @@ class SchemaGuard:
         return ""
 
     async def owned_objects(self, *, has_failed: bool) -> ScenarioOwnedObjects:
-        """Return the tables and other database objects that the scenario has created so far. Call this after the
-        guarded hook has ended."""
+        """Return the tables and other database objects that the benchmark script has created. Call this after the
+        script's setup function has ended."""
         return ScenarioOwnedObjects(
             self.permissions.declared_tables, self.permissions.owned_objects, self.permissions.replaceable_objects
         )
 
 
 CURRENT_SCHEMA_GUARD: ContextVar[SchemaGuard | None] = ContextVar("guard", default=None)
-"""The ``SchemaGuard`` that validates the statements of the scenario hook that is currently running, if any."""
+"""The validator that rejects destructive statements while a benchmark script's setup or cleanup code runs; otherwise
+``None``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -220,7 +226,8 @@ class CommittedBatchLog:
 
 
 class ScenarioTableManager(ABC):
-    """Finds, marks and drops the tables of a scenario in one database."""
+    """The database-specific interface for finding, inspecting and dropping the tables that a benchmark script
+    creates."""
 
     word_for_table: ClassVar[str] = "table"
     """The database's term for a table, such as "collection", for messages."""
@@ -232,10 +239,10 @@ class ScenarioTableManager(ABC):
 
     @abstractmethod
     async def fetch_table_identities(self, names: Sequence[str]) -> dict[str, str]:
-        """Return an identity string for each existing table, which distinguishes it from earlier tables with the same
-        name.
+        """Return a unique id for each existing table, such as its OID. A table that is dropped and recreated gets a new
+        id.
 
-        The string is empty if the database provides no identity. Raises ``UsageError`` for an invalid table name.
+        The id is empty if the database provides none. Raises ``UsageError`` for an invalid table name.
         """
 
     async def tables_with_same_identity(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
@@ -244,10 +251,10 @@ class ScenarioTableManager(ABC):
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
     def stable_identity(self, identity: str) -> str:
-        """Reduce a table's identity string to the part that ``ALTER`` and ``TRUNCATE`` do not change.
+        """Strip from a table's composite id the parts that ``ALTER`` or ``TRUNCATE`` can change, so that the table is
+        still recognised afterwards.
 
-        An identity string distinguishes a table from earlier tables with the same name. ``tables_with_same_identity``
-        accepts both the full and the reduced form.
+        ``tables_with_same_identity`` accepts both the full and the stripped id.
         """
         return identity
 
@@ -265,11 +272,10 @@ class ScenarioTableManager(ABC):
         return ""
 
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
-        """Mark the named tables as created by the scenario, so that ycsbpy may drop them later.
+        """Mark the named tables as created by the benchmark, so that ycsbpy may drop them later.
 
-        Return each table's identity, such as its OID, by table name. The result must also cover tables that a
-        schemaless database would create only at the first write. An implementation either creates those tables now, or
-        predicts their identities.
+        Return each table's unique id, such as its OID, by table name. A schemaless database may not create a table
+        until the first write. In that case, either create the table now, or return the id that it will have.
         """
         return await self.fetch_table_identities(names)
 
@@ -277,7 +283,7 @@ class ScenarioTableManager(ABC):
         return SchemaGuard(permissions)
 
     async def verified_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
-        """Return the recorded objects that still exist."""
+        """Return those of the given database objects that still exist."""
         return []
 
     async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
@@ -291,11 +297,15 @@ class ScenarioTableManager(ABC):
         return []
 
     async def find_defined_objects(self, texts: Sequence[str]) -> ObjectsNamedInDdl:
-        """Find the existing objects that the SQL in ``texts`` would create or rename, without executing it."""
+        """Return the existing database objects that are named in the ``CREATE`` and ``RENAME`` statements in ``texts``.
+        The statements are not executed."""
         return ObjectsNamedInDdl()
 
     async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
-        """Return the metadata entry ``name`` of every table except ``table``, if the database can list them."""
+        """Read one key of the key-value metadata that ycsbpy stores per table, for all tables except ``table``.
+
+        Return the values by table name. The result is empty if the database cannot list them.
+        """
         return {}
 
     async def shadowed_table_names(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
@@ -343,7 +353,8 @@ class ScenarioTableManager(ABC):
         return False
 
     async def drop_key_table(self, table: str) -> None:  # noqa: B027  optional
-        """Drop the key-value table. Call ``has_key_table`` first."""
+        """Drop the table that backs a benchmark script's ``get`` and ``put`` calls. Check with ``has_key_table`` first
+        that ``table`` is such a table."""
 
     async def why_not_durable(self, names: Sequence[str]) -> str:
         """Return the reason why these tables are not crash-safe or not transactional, such as being unlogged. Return an

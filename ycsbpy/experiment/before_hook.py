@@ -25,9 +25,10 @@ _SHELL = "/bin/sh"
 
 
 async def run_before_hook(command: Before, run: SweepRun, pd: str, timeout_s: float) -> None:
-    """Run the ``--before`` hook, a function or a shell command. Raises ``RunError`` if it fails.
+    """Execute the user's setup function or shell command (``--before``) ahead of one benchmark run. Raises ``RunError``
+    if it fails.
 
-    A shell command receives the varied values only as environment variables, so a value is never executed.
+    The run's parameter values reach a shell command only as environment variables, which prevents shell injection.
     """
     if not isinstance(command, str):
         try:

@@ -1,8 +1,8 @@
-"""Explains which settings have changed when a sweep cannot be resumed in its output folder.
+"""Explains which settings the user has changed since a parameter sweep was started, when that prevents resuming it.
 
-``sweep.json`` has only a checksum of the old settings, so their values are read from an existing report. Not every
-difference from that report is a change by the user, because the sweep itself sets the label, the cluster's address, the
-table name and the properties from the table's manifest.
+The old values are read from a saved report, because ``sweep.json`` has only their checksum. Some values in the report
+were filled in automatically, so a difference there may not be the user's change: the label, cluster address, table name
+and record format.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ _MAX_VALUE_CHARS = 40
 
 
 def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan: SweepPlan) -> str:
-    """Describe how a variant's settings differ from its earlier report: ``fieldlength was 100 and is 10 now``.
+    """Describe how the current settings differ from those in a saved report: ``fieldlength was 100 and is 10 now``.
 
     ``checksum`` is the checksum of the earlier settings, from ``sweep.json``. Return an empty string if the report is
     unreadable or shows no difference.

@@ -1,4 +1,5 @@
-"""Locates a sweep's clusters once, and keeps embedded clusters running for the whole sweep."""
+"""Finds the database clusters for a series of benchmark runs (a sweep). Any local test cluster is started once, and
+stays up for all runs."""
 
 from __future__ import annotations
 
@@ -35,10 +36,10 @@ class SweepClusters:
         self._has_tikv = False
 
     async def locate_and_check(self, cases: Sequence[SweepCase], *, may_be_down: bool) -> None:
-        """Find or start the cluster of each sweep variant, and check that the variant can safely run there.
+        """Find or start the database cluster for each benchmark configuration in ``cases``.
 
-        Raises ``UsageError`` if a variant would harm its cluster. Raises ``ClusterError`` if no cluster responds,
-        unless ``may_be_down`` is set.
+        Raises ``UsageError`` if a configuration is unsafe for its cluster, such as raw writes to a transactional TiKV
+        cluster. Raises ``ClusterError`` if no cluster responds, unless ``may_be_down`` is set.
         """
         self._has_tikv = any(not case.server_identity for case in cases)
         case_by_cluster, errors = {_cluster_key(case): case for case in cases}, []
@@ -65,7 +66,7 @@ class SweepClusters:
             self._notify(f"warning: {reason}")
 
     def config_with_address(self, case: SweepCase) -> Config:
-        """Return a variant's configuration, with its cluster's address filled in."""
+        """Return the configuration of ``case``, with the database cluster's address filled in."""
         database = self._databases.get(_cluster_key(case))
         config = case.config if database is None else database.with_discovered_address(case.config)
         if case.server_identity and self._has_tikv and config.rank("tikv.pd") > Rank.FILE:
@@ -74,7 +75,7 @@ class SweepClusters:
         return config
 
     def is_started_by_sweep(self, case: SweepCase) -> bool:
-        """Whether the cluster of a variant was started for this sweep."""
+        """Return whether ycsbpy started the cluster for ``case`` itself, rather than finding one already running."""
         return _cluster_key(case) in self._databases and self._databases[_cluster_key(case)].is_fresh
 
 

@@ -1,7 +1,7 @@
-"""Plans which tables each variant of a sweep uses, so that all compared servers do the same work.
+"""Plans which tables each run of a parameter sweep uses, so that servers are compared fairly.
 
-Variants that need the same records form a *group*. A group has the same data size on each server, and the same rule for
-reloads. This module only reads from the servers; ``tables.py`` loads and drops.
+Runs that need the same records get the same amount of data on every server. Between runs, either all of those servers
+get fresh data or none does. This module only reads from the servers; ``tables.py`` loads and drops.
 """
 
 from __future__ import annotations
@@ -92,19 +92,22 @@ class SweepDatasetPlanner:
             self._check_can_load(case, self.inherit_table_properties(case, config_of(case)))
 
     def refresh_existing_data(self, case: SweepCase, config: Config) -> None:
-        """Look for tables that the user has already loaded on a variant's server. Raises ``YcsbpyError`` on failure.
+        """Look for tables that the user has already loaded on the server that ``case`` runs against. Raises
+        ``YcsbpyError`` on failure.
 
-        The result is cached, unless the sweep has a ``--before`` command, which could change the tables before each
-        run.
+        Normally each server is queried only once. If the user's setup command (``--before``) may change the tables
+        between runs, every call queries again.
         """
         if self._plan.options.before or self._representative_case[case] not in self._existing[self.dataset_key[case]]:
             self._find_existing_data(case, config)
             self._check_servers_reload_equally(case)
 
     def inherit_table_properties(self, case: SweepCase, config: Config) -> Config:
-        """Return ``config`` with unset properties, such as ``recordcount``, taken from tables that the user has loaded.
+        """Fill in unset properties of ``config``, such as ``recordcount``, from the tables already loaded on the
+        server.
 
-        If only another server of the sweep has such tables, their size is used, so that all servers get equal data.
+        If this server has no data yet, copy the data size from a server that it is compared with, so that both get
+        equal data.
         """
         values = self._existing_data(case).dataset_properties
         for name, text in (self._size_properties.get(self.dataset_key[case], {}) if values is None else values).items():
@@ -155,7 +158,7 @@ class SweepDatasetPlanner:
             yield "  tables that you have loaded may replace these loads, or set their size"
 
     def _count_loads(self, cases: Sequence[SweepCase], reload: str) -> Counter[SweepCase]:
-        """Count how often the sweep must load a table for each variant, if the variants run in the order of
+        """Count the table loads that each benchmark configuration needs, if the configurations run in the order of
         ``cases``."""
         loads: Counter[SweepCase] = Counter()
         tables = self._state.tables
@@ -185,7 +188,7 @@ class SweepDatasetPlanner:
         return self._existing[self.dataset_key[case]].get(self._representative_case[case], ExistingData())
 
     def _check_equal_table_sizes(self, case: SweepCase) -> None:
-        """Raise ``UsageError`` if the user's tables on this server differ in size from those on the first server."""
+        """Raise ``UsageError`` if the servers being compared were preloaded with different amounts of data."""
         found = self._existing[self.dataset_key[case]]
         pair = next(each for each in (*found, case) if found[each].dataset_properties is not None or each is case), case
         settings = [self.inherit_table_properties(each, each.config).everything() for each in pair]
@@ -202,9 +205,11 @@ class SweepDatasetPlanner:
             raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
 
     def _check_servers_reload_equally(self, case: SweepCase) -> None:
-        """Raise ``UsageError`` if only some of the compared servers would get freshly loaded tables between runs.
+        """Raise ``UsageError`` if one server would get fresh data for each run, while another keeps the changes of
+        earlier runs.
 
-        The sweep cannot reload the user's own tables, so they would keep the changes of every run.
+        Such a comparison is unfair. It arises when the user has preloaded only some servers, because ycsbpy never
+        reloads the user's tables.
         """
         found = self._existing[self.dataset_key[case]]
         kept = [server for server, data in found.items() if data.has_needed_records and data.has_hardcoded_table_names]
@@ -218,7 +223,7 @@ class SweepDatasetPlanner:
             )
 
     def _check_can_load(self, case: SweepCase, config: Config) -> None:
-        """Raise ``UsageError`` if the sweep cannot provide the data that a variant needs.
+        """Raise ``UsageError`` if the data for the benchmark configuration ``case`` can be neither loaded nor reused.
 
         - New tables need a known record count, and names that are not taken.
         - The user's existing tables are never reloaded, so a run must not delete rows that later runs need.
@@ -277,7 +282,8 @@ def config_for_load(config: Config) -> Config:
 
 
 def _name_variants_by_differences(*cases: SweepCase) -> list[str]:
-    """Name variants by the values in which they differ."""
+    """Label each benchmark configuration with the settings that distinguish it from the others, such as
+    ``database=mysql``."""
     names = differing_settings([case.masked_values for case in cases])
     return [variant_name({name: case.masked_values[name] for name in names}) for case in cases]
 

@@ -51,14 +51,15 @@ async def run_sweep(
     observer: Observer | None = None,
     is_temporary: bool = False,
 ) -> SweepResult:
-    """Run or resume a sweep in the output folder ``path``, then write its HTML report and CSV file.
+    """Benchmark every combination of settings in ``plan``, and write an HTML report and a CSV file to the folder
+    ``path``.
 
-    Runs that already have a report in the folder are skipped. The sweep ends early if bugs in the scenario leave
-    nothing to measure.
+    Runs that already have a report in the folder are skipped, so a second call resumes the work. Execution ends early
+    if bugs in the benchmark script leave nothing to measure.
 
-    ``is_temporary`` means that the sweep will never be resumed, so its tables are dropped even after an interruption.
+    ``is_temporary`` means that the work will never be resumed, so its tables are dropped even after an interruption.
 
-    Raises ``YcsbpyError`` if the sweep cannot start or cannot save its results.
+    Raises ``YcsbpyError`` if the runs cannot start or their results cannot be saved.
     """
     with lock_folder(path):
         folder = SweepFolder(path, plan)
@@ -96,6 +97,8 @@ class _SweepRunner:
         self._has_report = len(folder.remaining_runs) < len(plan.runs)
 
     async def run_all(self, *, is_temporary: bool) -> None:
+        """Execute all remaining benchmark runs. With ``is_temporary``, they will never be resumed, so their tables are
+        dropped even after an interruption."""
         await self._stop.unless_requested(self._check_servers_and_data())
         left, total, began = self._folder.remaining_runs, len(self._plan.runs), time.monotonic()
         last_use, key = {run.case: index for index, run in enumerate(left)}, self._tables.table_key
@@ -181,7 +184,8 @@ class _SweepRunner:
         return document
 
     async def _run_load_locally(self, job: Job) -> Document:
-        """Run a load on this machine. ``--workers`` is ignored, because the number of workers may not suit a load."""
+        """Load a table from this machine. ``--workers`` is ignored, because the user chose that number for the measured
+        runs."""
         return await self._run_job(job, make_worker_executor(None if self._options.workers is None else "1"))
 
     async def _run_job(self, job: Job, executor: JobExecutor) -> Document:
@@ -202,9 +206,9 @@ class _SweepRunner:
 
 
 def _script_error_group_key(case: SweepCase) -> tuple[str, ...]:
-    """Return a key that groups the sweep variants in which a bug in the scenario's script would recur.
+    """Return a key for grouping the runs that would all hit the same bug in a benchmark script.
 
-    Variants get the same key if they differ only in run settings such as the client count, rate and duration.
+    The key ignores settings such as the client count, rate and duration.
     """
     run_properties = {name for name, entry in case.config.properties.items() if entry.section is Section.RUN}
     return tuple(value for name, value in case.values.items() if name not in run_properties)

@@ -24,21 +24,23 @@ __all__ = ["ExistingData", "check_table_names_unused", "find_existing_data", "ha
 
 
 class ExistingData(NamedTuple):
-    """Describes the tables that the user loaded before the sweep, and whether a variant can run on them."""
+    """Information about the tables that the user has already loaded, including whether a benchmark run can reuse
+    them."""
 
     dataset_properties: dict[str, str] | None = None
     """The properties that describe the existing data, such as ``recordcount``; ``None`` if unknown.
 
-    They come from the tables' manifest, or from measuring the tables' size.
+    They come from the settings saved when the tables were loaded, or from measuring the tables' size.
     """
     has_needed_records: bool = False
-    """Whether the tables have the records that the variant needs."""
+    """Whether the existing tables have the records that the benchmark run needs."""
     has_hardcoded_table_names: bool = False
-    """Whether the scenario hard-codes the table names, so that the sweep cannot load a second copy."""
+    """Whether the benchmark script hard-codes its table names, so that fresh data cannot be loaded under other
+    names."""
 
 
 def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> ExistingData:
-    """Look up the user's existing tables on a variant's server. Raises ``YcsbpyError``."""
+    """Look for already loaded tables on the server that ``case`` runs against. Raises ``YcsbpyError``."""
     database = case.database
     if case.has_external_tables:
         return ExistingData(
@@ -64,8 +66,7 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Ex
 
 
 def check_table_names_unused(case: SweepCase, config: Config) -> None:
-    """Raise ``UsageError`` if a scenario's tables already exist, because the sweep cannot load them under other
-    names."""
+    """Raise ``UsageError`` if the table names that a benchmark script hard-codes are already taken in the database."""
     existing = "the tables" if _has_loaded_undeclared_tables(case, config) else ""
     if case.hardcoded_table_names:
         existing = query_table(
@@ -79,7 +80,7 @@ def check_table_names_unused(case: SweepCase, config: Config) -> None:
 
 
 def _apply_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
-    """Fill in the properties that the user did not set from an existing table's manifest.
+    """Use the settings that an existing table was loaded with (``stored``) as defaults for ``config``.
 
     Return the completed configuration, and whether the table has the records that this configuration needs.
     """
@@ -122,7 +123,7 @@ def _may_use_tables_without_manifest(case: SweepCase, config: Config, state: Swe
 
 
 def has_table_metadata(case: SweepCase, config: Config, name: str) -> bool:
-    """Whether the variant's server has metadata for the named sweep table."""
+    """Return whether the database holds any ycsbpy metadata for the table ``name``."""
     return bool(query_table(case.database, config, None, lambda _, table: table.catalog.notes(name), None))
 
 

@@ -86,9 +86,9 @@ class SweepFolder:
 
 
 def _restart_advice(state: SweepState, plan: SweepPlan) -> str:
-    """Return advice on how to restart the sweep from scratch.
+    """Return advice on how to restart a parameter sweep from scratch.
 
-    A scenario's tables have fixed names, so those of an unfinished sweep must be dropped first.
+    If the workload hard-codes its table names, the advice includes dropping the leftover tables first.
     """
     if not state.tables or not any(lifecycle_for(case.config).declared_tables for case in plan.cases):
         return "write another --out"

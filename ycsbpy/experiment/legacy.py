@@ -21,7 +21,8 @@ _LEGACY_BATCH_SIZE_BY_WORKLOAD = {"scenario tpcb": "10000"}
 
 
 def legacy_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
-    """Return a variant's checksums as earlier releases computed them, the latest release first."""
+    """Return the checksums that older ycsbpy releases computed for these benchmark settings, the latest release
+    first."""
     return [
         _checksum_v0_6(plan, case),
         _checksum_v0_5(plan, case),
@@ -39,10 +40,10 @@ def default_output_folder(plan: SweepPlan) -> Path:
 
 
 def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
-    """Return a variant's settings checksum as ycsbpy 0.6 computed it, so that its sweeps can be resumed.
+    """Hash a run's settings as ycsbpy 0.6 did, so that results saved by that version are recognised.
 
-    The checksum differs for built-in scenarios whose statements have changed since 0.6. The resumed sweep warns about
-    that change.
+    The hash covers the benchmark script, and some built-in scripts have changed since 0.6. The final report warns about
+    such a change.
     """
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_6:
         return plan.checksum(case)
@@ -50,9 +51,9 @@ def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
 
 
 def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
-    """Return a variant's settings checksum as ycsbpy 0.5 computed it, so that its sweeps can be resumed.
+    """Hash a run's settings as ycsbpy 0.5 did, so that results saved by that version are recognised.
 
-    That version included a built-in scenario's preset ``batch.size`` in the checksum.
+    That version also hashed the default ``batch.size`` of a built-in benchmark.
     """
     config, size = case.config, _LEGACY_BATCH_SIZE_BY_WORKLOAD.get(case.config.text("workload"))
     if case.scenario_identity is None or size is None or is_set_by_user(config, "batch.size"):
@@ -62,16 +63,19 @@ def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
 
 
 def _checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
-    """Return a variant's settings checksum as version 0.4 computed it, from that version's built-in scenario files."""
+    """Hash a run's settings as ycsbpy 0.4 did, so that results saved by that version are recognised.
+
+    The hash covers that version's built-in benchmark scripts.
+    """
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_4:
         return plan.checksum(case)
     return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_0_4)
 
 
 def _checksum_release_b6362a7(plan: SweepPlan, case: SweepCase) -> str:
-    """Return a variant's settings checksum as release b6362a7 computed it.
+    """Hash a run's settings as the ycsbpy release at commit b6362a7 did, so that results saved by it are recognised.
 
-    That release masked more values as secrets, and ignored the modules that a scenario imports.
+    That release masked more values as secrets, and ignored the modules that a benchmark script imports.
     """
     config, scenario_checksum = case.config, None
     if case.scenario_identity is not None:

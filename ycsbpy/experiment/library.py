@@ -49,11 +49,13 @@ def sweep(
     quiet: bool = False,
     **more: Any,
 ) -> SweepResult:
-    """Run each combination of some values, such as ``vary={"threadcount": [8, 32]}``, and compare the results.
+    """Run a benchmark for every combination of the settings in ``vary``, and compare the results.
 
-    The arguments are those of ``run`` and the flags of ``ycsbpy sweep``, with these differences:
+    For example, ``vary={"threadcount": [8, 32]}`` compares 8 clients with 32. The arguments are those of ``run`` and
+    the flags of ``ycsbpy sweep``, with these differences:
 
-    - ``before`` can also be a function, which receives the varied values as strings.
+    - ``before``, the setup command for each run, can also be a function. It receives the run's ``vary`` values as
+      strings.
     - Reports are kept only if ``out`` names a folder. The same call then resumes an interrupted sweep.
     - Progress goes to standard error, unless ``quiet`` is set.
 

@@ -59,7 +59,8 @@ ConfigFactory = Callable[[str, Sequence[Any], Mapping[str, str]], Config]
 
 RELOAD_MODES = ("changed", "always", "never")
 _SUITE_WORKLOADS = ("a", "b", "c", "f", "d", "e")
-"""The order of the YCSB workloads in ``--suite``. Those that insert come last, so that the others share a table."""
+"""The order in which ``--suite`` runs the YCSB workloads. D and E come last, because their inserts force a reload of
+the table."""
 _DATABASE_VARIABLE, _FILE_VARIABLE, _ENV_PREFIX = "database", "file", "env."
 _ADDRESS_PROPERTY_SUFFIXES = (
     ".host",
@@ -99,7 +100,16 @@ _MAX_VARIANTS, _MAX_RUNS = 1000, 10_000
 
 @dataclass(frozen=True, slots=True)
 class SweepOptions:
-    """The arguments of ``ycsbpy.sweep`` that all variants share. ``database`` applies unless it is varied."""
+    """The options that apply to all runs of a parameter sweep. The field names must match the command-line options.
+
+    - ``database``: the default database.
+    - ``capacity``: whether each run searches for the highest sustainable rate, within ``minutes`` and up to
+      ``max_rate``.
+    - ``before``: a setup command to execute before each run, within ``before_timeout`` seconds.
+    - ``reload``: when to reload tables between runs: ``always``, ``never``, or once a run has ``changed`` the row
+      count.
+    - ``workers``: the unparsed value of ``--workers``, such as a process count.
+    """
 
     database: str
     repeat: int = 1
@@ -143,7 +153,8 @@ class SweepCase:
     config: Config
     job: Job
     secret_fingerprints: tuple[str, ...] = ()
-    """Hashes of the varied secret values. They distinguish variants whose values are all displayed as ``***``."""
+    """Hashes that distinguish configurations which differ only in a secret, such as a password. The secret itself is
+    shown as ``***``."""
 
     @property
     def name(self) -> str:
@@ -155,25 +166,26 @@ class SweepCase:
 
     @property
     def scenario_identity(self) -> BuiltinScenarioIdentity | None:
-        """The checksums and table parameters that identify the variant's built-in scenario; ``None`` for other
-        workloads."""
+        """Version information about the built-in benchmark script in use, such as its source checksum; ``None`` for
+        other workloads."""
         return find_builtin_identity(self.config.source) if isinstance(self.config, ScenarioConfig) else None
 
     @property
     def non_default_settings(self) -> dict[str, str]:
         """The settings that differ from their defaults.
 
-        A built-in scenario's preset ``batch.size`` is excluded, because it only affects the unmeasured load.
+        A ``batch.size`` that a built-in benchmark sets itself is excluded, because it affects only data loading, not
+        the measured run.
         """
         is_tuned = self.scenario_identity is not None and self.config.is_example("batch.size")
         return (self.config.without("batch.size") if is_tuned else self.config).non_default()
 
     @cached_property
     def server_identity(self) -> tuple[str, ...]:
-        """The driver's name and settings, without secrets, as a key for telling a sweep's servers apart. Empty for
-        TiKV.
+        """A key that identifies the database server: the driver's name and settings, without secrets.
 
         Every driver setting is included, because any of them may select another server or change how tables are stored.
+        Empty for TiKV, whose clusters are identified by their PD address instead.
         """
         database = make_database(self.database, self.job.config)
         if database.capabilities.needs_tikv:
@@ -191,7 +203,7 @@ class SweepCase:
 
     @cached_property
     def database_address(self) -> list[str]:
-        """The address of the variant's database. Unlike ``server_identity``, this excludes connection options."""
+        """The settings that locate the database, such as host, port and database name, without connection options."""
         properties = make_database(self.database, self.job.config).choice.driver_class.properties
         values = self.config.everything()
         return [
@@ -223,13 +235,13 @@ class SweepCase:
 
     @property
     def before_hook_env_values(self) -> list[str]:
-        """The values of the ``--vary env.NAME=…`` options. They become environment variables of the ``--before``
-        command, and do not change the benchmark's settings."""
+        """The values of the environment variables that change from run to run, as in ``--vary env.CACHE=1G,4G``. Only
+        the user's setup command receives them; they do not change the benchmark's settings."""
         return [text for name, text in self.values.items() if name.startswith(_ENV_PREFIX)]
 
     @cached_property
     def can_manage_tables(self) -> bool:
-        """Whether the sweep can load and drop tables in the variant's database."""
+        """Whether ycsbpy can load and drop tables in this database."""
         return make_database(self.database, self.job.config).capabilities.has_catalog
 
     @cached_property
@@ -239,25 +251,26 @@ class SweepCase:
 
     @property
     def has_external_tables(self) -> bool:
-        """Whether the tables belong to an application or another tool. A sweep never loads or drops such tables."""
+        """Whether the tables belong to an application or another tool, so that ycsbpy must not load or drop them."""
         return bool(self.hardcoded_table_names) and not self.job.workload.needs_load
 
     @cached_property
     def has_undeclared_tables(self) -> bool:
-        """Whether a scenario's schema may create tables without declaring them in ``tables=``."""
+        """Whether the benchmark script runs its own DDL without listing the names of the tables that it creates."""
         if self.hardcoded_table_names or not lifecycle_for(self.config).runs_custom_ddl:
             return False
         return make_database(self.database, self.config).capabilities.scenario_tables is not None
 
     def may_share_table_names(self, other: SweepCase) -> bool:
-        """Whether two variants' table names may collide, so that one database cannot hold both loads."""
+        """Return whether this configuration and ``other`` may use the same table names, so that their data cannot
+        coexist in one database."""
         return bool(self.hardcoded_table_names & other.hardcoded_table_names) or (
             self.has_undeclared_tables and other.has_undeclared_tables
         )
 
     @property
     def row_deleting_operations(self) -> list[str]:
-        """The variant's operations that delete rows which later runs need."""
+        """The names of the workload's operations that delete loaded rows, which later runs would then miss."""
         declared = self.config.scenario._traits.deleting_operations if isinstance(self.config, ScenarioConfig) else ()  # noqa: SLF001
         return [name for name in self.job.workload.operation_names(Phase.RUN) if name in declared]
 
@@ -271,7 +284,10 @@ class SweepCase:
         return growing is None or bool(operations.intersection(growing) or self.row_deleting_operations)
 
     def needs_reload_after(self, reload: str) -> bool:
-        """Whether the next run after this variant needs a fresh table."""
+        """Return whether the table must be reloaded after running this configuration.
+
+        The mode is ``always``, ``never``, or ``changed`` (only if the run may change the row count).
+        """
         return reload == "always" or (reload == "changed" and self.may_change_row_count)
 
     @property
@@ -283,7 +299,7 @@ class SweepCase:
 
 
 class SweepRun(NamedTuple):
-    """One run of a sweep: a variant and its repetition number, counted from 1."""
+    """One benchmark run: a combination of settings (``case``) and a repetition number, counted from 1."""
 
     case: SweepCase
     repetition: int
@@ -298,7 +314,7 @@ class SweepRun(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class SweepPlan:
-    """The variants of a sweep."""
+    """All combinations of settings that a parameter sweep will benchmark, and the options that they share."""
 
     cases: tuple[SweepCase, ...]
     options: SweepOptions
@@ -313,7 +329,8 @@ class SweepPlan:
         *,
         suite: bool = False,
     ) -> SweepPlan:
-        """Build the plan from all combinations of the varied values. Raises ``UsageError`` for an invalid variant."""
+        """Plan a benchmark for every combination of the settings in ``vary``. Raises ``UsageError`` for an invalid
+        combination."""
         variables = _validate_varied_settings([*[(WORKLOAD_SETTING_NAME, _SUITE_WORKLOADS)] * suite, *vary], options)
         if WORKLOAD_SETTING_NAME in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
@@ -333,10 +350,10 @@ class SweepPlan:
 
     @property
     def runs(self) -> list[SweepRun]:
-        """All runs in execution order.
+        """All benchmark runs in execution order.
 
-        The variants take turns, so that performance drift affects all of them. Variants that differ only in the
-        database are compared with each other, so they run consecutively.
+        Repetitions are interleaved (A, B, A, B), so that performance drift affects all configurations alike. Within a
+        round, configurations that differ only in the database are adjacent, because they are compared with each other.
         """
         rivals: dict[str, list[SweepCase]] = {}
         for case in self.cases:
@@ -350,7 +367,7 @@ class SweepPlan:
         return f"sweep-{checksum(*map(self.checksum, self.cases))}"
 
     def checksum(self, case: SweepCase) -> str:
-        """Return the checksum of a variant's settings."""
+        """Hash the settings of ``case``, to detect whether a saved result was produced with the same settings."""
         return self.checksum_from_settings(
             case, case.non_default_settings, case.config.everything().get(CHECKSUM_PROPERTY)
         )
@@ -358,7 +375,8 @@ class SweepPlan:
     def checksum_from_settings(
         self, case: SweepCase, settings: Mapping[str, str], scenario_checksum: str | None
     ) -> str:
-        """Compute a variant's checksum from the given settings and scenario checksum."""
+        """Hash a run's settings together with its benchmark script's checksum. A saved result is reused only if this
+        hash matches."""
         search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
         return checksum(
             settings, scenario_checksum, case.masked_values, case.database, search, *case.secret_fingerprints
@@ -479,7 +497,8 @@ def _build_variant(
 
 
 def _disambiguate_masked_secrets(cases: Sequence[SweepCase]) -> list[SweepCase]:
-    """Append numbers to varied secret values that would otherwise look the same: ``*** (1)``, ``*** (2)``."""
+    """Number the masked secrets of configurations that would otherwise look the same. For example, two different
+    passwords become ``*** (1)`` and ``*** (2)``."""
     alike: dict[tuple[str, str], dict[str, int]] = {}
     for case in cases:
         for name, text in case.values.items():
@@ -504,9 +523,9 @@ def _serialize_settings_with_secrets(case: SweepCase) -> str:
 
 
 def _secret_load_parameters(config: Config) -> tuple[object, ...]:
-    """Return the values of the secret scenario parameters that affect the loaded data.
+    """Return the values of the secrets, such as an encryption key, that affect which data a benchmark script loads.
 
-    A table's manifest stores no secrets, so it cannot distinguish loads that differ only in these values.
+    Secrets are never saved in a table's metadata, so the metadata cannot show which value a table was loaded with.
     """
     if not isinstance(config, ScenarioConfig):
         return ()

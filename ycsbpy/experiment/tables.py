@@ -1,5 +1,4 @@
-"""Gives each run of a sweep the table that ``SweepDatasetPlanner`` has chosen, and loads and drops the sweep's own
-tables."""
+"""Provides a loaded database table for each run of a parameter sweep, and drops the tables that were created for it."""
 
 from __future__ import annotations
 
@@ -42,7 +41,8 @@ _SETTING_ORIGIN_LABEL = "the sweep"
 
 
 class SweepTables:
-    """Loads, reuses and drops the tables of a sweep. Variants with the same ``table_key`` share a table."""
+    """Loads, reuses and drops the database tables for a series of benchmark runs. Runs that need the same data on the
+    same server share a table."""
 
     def __init__(
         self, plan: SweepPlan, folder: SweepFolder, run_job: Callable[[Job], Awaitable[Document]], notify: Notify
@@ -57,9 +57,10 @@ class SweepTables:
         self._announced_tables: set[str] = set()
 
     async def drop_legacy_tables(self, config_of: Callable[[SweepCase], Config]) -> None:
-        """Drop the leftover tables of a sweep that an earlier ycsbpy release started.
+        """Drop the leftover tables when resuming a parameter sweep that an older ycsbpy release started.
 
-        Each release hashes a table's settings differently, so these tables cannot be matched to a variant and reused.
+        Tables are matched to runs by a hash of their settings. The hash differs between releases, so these tables
+        cannot be reused.
         """
         if not self._folder.has_same_variants:
             return
@@ -124,12 +125,12 @@ class SweepTables:
             self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
 
     async def _resolve_name_collisions(self, case: SweepCase, config: Config) -> None:
-        """Handle tables that another sweep variant has loaded under the names that this variant needs.
+        """Reuse or drop an earlier run's tables if they have the names that ``case`` needs.
 
-        Share the tables if both variants need the same records and storage settings, and drop them if not.
+        They are reused if they have the right records and storage settings.
 
-        Collisions are found by querying the server. Comparing addresses would not be enough, because a proxy gives one
-        database a second address.
+        Such tables are found by querying the server. Comparing server addresses would not be enough, because a proxy
+        gives one database a second address.
         """
         own = self._state.tables.get(self.table_key[case])
         if own is not None and own.state == "ready":
@@ -151,7 +152,7 @@ class SweepTables:
                 await self.drop(other, other.config)
 
     async def drop(self, case: SweepCase, config: Config) -> None:
-        """Drop the table that the sweep made for a variant, if there is one. Raises ``YcsbpyError``."""
+        """Drop the table that was created for the benchmark configuration ``case``, if any. Raises ``YcsbpyError``."""
         if (key := self.table_key[case]) in self._state.tables:
             await self._drop_table_on_server(
                 case, self._config_with_table(config, self._save_table_state(key, "changed"))
@@ -171,7 +172,7 @@ class SweepTables:
             self._notify(remark)
 
     def untrack_table(self, case: SweepCase) -> None:
-        """Remove a variant's table from the sweep's state, without dropping it."""
+        """Remove the table of ``case`` from the saved list of tables to clean up, without dropping it."""
         if self._state.tables.pop(self.table_key[case], None):
             self._folder.save()
 
@@ -186,7 +187,8 @@ class SweepTables:
     async def _load_hardcoded_table(self, case: SweepCase, config: Config) -> None:
         """Load the table of a workload class that hard-codes its table name.
 
-        The sweep must not drop such a table, so it overwrites the records before each run.
+        That table may hold the user's data, so it is never dropped. Its records are overwritten before each run
+        instead.
         """
         workload = case.job.workload
         name = f"{type(workload).__name__} keeps its own table {printable(workload.table)}"
@@ -241,7 +243,8 @@ class SweepTables:
 
 
 def _describe_tables(case: SweepCase, table: str) -> str:
-    """Return ``table NAME`` for a message, or ``scenario's tables`` if the variant's scenario creates its own."""
+    """Name a run's tables for a message: ``table NAME``, or ``scenario's tables`` if a benchmark script chooses the
+    names."""
     return (
         "scenario's tables" if case.hardcoded_table_names or case.has_undeclared_tables else f"table {printable(table)}"
     )

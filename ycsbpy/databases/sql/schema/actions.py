@@ -40,7 +40,7 @@ class ObjectAction(NamedTuple):
 
     action_kind: ActionKind
     object_family: str
-    """The group of object kinds that share a namespace, such as ``table`` for tables and views."""
+    """The type of the database object. Types that share a namespace count as one, so a view's type is ``table``."""
     name: str
     """The object's name. It is empty if the name is not an identifier, as for an operator; the action then matches
     every object of that type."""
@@ -75,8 +75,7 @@ _MAX_POSTGRES_IDENTIFIER_BYTES = 63
 
 
 def object_family(kind: str) -> str:
-    """Return the group of object kinds that share a namespace with ``kind``, such as ``table`` for ``materialized
-    view``."""
+    """Map SQL object types that share a namespace to one name; for example, ``materialized view`` becomes ``table``."""
     word = next((word for word in kind.lower().split() if word not in _DDL_MODIFIERS), "")
     return _FAMILY_BY_OBJECT_KIND.get(word, word)
 
@@ -200,10 +199,10 @@ class _ActionParser:
                 yield self._parse_target(verb, "table")
 
     def _parse_object_family(self) -> str:
-        """Parse the object type after CREATE, DROP or ALTER, and return its family.
+        """Parse the object type after CREATE, DROP or ALTER.
 
-        A family is a group of types that share a namespace; for example, a view is in the family ``table``. Return an
-        empty string for objects that need no tracking, such as temporary tables and prepared statements.
+        Types that share a namespace count as one, so ``VIEW`` gives ``table``. Return an empty string for objects that
+        need no tracking, such as temporary tables and prepared statements.
         """
         is_temporary = False
         while (word := self._next_word()) in _DDL_MODIFIERS or word in ("=", "@", "(", ")"):
@@ -226,7 +225,8 @@ class _ActionParser:
                 yield self._parse_target(verb, family)
 
     def _parse_target(self, verb: ActionKind, family: str) -> ObjectAction:
-        """Parse an object's name, and its parent table if any, into an action."""
+        """Parse the name of the object that an SQL statement affects, such as ``idx ON orders`` after ``DROP
+        INDEX``."""
         if family in _UNNAMED_OBJECT_TYPES:
             return ObjectAction(verb, family, "", cascades=self._cascades)
         schema, name, table = *self._parse_qualified_name(), ""

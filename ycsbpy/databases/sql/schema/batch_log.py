@@ -1,8 +1,8 @@
-"""Records which batches of a scenario's load have been committed, so that an interrupted load can resume.
+"""Logs which batches of rows a data load has committed, so that an interrupted load can resume.
 
-The log consists of rows in the metadata table. Each row is a range of record numbers: ``name`` holds the start, and
-``note`` the end. The transaction of each batch adds one row, and ``compact`` merges adjacent ranges, so the log does
-not grow with the data.
+Each batch's transaction also inserts a log row into ycsbpy's metadata table. That row holds the batch's range of record
+numbers: the start in the column ``name``, and the end in the column ``note``. ``compact`` merges adjacent ranges, so
+the log does not grow with the data.
 """
 # ruff: noqa: S608  the dialect quotes all names, and the values are numbers or parameters
 
@@ -61,8 +61,11 @@ class BatchLog(NamedTuple):
         )
 
     async def compact(self) -> None:
-        """Shrink the log by merging rows with adjacent record ranges. Other processes may read, extend or compact the
-        log at the same time."""
+        """Shrink the log of loaded record ranges by merging adjacent ranges; for example, 0-100 and 100-200 become
+        0-200.
+
+        Other processes may read, extend or compact the log at the same time.
+        """
         after = ""
         while True:
             page = await self._read_page(after)

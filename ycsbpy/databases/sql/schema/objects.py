@@ -87,8 +87,10 @@ class SchemaObjects(ABC):
         may include other objects too, so callers must filter it."""
 
     async def find_by_names(self, objects: Collection[DatabaseObject], database: str = "") -> list[DatabaseObject]:
-        """Fetch the objects with the same kinds and names as ``objects``. The result may include other objects too.
-        ``database`` is the default schema."""
+        """Look up ``objects`` in the system catalog by type and name. ``database`` is the default schema.
+
+        One broad query covers all the names, so the caller must filter out extra matches.
+        """
         if not objects:
             return []
         families, names = {object_family(each.kind) for each in objects}, {each.name for each in objects}
@@ -145,7 +147,7 @@ class SchemaObjects(ABC):
         return [key for key, identity in present.items() if recorded.get(key) == identity]
 
     async def verified_objects(self, recorded: Collection[DatabaseObject]) -> list[DatabaseObject]:
-        """Return the recorded objects that still exist and have not been replaced."""
+        """Return those of the given database objects that still exist, and were not dropped and recreated."""
         present = await self.refetch(recorded)
         then = {object_key(each): each.identity for each in recorded}
         same = set(await self.keys_with_same_identity(then, {key: each.identity for key, each in present.items()}))

@@ -1,12 +1,11 @@
-"""Tracks whether each database object belongs to the user or to the scenario, while a scenario's hook sends DDL.
+"""Tracks who created each table or other database object: the user, or the benchmark script (scenario).
 
-The first rule that applies gives an object's owner:
+This keeps ycsbpy from dropping the user's objects. While the script sends DDL, the first matching rule decides:
 
-1. If its internal id was seen before, the owner is unchanged, even after a rename or a rollback. (MySQL may hide ids.)
-2. If one of the user's objects had the same name before, the user owns it.
-3. If the hook's DDL gave it its name, the last such statement decides: ``CREATE`` makes it the scenario's, and
-   ``RENAME`` keeps the previous owner.
-4. If the scenario's metadata lists it, the scenario owns it.
+1. An object with a known internal id keeps its owner, even after a rename or a rollback. (MySQL may hide ids.)
+2. A name that belonged to the user stays the user's.
+3. The script's latest DDL for the name decides: ``CREATE`` makes the script the owner, and ``RENAME`` keeps the owner.
+4. An object that ycsbpy's metadata lists as created by the script belongs to the script.
 """
 
 from __future__ import annotations
@@ -37,12 +36,12 @@ class Owner(IntEnum):
 
     USER = auto()
     USER_REPLACEABLE = auto()
-    """The object is protected from ``ycsbpy drop``, but not from the scenario's own SQL.
+    """An object that ``ycsbpy drop`` never deletes, but that the benchmark script may drop and recreate.
 
-    An example is a scratch table that a ``before_run`` hook drops and recreates before each run.
+    An example is a scratch table that the script rebuilds before each run.
     """
     CURRENT_HOOK = auto()
-    """The running hook has created the object."""
+    """The object was just created by the benchmark script, in the function that is still running."""
     SCENARIO = auto()
 
 
@@ -93,8 +92,10 @@ class OwnershipTracker:
             self._owner_by_table_id[serial] = owner
 
     async def fetch_referenced_objects(self, references: Sequence[ObjectReference]) -> list[DatabaseObject]:
-        """Fetch the existing objects that statements refer to. An object that the scenario is not known to have created
-        is recorded as the user's."""
+        """Look up the objects named in SQL statements in the system catalog, and return those that exist.
+
+        Objects of unknown origin are remembered as belonging to the user, which protects them from being dropped.
+        """
         found = await self._objects.find_by_names(
             [reference.to_name_only_object() for reference in references], self._database
         )
@@ -121,8 +122,8 @@ class OwnershipTracker:
         )
 
     def scenario_may_change(self, found: DatabaseObject) -> bool:
-        """Return whether the scenario may remove an object. Indexes and triggers inherit the permission from their
-        table."""
+        """Return whether the benchmark script may alter or drop a database object. If it may change a table, it may
+        also change that table's indexes and triggers."""
         owners = {self.owner_of(found)}
         if found.parent:
             owners |= {owner for each, owner in self._known_objects.values() if each.reference == found.parent}
@@ -165,10 +166,10 @@ class OwnershipTracker:
         return Owner.USER in self._known_owners(reference)
 
     def _owner_from_metadata_and_ddl(self, reference: ObjectReference) -> Owner | None:
-        """Return the owner of the named object, without querying the server.
+        """Return whether the user or the benchmark script created the named database object, or ``None`` if unknown.
 
-        The owner is derived from the DDL sent so far, or else from the stored list of the scenario's objects. Return
-        ``None`` if neither shows an owner.
+        The server is not queried. The result comes from the DDL sent so far, or else from the saved list of objects
+        that the script has created.
         """
         at_start = min(self._known_owners(reference) - {Owner.USER}, default=None)
         return self._owner_after_sent_ddl(reference.to_name_only_object(), at_start)
@@ -177,7 +178,8 @@ class OwnershipTracker:
         return {owner for each, owner in self._known_objects.values() if self.may_refer_to(reference, each)}
 
     async def fetch_changeable_objects(self) -> dict[DatabaseObject, Owner]:
-        """Fetch the existing objects that the scenario may change, with their current names, identities and owners."""
+        """Query the system catalog for the objects that the benchmark script may alter or drop. Map each object to its
+        owner (the script or the user)."""
         names = [each for each, owner in self._known_objects.values() if owner is not Owner.USER]
         names += [reference.to_name_only_object() for reference, _ in self._history]
         owners = {each: self.owner_of(each) for each in await self._objects.find_by_names(names, self._database)}

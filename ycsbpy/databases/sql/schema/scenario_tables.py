@@ -189,7 +189,8 @@ class SqlScenarioTableManager(ScenarioTableManager):
 
 
 async def query_on_client_connection(clients: SessionFactory, sql: str, *values: object) -> Rows:
-    """Run a query on a client connection, without counting it in the report."""
+    """Run a query on one of the connections that carry the benchmark's traffic, rather than on the admin connection.
+    The query is not measured."""
     session = cast("SqlSession", clients.for_operation_kind(0).session())
     try:
         return await session.sql(sql, values)

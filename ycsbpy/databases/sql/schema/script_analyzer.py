@@ -1,7 +1,7 @@
-"""Analyses the effects of a hook's SQL statements, including ``DO`` blocks and routines that the hook defines and
-calls.
+"""Works out which database objects an SQL script creates, changes or drops.
 
-A statement's meaning depends on earlier statements, which may have changed the search path or the quoting rules.
+The analysis also looks inside ``DO`` blocks, and inside stored procedures that the script defines and calls. Statements
+are analysed in order, because one may change the search path or the quoting rules for the next.
 """
 
 from __future__ import annotations
@@ -59,7 +59,11 @@ class ScriptAnalyzer:
     """Analyses one connection's statements in order, tracking the session settings that affect parsing."""
 
     def __init__(self, syntax: Syntax, state: SessionState, routines: dict[str, Sequence[str]]) -> None:
-        """``state`` is the SQL session's state before the script. ``routines`` has the tokens of each known routine."""
+        """Create an analyser for an SQL script.
+
+        - ``state``: the session's initial settings, such as the search path.
+        - ``routines``: the tokenised source code of the stored procedures and functions defined so far, by name.
+        """
         self._syntax, self._state, self._routines = syntax, state, routines
         self._search_path: tuple[str, ...] | None = state.search_path
         self._nonstandard_escape_quotes = state.nonstandard_escape_quotes

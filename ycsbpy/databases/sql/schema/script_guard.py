@@ -1,7 +1,7 @@
-"""Validates a whole script before its first statement is sent, and tracks the objects that it creates.
+"""Checks that an SQL script cannot destroy the user's data, before any of its statements is sent.
 
-A script may not leave the URL's database, and may not drop, truncate or replace an existing object unless that
-verifiably belongs to the scenario. ``ownership_tracker.py`` tracks the owners.
+A script must not switch away from the database named in the connection URL. It may drop, truncate or replace only
+objects that the benchmark itself has created. ``ownership_tracker.py`` tracks who created each object.
 """
 
 from __future__ import annotations
@@ -41,13 +41,13 @@ __all__ = ["ScriptGuard"]
 _DROP_REPLACE_TRUNCATE_ACTIONS = frozenset({ActionKind.DROPS, ActionKind.REPLACES, ActionKind.EMPTIES})
 """The actions that destroy an object's entire content."""
 _TABLE_CONTAINER_TYPES = frozenset({"database", "schema", "owned"})
-"""The object families whose DROP also drops tables."""
+"""The keywords after ``DROP`` that can remove tables indirectly, as in ``DROP SCHEMA``."""
 _NOT_OWNED_MESSAGE = "which exists and is not proven to be this scenario's"
 
 
 class ScriptGuard(SchemaGuard):
-    """Keeps the SQL of a scenario's hook from destroying the user's objects. ``ScriptSession`` has each statement
-    validated here before sending it."""
+    """Rejects SQL statements in a benchmark's setup or cleanup code that would destroy the user's tables or other
+    objects."""
 
     may_still_be_running = False
     is_retryable = True
@@ -155,14 +155,13 @@ class ScriptGuard(SchemaGuard):
         self._ownership_tracker.assign_owner(self._owned_before, Owner.SCENARIO)
 
     def _needs_catalog_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
-        """Return whether the system catalog must be queried before a statement runs, to learn whether its target
-        already exists.
+        """Return whether to check in the system catalog, before sending a statement, if its target object exists.
 
-        A plain ``CREATE`` usually needs no query, because its success proves that the object is new. It does need one:
+        A plain ``CREATE`` usually needs no check, because its success proves that the object is new. It does need one:
 
         - in a multi-statement script;
         - if the object's name is ambiguous;
-        - for a table in an ``after_load`` hook, which runs again when a load is resumed.
+        - for a table created at the end of a data load, because a resumed load repeats that ``CREATE``.
         """
         action = reference.action
         if action.action_kind is ActionKind.WRITES:
@@ -188,8 +187,11 @@ class ScriptGuard(SchemaGuard):
         return True
 
     async def _find_unsafe_partition_move(self, statement: AnalyzedStatement) -> str:
-        """Return a rejection reason if ``ATTACH`` or ``EXCHANGE PARTITION`` moves the user's rows into a scenario
-        table; otherwise an empty string."""
+        """Detect an ``ATTACH`` or ``EXCHANGE PARTITION`` that moves rows from a user's table into a benchmark table.
+
+        Dropping the benchmark table would then destroy the user's rows. Return an error message, or an empty string if
+        the statement is safe.
+        """
         tables = object_references(statement, (ActionKind.WRITES, ActionKind.ALTERS))
         if (
             self.permissions.may_remove_user_objects
@@ -212,8 +214,8 @@ class ScriptGuard(SchemaGuard):
         """Return an error message if the statement calls a stored procedure that contains a ``RENAME``; otherwise an
         empty string.
 
-        The check applies only if the server hides its internal table ids. A user's table that was renamed would then
-        look newly created, and ycsbpy would later drop it as the scenario's.
+        This check is needed only on servers that hide their internal table ids. Without ids, ycsbpy cannot distinguish
+        a user's renamed table from a new benchmark table, and would drop it during cleanup.
         """
         permissions, objects = self.permissions, self._objects
         may_claim = permissions.hook.runs_during_load or not set(permissions.declared_tables) <= set(
@@ -311,8 +313,8 @@ class ScriptGuard(SchemaGuard):
     def _find_access_outside_database(self, statement: AnalyzedStatement, *, is_strict: bool) -> str:
         """Check that a statement stays inside the benchmark's database. Return an error message, or an empty string.
 
-        Dropping the database, or switching to another one, is always an error. With ``is_strict``, the statement may
-        also change objects only in the benchmark's database and in the databases of the scenario's declared tables.
+        Dropping the database, or switching to another one, is always an error. With ``is_strict``, changing an object
+        in another database is an error too, unless the benchmark has a table there.
         """
         home = self._fold_case(self._session_state.database)
         for action in statement.actions:
@@ -539,14 +541,14 @@ class ScriptGuard(SchemaGuard):
         return ScenarioOwnedObjects(list(tables), [*owned, *new], kept)
 
     def _is_scenario_table(self, table: DatabaseObject, *, has_failed: bool) -> bool:
-        """Return whether the scenario, rather than the user, created this table.
+        """Return whether the benchmark script, rather than the user, created this table.
 
-        Usually the DDL sent so far shows the owner. A table of unknown origin counts as the scenario's, because a
-        stored procedure may have created it. There are three exceptions:
+        Usually the DDL sent so far shows the creator. If not, assume that the script created the table indirectly,
+        through a stored procedure. That assumption is not made if the script:
 
-        - a ``CREATE`` of this table failed, so the table may have existed before;
-        - the hook altered a user's table, and may have renamed it to this name;
-        - the hook failed (``has_failed``) before it ran any statement with unknown effects.
+        - failed to ``CREATE`` this table, which suggests that it already existed;
+        - altered a user's table, and so may have renamed it to this name;
+        - failed (``has_failed``) without running anything that could create a table unnoticed.
         """
         ownership = self._ownership_tracker
         if self._may_be_replaced_by_routine(table):
@@ -560,9 +562,10 @@ class ScriptGuard(SchemaGuard):
         return self._has_run_code or not has_failed
 
     def _may_be_replaced_by_routine(self, found: DatabaseObject) -> bool:
-        """Return whether a stored routine may have swapped the scenario's table for another table of the same name.
+        """Return whether a stored procedure may have replaced a benchmark table with another table of the same name.
 
-        Always false if the server exposes internal table ids, because the id then shows whose table it is.
+        Always false if the server exposes internal table ids, because a replacement is then detected by its different
+        id.
         """
         if not self._has_run_code or found.kind != "table" or self._objects.table_id_of(found.identity):
             return False

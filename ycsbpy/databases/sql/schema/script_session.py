@@ -195,10 +195,10 @@ async def _send_and_record_outcome(
     *,
     is_script: bool,
 ) -> Rows:
-    """Send a validated statement, and report its outcome to ``guard``, which tracks who owns each object.
+    """Send an SQL statement, and record its success or failure in ``guard``.
 
-    A resumed load repeats its DDL, so an "already exists" error is ignored if the interrupted load created the object.
-    Inside a transaction the error is still raised, because PostgreSQL has already aborted the transaction.
+    When an interrupted data load is resumed, its DDL runs a second time. The resulting "already exists" errors are
+    ignored. Inside a transaction they are still raised, because PostgreSQL has already aborted the transaction.
     """
     text, notify = statement.source.text, guard.permissions.notify
     may_be_repeated = guard.may_have_run_before(statement)

@@ -39,10 +39,10 @@ def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionSta
 
 
 async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> ObjectsNamedInDdl:
-    """Find the existing objects that a scenario's SQL would create or rename, without running the SQL.
+    """Return the existing database objects that are named in a script's ``CREATE`` and ``RENAME`` statements.
 
-    ``texts`` are the string literals in the scenario's source code. For a statement such as ``f"CREATE TABLE {name}"``,
-    the name is unknown, so each of the literals is tried as the name.
+    ``texts`` are the string literals in the script's Python source. They are parsed as SQL, but not executed. In
+    ``f"CREATE TABLE {name}"``, the variable is assumed to hold any of those strings.
     """
     state = await objects.session_state()
     statements = list(parse_source_strings(texts, objects.dialect.syntax, state))
@@ -80,10 +80,8 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
 
 
 def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
-    """Return the renames among ``actions``, to find the names under which a user's object may now exist.
-
-    If every renamed object was created by an earlier action, no user's object is affected, and the list is empty.
-    """
+    """Return all rename actions of an SQL script, or an empty list if the script renames only objects that it created
+    itself."""
     created = set()
     for action, following in pairwise(actions):
         if (
