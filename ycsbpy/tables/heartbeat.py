@@ -57,12 +57,14 @@ _WRITES_LOST_MESSAGE = "the database has lost writes that it had acknowledged, a
 
 @dataclass(frozen=True, slots=True)
 class WriterProcessInfo:
-    """The contents of a heartbeat: a description of a ycsbpy process that writes to a table. The field names are stored
-    as JSON keys."""
+    """A description of a ycsbpy process that writes to a table, which the process saves periodically as its heartbeat.
+
+    ``written_s`` is the Unix time of the last save. Do not rename the fields: they are stored as JSON keys.
+    """
 
     command: str
     records: dict[str, str] = field(default_factory=dict)
-    """The properties that define the command's record format; empty if unknown."""
+    """The settings that shape the records which this process writes, such as ``fieldcount``; empty if unknown."""
     numbers: bool = False
     """Whether the command consumes record numbers in sequence, by inserting new records or deleting the oldest ones.
     Two such commands on one table would collide on the same records."""
@@ -92,7 +94,7 @@ class WriterProcessInfo:
         return ""
 
     def shares_record_numbers(self, other: WriterProcessInfo) -> bool:
-        """Return whether both commands would insert or delete the same record numbers."""
+        """Return whether this process and ``other`` would insert or delete the same records."""
         are_shards = self.group == other.group and self.shard != other.shard
         return self.numbers and other.numbers and not are_shards
 
@@ -127,12 +129,12 @@ def _other_possibly_live_writers(
 async def _find_live_writer(
     table: Table, is_relevant: Callable[[WriterProcessInfo], bool], own_name: str = ""
 ) -> WriterProcessInfo | None:
-    """Return another running command that writes to the table and matches ``is_relevant``, or ``None``.
+    """Return another running ycsbpy process that writes to the table and matches ``is_relevant``, or ``None``.
 
-    A command is running if its heartbeat changes during a few seconds of read-only polling.
+    A process counts as running if it updates its heartbeat in the database within a few seconds.
 
-    ``own_name``, the name of the caller's heartbeat, breaks the tie when two commands start at once: the command whose
-    name sorts first waits for the other to give up.
+    Two processes that start together would find each other and both quit. To avoid that, the one with the smaller id
+    (``own_name``) waits for the other to quit.
     """
     first_seen: dict[str, WriterProcessInfo] = {}
     deadline = time.monotonic() + HEARTBEAT_TIMEOUT_S
@@ -162,7 +164,8 @@ async def check_not_dropped(table: Table) -> None:
 
 
 async def check_no_conflicting_writer(table: Table, writer: WriterProcessInfo) -> None:
-    """Raise ``UsageError`` if a live command conflicts with this one. Call this before the first heartbeat."""
+    """Raise ``UsageError`` if another running ycsbpy process uses the table in a conflicting way, such as dropping it.
+    Call this before writing anything."""
     if (other := await _find_live_writer(table, lambda other: bool(writer.describe_conflict_with(other)))) is not None:
         raise _table_in_use_error(table, other, writer.describe_conflict_with(other))
 
@@ -202,7 +205,8 @@ class Heartbeat:
             self._acknowledged_timestamp, self._renewed_s = stamp, began_s
 
     async def register_as_writer(self) -> None:
-        """Register this command as a writer. Raises ``UsageError`` if a live command conflicts with it."""
+        """Register this process as writing to the table. Raises ``UsageError`` if another running ycsbpy process
+        conflicts with that, for example by dropping the table."""
         table, writer = self._table, self._writer
         await table.refresh_metadata()  # after writing, so that at least one of two commands sees the other
         other = await _find_live_writer(table, lambda other: bool(writer.describe_conflict_with(other)), self.name)
@@ -231,7 +235,7 @@ class Heartbeat:
             await self.write()
 
     async def check_table_not_lost(self) -> None:
-        """Raise ``RunError`` if another command has taken over the table."""
+        """Raise ``RunError`` if another ycsbpy process has dropped or reloaded the table."""
         if self._table.uses_metadata and self._is_overdue():
             await self.check_and_renew()
         if self._table.is_lost:
@@ -268,11 +272,11 @@ class Heartbeat:
         return True
 
     async def _recover_after_failover(self) -> bool:
-        """Restore the table metadata that a failover has lost or rolled back during a load. Return whether it was
-        restored.
+        """Rewrite the table metadata that a failover has lost, so that the load stays resumable. Return whether it was
+        rewritten.
 
-        ``--resume`` needs this metadata. However, restoring it could hide that records were lost too. So it is restored
-        only for loads that search for lost records when they end.
+        Missing metadata is also the warning sign for lost records. So it is rewritten only if the load will check for
+        lost records at its end anyway.
         """
         table, load = self._table, self._table.failover_watch
         if (
@@ -293,7 +297,7 @@ class Heartbeat:
         return True
 
     async def _restore_evicted_metadata(self, expected: set[str]) -> None:
-        """Rewrite the metadata entries that a cache has evicted."""
+        """Rewrite the table's metadata after the database has evicted it, as Redis can when memory is full."""
         table = self._table
         # Store the manifest last: while it is missing, the next poll restores the entries again.
         for name in sorted(expected & table.last_known_metadata.keys(), reverse=True):
@@ -305,10 +309,11 @@ class Heartbeat:
                 )
 
     def _detect_lost_metadata(self) -> None:
-        """Check whether the database has lost the table's metadata, which suggests that it has lost records too.
+        """Check whether the database has lost ycsbpy's metadata for the table, which suggests that it has lost records
+        too.
 
-        - If this command's heartbeat or the manifest is gone, stop the command.
-        - If the heartbeat has reverted to an older value, stop a load; other commands only get a warning.
+        - If the metadata is gone, stop the job.
+        - If it has reverted to an older value, stop a load; other jobs only get a warning.
         """
         table, has_manifest = self._table, self._has_matching_manifest()
         is_gone = self.name not in table.metadata and (DROP_IN_PROGRESS_KEY in table.metadata or not table.is_evictable)
@@ -331,7 +336,7 @@ class Heartbeat:
         )
 
     def _has_matching_manifest(self) -> bool:
-        """Return whether the table has a manifest that matches this command's record format."""
+        """Return whether the table's metadata shows the same key and field format as this process uses."""
         stored = self._table.manifest
         return stored is not None and not self._writer.describe_conflict_with(
             WriterProcessInfo("load", stored.record_format)

@@ -1,4 +1,5 @@
-"""The view of a job that the ``tables`` package needs, which avoids importing ``jobs``."""
+"""Type definitions that let the ``tables`` package use a ``Job`` without importing the higher-level ``jobs``
+package."""
 
 from __future__ import annotations
 
@@ -21,7 +22,7 @@ Broadcast = Callable[[Any], Awaitable[Any]]
 
 
 class JobView(Protocol):
-    """The part of a ``Job`` that this package reads. ``Job`` itself is in a higher layer, and documents the members."""
+    """A read-only interface to a benchmark job (a load or a run). See ``Job`` for the meaning of each property."""
 
     @property
     def command(self) -> Command: ...

@@ -1,7 +1,8 @@
-"""Classifies a table as not loaded, someone else's, lost, incomplete or complete.
+"""Determines whether a table is ready for a benchmark: fully loaded, partly loaded, not loaded, damaged by data loss,
+or created by someone else.
 
-The state is derived from the metadata and the database's catalog. ``tables/checks/before_run.py`` checks whether
-numbered records actually exist.
+The state is derived from ycsbpy's metadata and the database's catalog. ``tables/checks/before_run.py`` additionally
+reads sample records.
 """
 
 from __future__ import annotations
@@ -42,15 +43,16 @@ class LoadStatus(Enum):
 class TableLoadState(NamedTuple):
     status: LoadStatus
     reason: str = ""
-    """An explanation for the user. Empty if the table is complete or not loaded."""
+    """A message that explains what is wrong with the table's data. Empty if the table is fully loaded or was never
+    loaded."""
     unwritten_records: range = range(0)
     """The record numbers that an interrupted load has not written yet.
 
-    Left empty if a run cannot use the partial data anyway, as after a load with several steps.
+    Set only if a run could still use the partly loaded table; otherwise empty.
     """
     ownership: TableOwnership | None = None
-    """Which of a scenario's tables it has created itself, and which are someone else's. ``None`` unless the scenario
-    declares ``tables=``."""
+    """The benchmark's tables, classified as created by ycsbpy, created by someone else, or missing. ``None`` unless the
+    workload is a script that lists its tables."""
 
 
 async def read_table_state(
@@ -139,10 +141,11 @@ async def _detect_lost_tables(
 
 
 async def _detect_lost_records(table: Table, config: LoadConfig, ownership: TableOwnership) -> TableLoadState | None:
-    """Check whether rows have disappeared since a scenario's load completed. Return a state that describes the loss, or
+    """Check whether rows have disappeared since the load completed. Return a state that describes the loss, or
     ``None``.
 
-    Empty tables are accepted if the scenario has a ``before_run`` hook that may refill them.
+    Empty tables do not count as a loss if the benchmark script has a setup function that may refill them before each
+    run.
     """
     scenario, created, log = config.scenario, ownership.created_objects, await table.read_batch_log()
     was_filled = not (created.load_wrote_no_rows or created.lacks_object_list)  # earlier releases did not record this
@@ -164,7 +167,8 @@ async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Tabl
 def _loaded_record_range(table: Table, config: LoadConfig) -> range:
     """Return the range of record numbers that a completed load has written.
 
-    Checkpoints count the ``after_load`` hook as one extra record at the end. The result excludes that extra number.
+    A checkpoint can extend one past the last real record, to show that post-load work such as index creation is done.
+    The result excludes that extra number.
     """
     parts = [part for part in read_checkpoints(table, config).values() if part is not None]
     first = min((part.first for part in parts), default=0)

@@ -27,8 +27,8 @@ _WRITE_TIMEOUT_S, _DELETE_TIMEOUT_S = 5.0, 2.0
 
 
 class Table:
-    """A handle for a benchmark table, mainly for reading and writing its metadata: manifest, checkpoints and
-    heartbeats.
+    """A handle for a benchmark table, mainly for reading and writing its metadata: load settings, load progress, and
+    which processes are using it.
 
     ``metadata`` caches the entries from the last ``refresh_metadata``. With ``--ignore-manifest``, no metadata is read
     or written.

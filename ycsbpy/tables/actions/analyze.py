@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 __all__ = ["update_table_statistics"]
 
 _PROGRESS_MESSAGE_DELAY_S = 2.0
-"""The delay before the first progress message while waiting for the statistics."""
+"""How long the optimizer statistics update (``ANALYZE``) may run before a progress message is shown."""
 
 
 async def update_table_statistics(
@@ -45,7 +45,8 @@ async def update_table_statistics(
 
 
 async def _others_are_loading(table: Table, config: Config) -> bool:
-    """Return whether another load generator is still loading the table. Without checkpoints, assume that none is."""
+    """Return whether another process is still loading the table, judging by the progress that each process saves in the
+    database. Return false if no progress is saved."""
     own = ShardLoadRange.from_config(config)
     if own.shards == 1 and (own.first, own.end) == (0, own.recordcount):
         return False

@@ -45,7 +45,8 @@ class Dropped:
     - ``deleted``: the number of deleted keys.
     - ``kept``: the number of keys that share the table's prefix, but were kept because they seem to be someone else's.
     - ``example``: the first of the kept keys.
-    - ``was_described``: whether the table had a manifest.
+    - ``was_described``: whether the table had a manifest, which is the saved copy of the settings that it was loaded
+      with.
     - ``is_whole``: whether the table was dropped in one step, without counting keys.
     - ``remarks``: messages about what else was kept.
     """
@@ -59,8 +60,8 @@ class Dropped:
     remarks: Sequence[str] = ()
     _is_emptied: bool = field(default=False, repr=False)
     _is_of_scenario: bool = field(default=False, repr=False)
-    """Whether a scenario's tables were dropped, rather than a YCSB table. If so, ``str()`` shows only the lines in
-    ``remarks``."""
+    """Whether the dropped tables came from a benchmark script rather than a YCSB workload. If so, the printed summary
+    has no key counts."""
 
     def __str__(self) -> str:
         if self._is_of_scenario:
@@ -82,10 +83,10 @@ class Dropped:
 
 
 class _StopDropScan(Exception):  # noqa: N818  not an error
-    """Raised to abort the driver's key scan before it deletes anything.
+    """Aborts a drop's key scan before it deletes anything.
 
-    After a failed drop, the scan is started again only to check whether the first batch of keys has survived. ``count``
-    is the number of surviving keys.
+    This lets the driver's ``drop`` method serve as a read-only check of whether a failed drop has deleted any keys.
+    ``count`` is the number of checked keys that still exist.
     """
 
     def __init__(self, count: int) -> None:
@@ -154,11 +155,10 @@ class TableDropper:
         return self.result
 
     async def _is_empty_or_drops_in_one_step(self) -> bool:
-        """Return whether the table is empty or can be dropped in one step.
+        """Return whether the table is empty or can be dropped in one step, so that the drop cannot be left half done.
 
-        Such a drop cannot be left half done, so the caller skips the "drop in progress" marker. The marker is best
-        avoided, because it is a write: it could modify an application's database, or put a raw key into a transactional
-        TiKV cluster.
+        The caller then need not write a "drop in progress" flag to the database. Needless writes are risky: the
+        database may be an application's, or a transactional TiKV cluster that raw keys would damage.
         """
         return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
 
@@ -170,10 +170,10 @@ class TableDropper:
             raise
 
     async def _delete_keys(self) -> None:
-        """Store a "drop in progress" marker in the metadata, and then delete the table's keys.
+        """Write a "drop in progress" flag to the table's metadata, and then delete the table's keys.
 
-        If the drop is interrupted, the marker shows later commands why records are missing. The manifest is not deleted
-        here, because a second drop would need it to recognise the remaining keys.
+        If the drop is interrupted, the flag shows later commands why records are missing. The saved key format is not
+        deleted here, because a second attempt needs it to recognise the remaining keys.
         """
         table, was_interrupted = self._table, DROP_IN_PROGRESS_KEY in self._table.metadata
         await table.write_metadata(DROP_IN_PROGRESS_KEY, json.dumps(DROP_MARKER_FORMAT.version_field))
@@ -209,11 +209,11 @@ class TableDropper:
         return False
 
     def dropped_whole(self) -> None:
-        """Called when the driver has dropped the table in one step, without deleting individual keys."""
+        """Record in the result that the driver dropped the whole table at once, so no keys were counted."""
         self.result.is_whole = True
 
     def emptied_whole(self) -> None:
-        """Called when the driver has deleted all rows in one step, but kept the table."""
+        """Record in the result that the driver deleted all rows at once, but kept the table."""
         self.result.is_whole = self.result._is_emptied = True  # noqa: SLF001  of this module
 
     def check_fields(self, names: Iterable[str]) -> None:
@@ -280,9 +280,10 @@ class TableDropper:
         return chosen
 
     async def _learn_key_patterns_by_dry_run(self) -> None:
-        """Dry-run the scenario's operations to learn which keys they write.
+        """Run the benchmark script against an in-memory database, to learn what its keys look like.
 
-        Operations may have side effects, so this happens only when an unrecognised key is found.
+        The script is arbitrary Python code and may, for example, write files. So this is done only when an unrecognised
+        key is found.
         """
         async with self._dry_run_lock:
             if not self._has_discovered_operation_keys:
@@ -300,9 +301,9 @@ class TableDropper:
     def _record_belongs_to_table(self, key: bytes, row: Row | None) -> bool:
         """Return whether a scanned key-value pair belongs to the table being dropped.
 
-        - If the value is a YCSB row, the key must not look like another table's. For example, the scan of table ``a``
+        - A YCSB row belongs to it unless the key looks like another table's. For example, a prefix scan of table ``a``
           also finds the keys of table ``a:b``.
-        - If the value is anything else, a scenario must be known to have written all of the table's keys.
+        - Any other value belongs to it only if the table was empty before a benchmark script loaded it.
         """
         if not self._recognizer.is_benchmark_record(key, row):
             return self._deletes_any_key

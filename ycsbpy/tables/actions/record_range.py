@@ -99,10 +99,10 @@ async def _record_range_after_deletes(
 async def _records_to_delete(
     driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges, config: Config
 ) -> range:
-    """Return the record numbers that a run may delete, starting at the table's oldest existing record.
+    """Return the range of record numbers that a run may delete, starting at the table's oldest existing record.
 
-    The range starts earlier if failed inserts have left a gap between the last deleted record and the oldest existing
-    one. The run then records the gap as deleted too.
+    Numbers just below that record are included if they are missing only because their inserts failed. This keeps the
+    saved range of deleted records contiguous.
     """
     wanted, has_range = initial_record_range(workload), _has_explicit_range(config)
     start = deleted.first_undeleted_record(wanted.start)
@@ -168,7 +168,7 @@ class ExpectedRecords:
 
     - ``record_range_configs``: one configuration for each range of records to read.
     - ``in_doubt_message``: a message about the records that are skipped because they may or may not exist.
-    - ``suggests_data_loss``: whether more records are missing than a killed run is likely to have deleted.
+    - ``suggests_data_loss``: whether more records are missing than the deletes of earlier runs are likely to explain.
     - ``unacknowledged_inserts``: the record ranges to skip because their inserts were never acknowledged.
     """
 

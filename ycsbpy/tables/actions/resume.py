@@ -1,7 +1,7 @@
 """Works out how to resume an interrupted load: with which properties, and from which record.
 
-A resumed load rewrites a few records: those since the last checkpoint, and those that were in flight. Before that, it
-rewrites any earlier records that the database has lost (``tables/records/lost_records.py``).
+A resumed load first rewrites any records that the database has lost (``tables/records/lost_records.py``). It then
+continues from the last checkpoint, so a few records may be written twice.
 """
 
 from __future__ import annotations
@@ -96,7 +96,8 @@ def _config_from_resume_point(
 
 
 def _with_manifest_properties(config: Config, manifest: Manifest) -> Config:
-    """Return the configuration with the manifest's properties. Raises ``UsageError`` if the two conflict."""
+    """Fill in ``config`` with the settings that the interrupted load saved (``manifest``). Raises ``UsageError`` if the
+    two conflict."""
     if not manifest.matches_workload(config) or manifest.workload not in ("", Manifest.from_config(config).workload):
         workload = printable(manifest.workload or "core")
         raise _resume_error(config, f"was loaded by the workload {workload}; name that one")
@@ -162,14 +163,13 @@ async def _are_all_records_missing(
 
 
 async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, config: Config, start: int) -> int:
-    """Return the record number at which to resume a load, so that records lost in a failover are written again.
+    """Return the record number at which to resume a load, given that a failover may have lost some loaded records.
 
-    Usually this is the checkpoint ``start``, because a resumed load repairs lost records in a separate step. In three
-    cases, a loss moves the position back:
+    Usually this is the checkpoint, ``start``, because a separate repair step rewrites lost records. The exceptions are:
 
-    - Records cannot be looked up: resume before the first interruption, where a loss is possible.
-    - Strict data checking is on, which needs one contiguous range: resume at the first lost record.
-    - Nothing is left to load: resume at the last batch, because the repair runs only as part of a non-empty load.
+    - If records cannot be read back, losses cannot be found. Resume from before the first broken connection.
+    - Strict data verification needs records written in one contiguous range. Resume at the first lost record.
+    - If the load had finished, the repair step would not run. Repeat the last batch to trigger it.
     """
     this_part, workload = ShardLoadRange.from_config(config), make_workload(config, 0)
     margin = intact_count_to_end_search(RunSettings.from_config(config, "load"))

@@ -1,4 +1,5 @@
-"""Fills in a command's properties from the table's manifest and its current records."""
+"""Fills in settings that the user omitted, such as ``recordcount``, from the table's saved metadata and current
+contents."""
 
 from __future__ import annotations
 
@@ -62,7 +63,8 @@ async def with_table_properties(driver: Driver | SyncDriver, table: Table, confi
 
 
 def with_interrupted_load_properties(table: Table, config: Config) -> Config:
-    """Restore the properties of a load that was interrupted before it stored its manifest, for ``--resume``."""
+    """Fill in ``config`` for resuming a load that was interrupted while creating its tables. The settings are read from
+    the metadata that the load saved before it ran any DDL."""
     created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
     if created is None or not isinstance(config, ConfigWithWorkload):
         return config
@@ -74,10 +76,10 @@ def with_interrupted_load_properties(table: Table, config: Config) -> Config:
 
 
 async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
-    """Fill in the configuration from the table's manifest.
+    """Fill in the configuration from the settings that were saved when the table was loaded.
 
-    Runs may have inserted records since the load. So the user's ``recordcount`` is checked against the table's current
-    size, not against the size in the manifest.
+    Runs may have inserted records since then. So the user's ``recordcount`` is checked against the table's current
+    size, not against the saved size.
     """
     text, manifest = table.metadata.get(MANIFEST_METADATA_KEY, ""), table.manifest
     if manifest is None or not manifest.matches_workload(config) or config.text("workload") not in CORE_WORKLOAD_NAMES:
@@ -96,7 +98,7 @@ async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, confi
 
 
 def _make_key_generating_workload(manifest: Manifest, table: str) -> Workload:
-    """Return a workload that generates the keys described by the manifest, regardless of the command's settings."""
+    """Return a workload that generates keys in the format given by a table's load settings (``manifest``)."""
     names = (
         "profile",
         "keyprefix",

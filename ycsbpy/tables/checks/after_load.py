@@ -190,7 +190,8 @@ class PostLoadCheck:
         return self._unchecked_load_problem() if is_disturbed and not table.is_evictable else None
 
     def _unchecked_load_problem(self) -> Problem | None:
-        """Return a problem if connections broke during the load, and its records could not be checked."""
+        """Return the error to report if connections broke during the load and ycsbpy could not verify that no records
+        were lost; otherwise ``None``."""
         text = "connections broke, so acknowledged records may be gone"
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
         if not has_numbered_records(self._job.workload) and not self._checkpointer.has_batch_log:

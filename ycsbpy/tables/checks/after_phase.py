@@ -1,4 +1,5 @@
-"""Checks after a load or run that the table still exists, and that deletes explain any missing records."""
+"""Detects data loss after a load or run: a table that has vanished, or missing records that the workload did not
+delete."""
 
 from __future__ import annotations
 
@@ -48,9 +49,9 @@ async def detect_data_loss(
 
 
 async def _was_table_emptied(job: JobView, table: Table, workload: Workload, summary: Summary) -> bool:
-    """Return whether another program emptied the table during the phase.
+    """Return whether another program emptied the table during the load or run.
 
-    Other programs leave the metadata intact, so the heartbeat does not detect this.
+    The table itself must be queried, because other programs leave ycsbpy's metadata intact.
     """
     if (
         table.is_lost
@@ -84,10 +85,11 @@ def _count_affected_records(summary: Summary, kind: OpKind) -> int:
 
 
 def _count_misses_of_failed_inserts(workload: CoreWorkload) -> int:
-    """Count the not-found results that this run's own failed inserts have caused. They are not data loss.
+    """Count the operations that found no record because this run had failed to insert it. They do not indicate data
+    loss.
 
-    Most are results of deletes, which try every record number in order, even if its insert failed. Reads and updates
-    choose such a number only if hardly any records are left.
+    Most are deletes, which go through all record numbers in order. Reads and updates avoid failed inserts unless the
+    table is nearly empty.
     """
     results = insert_tracker(workload)
     results.fetch_insert_results()
@@ -98,10 +100,13 @@ def _count_misses_of_failed_inserts(workload: CoreWorkload) -> int:
 async def _unexplained_not_found_problem(
     job: JobView, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
 ) -> Problem | None:
-    """Return a problem if a run has more not-found results than its own deletes can explain.
+    """Return an error to report if a run's "not found" results suggest data loss; otherwise ``None``.
 
-    Each delete can explain one not-found result for every other client, which may have been about to read that record.
-    Even within this limit, a sample of the undeleted records is read, and a missing record is a problem.
+    Some are expected, because one client can delete a record just before others read it. Data loss is reported if
+    either:
+
+    - there are more than ``deletes * (clients - 1)`` such results; or
+    - a spot check misses a record that was never deleted.
     """
     ended = non_insert_counts(summary.by_kind)
     misses = ended.not_found - _count_misses_of_failed_inserts(workload)

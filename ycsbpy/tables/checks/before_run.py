@@ -83,8 +83,8 @@ async def _check_load_state(
 ) -> None:
     """Report a problem, or raise ``RunError``, if the table is not completely loaded.
 
-    Only the first shard queries a scenario's tables. The other shards check just the metadata, because they could see
-    the tables while the first shard's ``before_run`` hook is resetting them.
+    In a multi-process run, the first process may reset the tables during setup. The other processes could see them half
+    reset, so they check only the saved load progress.
     """
     inspect_tables = table.uses_metadata and job.settings.shard.index == 0
     if inspect_tables and (changes := lifecycle_for(job.workload).schema_change_warning(table)):
@@ -191,9 +191,10 @@ async def _report_unloaded_table(job: JobView, report: ReportProblem, table: Tab
 async def _check_key_hashing_matches(
     job: JobView, report: ReportProblem, driver: Driver | SyncDriver, records: range
 ) -> None:
-    """Reject or warn about a table that has go-ycsb's keys when the run generates Java YCSB's keys, or vice versa.
+    """Reject or warn about a table that was loaded with a different key hashing scheme than this run uses.
 
-    The two tools hash record numbers differently, and store no manifest that would show which one was used.
+    go-ycsb and Java YCSB hash record numbers into different keys. Neither tool records its scheme, so a few keys of
+    each kind are read.
     """
     first = records[:3]
     if job.has_workload_object or await sample_missing_fraction(driver, job.workload, first[1:] or first) != 1:

@@ -1,7 +1,7 @@
-"""The hooks through which jobs plan, prepare, load, resume, check and drop a workload's data.
+"""The base class for creating, loading, checking and dropping a workload's data.
 
-``DataLifecycle`` implements them for numbered records in one table, as in the core workload and ``Workload`` classes.
-``ScenarioLifecycle`` overrides some for scenarios. Only ``lifecycle_for`` tests which kind a workload is.
+``DataLifecycle`` handles YCSB-style workloads, which use a single table. Its subclass ``ScenarioLifecycle`` handles
+benchmark scripts (scenarios), so callers need not distinguish the two.
 """
 
 from __future__ import annotations
@@ -41,10 +41,10 @@ class DataLifecycle:
     runs_custom_ddl = False
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
     lacks_record_lookup = False
-    """True for scenarios: they choose their own keys, so ycsbpy cannot verify a load by reading its records back.
+    """Whether loaded records cannot be read back for verification, because a benchmark script chose their keys.
 
-    A scenario's load therefore needs other evidence that it is complete: either the database has logged every batch as
-    committed, or no failover occurred.
+    Such a load counts as complete only if the database has logged every batch as committed, or if no failover occurred
+    that could have lost writes.
     """
     multi_step_load: ScenarioLoad | None = None
     """The scenario's load workload if it consists of sequential steps, such as one per table; otherwise ``None``. All
@@ -85,7 +85,8 @@ class DataLifecycle:
         return Table(driver, catalog, name, uses_metadata=uses_metadata, is_evictable=allows_eviction(config))
 
     async def detect_table_properties(self, table: Table, config: Config) -> Config:
-        """Fill in the properties that can be detected from a table without a manifest, such as its size."""
+        """Fill in settings such as the record count by inspecting the table. Used when the table's load settings were
+        not saved."""
         return config
 
     async def check_safe_to_load(self, job: JobView, table: Table) -> None:
@@ -136,9 +137,10 @@ class DataLifecycle:
         notify: Callable[[str], None],
         broadcast: Broadcast | None,
     ) -> None:
-        """Called on every worker before a run, for setup such as a scenario's ``before_run`` hooks.
+        """Do the workload's setup before a run. Every worker process calls this method.
 
-        ``broadcast`` sends the first worker's results to the others. It is ``None`` in a single-process run.
+        Some setup functions run only on the first worker, and ``broadcast`` sends their return values to the others. It
+        is ``None`` in a single-process run.
         """
 
     async def finalize_metadata(self, table: Table) -> None:
@@ -147,7 +149,7 @@ class DataLifecycle:
     # -- check
 
     def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
-        """Return the message for a table that has no recorded load."""
+        """Return the message to show when a table appears never to have been loaded by ycsbpy."""
         return f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
 
     async def format_loaded_table_names(self, table: Table) -> str:
@@ -171,10 +173,8 @@ class DataLifecycle:
         return None
 
     def drops_scenario_schema_objects(self, table: Table) -> bool:
-        """Return whether ``ycsbpy drop`` removes tables, views and other objects that a scenario has created.
-
-        If false, the drop deletes only the data of one benchmark table.
-        """
+        """Return whether ``ycsbpy drop`` must remove the tables, views and other objects of a benchmark script, rather
+        than a single YCSB-style table."""
         return False
 
     async def drop_prompt(self, table: Table) -> str:

@@ -17,7 +17,8 @@ __all__ = ["lifecycle_for", "open_table"]
 
 
 def lifecycle_for(source: Workload | Config) -> DataLifecycle:
-    """Return the data lifecycle hooks for a workload, or for the workload that a configuration names."""
+    """Return the object that creates, loads, checks and drops the data of a workload. ``source`` is the workload or its
+    configuration."""
     config = source if isinstance(source, Config) else getattr(source, "config", None)
     if not isinstance(config, LoadConfig):
         return DataLifecycle()

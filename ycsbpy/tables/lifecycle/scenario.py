@@ -100,8 +100,11 @@ class ScenarioLifecycle(DataLifecycle):
         return key_ranges(self._config) if self._workload.needs_load else {}
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
-        """Return a handle for the scenario's data. If the database lets a scenario create its own tables, this one
-        handle stands for all of them."""
+        """Return a ``Table`` object for checking and dropping a benchmark script's data.
+
+        If the script has several tables, the object covers all of them. For example, ``is_empty`` then checks every
+        table.
+        """
         table, capabilities = super().open_table(driver, config, name), capabilities_of(driver)
         if table is None or capabilities.scenario_tables is None:
             return table
@@ -125,10 +128,10 @@ class ScenarioLifecycle(DataLifecycle):
         return await with_detected_table_size(self._config, table.driver)
 
     async def _check_table_option(self, catalog: ScenarioCatalog, table: Table) -> None:
-        """Raise ``UsageError`` if ``--table`` names an existing table that the scenario does not use.
+        """Raise ``UsageError`` if ``--table`` names an existing table that the benchmark script does not use.
 
-        The user probably expects that table to be benchmarked. But a scenario that declares its own tables uses
-        ``--table`` only as the name for its metadata.
+        The user probably expects that table to be benchmarked. But the script hard-codes its table names, and
+        ``--table`` would only label ycsbpy's bookkeeping data.
         """
         is_usual = table.name in (self._scenario.properties["table"], *self.declared_tables)
         if (
@@ -193,7 +196,8 @@ class ScenarioLifecycle(DataLifecycle):
         return state
 
     async def create_table(self, table: Table) -> None:
-        """Create the default table on TiKV only. Other databases need no YCSB table for a scenario."""
+        """Prepare ``table`` if the database is TiKV, where a benchmark script stores all its keys in that one table. On
+        other databases, do nothing, because the script gets tables of its own."""
         if table.driver.needs_tikv:
             await super().create_table(table)
 
@@ -294,8 +298,8 @@ class ScenarioLifecycle(DataLifecycle):
         notify: Callable[[str], None],
         broadcast: Broadcast | None,
     ) -> None:
-        """Call the scenario's ``before_run`` hooks that modify data. Only the first shard calls them, and it sends
-        their return values to the other workers."""
+        """Call those of the benchmark script's setup functions (``before_run``) that modify data. Only the first worker
+        process calls them, and it sends their return values to the other workers."""
         shard, catalog, resets = (
             job.settings.shard,
             _scenario_catalog(table),
@@ -419,10 +423,10 @@ class ScenarioLifecycle(DataLifecycle):
         return lines
 
     async def _is_data_from_this_scenario(self, table: Table) -> bool:
-        """Return whether this scenario wrote the table's data, so that its ``before_drop`` hooks should run.
+        """Return whether this benchmark script wrote the table's data, so that its cleanup functions should run.
 
-        Normally the manifest shows which workload loaded the table. A scenario without a load phase leaves no manifest,
-        and is assumed to have written any data in the table.
+        Normally the table's metadata names the workload that loaded it. A script without a load phase stores no such
+        metadata, and is assumed to have written any data in the table.
         """
         if table.manifest is not None:
             return table.manifest.matches_workload(self._config)
@@ -432,8 +436,8 @@ class ScenarioLifecycle(DataLifecycle):
 async def _mark_table_as_damaged(table: Table) -> None:
     """Mark a table as damaged if the database has lost its metadata but still has some of its records.
 
-    This is done by restoring only the manifest: later commands report data loss when they find a manifest without a
-    load checkpoint.
+    To do so, save the load's settings again, but not its progress. Later commands interpret that combination as data
+    loss.
     """
     await table.refresh_metadata()
     if not table.metadata.keys() & {MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY} and not await table.is_empty():
@@ -443,8 +447,8 @@ async def _mark_table_as_damaged(table: Table) -> None:
 
 
 def _scenario_catalog(table: Table | None) -> ScenarioCatalog | None:
-    """Return the object that manages a scenario's own tables, or ``None`` if the database has no such tables, like
-    TiKV."""
+    """Return the object that manages the tables created by a benchmark script. Return ``None`` if scripts cannot create
+    tables in this database."""
     return table.catalog if table is not None and isinstance(table.catalog, ScenarioCatalog) else None
 
 

@@ -25,7 +25,8 @@ class SchemaCreationState(Enum):
     NOT_CREATED = auto()
     """There is no usable schema: its creation failed, or its tables are being dropped."""
     IN_PROGRESS = auto()
-    """Schema creation has started, but its objects are not recorded yet. The load may have been killed."""
+    """Schema creation has started, but is not known to have finished. It is still running, or the process was
+    killed."""
     READY = auto()
 
 
@@ -51,16 +52,16 @@ class CreatedObjects:
     colliding_user_tables: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
     hook_checksums: Mapping[str, str] | None = field(default_factory=dict)
-    """Checksums of the ``schema`` and ``after_load`` hooks' source code, by hook name, to detect edits after the load.
+    """Checksums of the benchmark script's DDL functions (``schema`` and ``after_load``), to detect edits after the
+    load.
 
-    ``None`` in metadata from a release before 0.7.0. Such metadata may wrongly list the user's objects as created by
-    the scenario (``scenarios/legacy.py``).
+    ``None`` if a release before 0.7.0 wrote this metadata; ``scenarios/legacy.py`` handles that case.
     """
     tables_to_create: Sequence[str] = ()
-    """The names of the tables that the schema is about to create."""
+    """The names of the tables that the load is about to create."""
     properties_for_resume: Mapping[str, str] = field(default_factory=dict)
-    """The properties that the user set for the load, such as ``recordcount``. ``--resume`` reads them here if the load
-    stopped before it stored its manifest."""
+    """The properties that the user set for the load, such as ``recordcount``. ``--resume`` needs them if the load was
+    interrupted while creating its tables."""
 
     @property
     def is_schema_ready(self) -> bool:

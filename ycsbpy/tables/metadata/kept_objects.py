@@ -1,9 +1,7 @@
-"""Stores the list of database objects that ``ycsbpy drop`` must report but not delete.
+"""Stores the list of database objects that ``ycsbpy drop`` must not delete, because they may belong to the user.
 
-These are objects that the scenario's load may not have created.
-
-The list is stored under the scenario's name, apart from the table's metadata. So it survives a drop, and is still found
-after a sweep has changed the ``table`` property.
+The list is stored under the benchmark script's name, not under a table's. So it survives when the tables are dropped,
+or when the ``table`` setting changes.
 """
 
 from __future__ import annotations
@@ -38,10 +36,11 @@ class KeepOnDropReason(Enum):
     INTERRUPTED = "which an interrupted load may have created"
 
     def hook_may_replace_object(self, hook: SchemaHook) -> bool:
-        """Return whether ``hook`` may drop, truncate or replace an object that is kept for this reason.
+        """Return whether a benchmark script's function (``hook``) may drop, truncate or replace an object that ``ycsbpy
+        drop`` would not delete.
 
-        Kept objects are protected from ``ycsbpy drop``, but not always from the scenario's own SQL. For example,
-        ``before_run`` may recreate a table that it created before the previous run.
+        For example, the script's ``before_run`` function may recreate a scratch table that it made for the previous
+        run.
         """
         if self is KeepOnDropReason.DOUBTFUL:
             return hook is SchemaHook.BEFORE_RUN
@@ -52,7 +51,7 @@ ObjectsKeptOnDrop = dict[DatabaseObject, KeepOnDropReason]
 
 
 class KeptOnDropRegistry:
-    """Reads and writes the list of objects that dropping a scenario must keep."""
+    """Reads and writes the list of database objects that ``ycsbpy drop`` must not delete."""
 
     def __init__(self, catalog: Catalog, table: str, scenario: str, *, may_write: bool) -> None:
         schema, dot, _ = table.rpartition(".")  # metadata is stored in the table's schema

@@ -46,7 +46,8 @@ deleted records."""
 CREATED_OBJECTS_KEY = "created"
 """The name of the metadata entry that lists the tables created by a scenario's load."""
 EMPTIED_BY_RUN_KEY = "emptied"
-"""The name of the metadata entry which records that a scenario's run may have emptied its tables."""
+"""The metadata key of a flag which means that empty tables are not data loss: the workload itself may have deleted all
+rows, as a queue consumer does."""
 INSERTS_METADATA_KEY = "inserts"
 """The key of the metadata entry that lists unacknowledged inserts. Shard 0 uses it as is, shard 1 uses ``inserts-1``,
 and so on."""
@@ -71,7 +72,7 @@ _LOAD_ONLY_PROPERTIES = ("minfieldlength", "fieldlengthhistogram", "value.compre
 """The properties that a resumed load must take over from the original load, although a run may use other values."""
 
 _KEY_LENGTH_DEFAULTS = {"minkeylength": "0", "maxkeylength": "0", "keylengthdistribution": "uniform"}
-"""The key length properties and their defaults. The manifest stores only non-default values."""
+"""The key length properties and their defaults. Only non-default values are saved in a table's metadata."""
 
 _BUILT_IN_WORKLOADS = ("", "core", CLOSED_ECONOMY)
 
@@ -87,8 +88,8 @@ def manifest_properties(config: Config) -> dict[str, str]:
 
 
 def _defaults_for_omitted_properties(config: Config) -> dict[str, str]:
-    """Return the values to assume for properties that a stored manifest omits. They match the behaviour of the releases
-    that lacked these properties."""
+    """Return the values to assume for properties that are absent from a table's saved load settings. The values match
+    the behaviour of older releases, which lacked these properties."""
     return {
         **_KEY_LENGTH_DEFAULTS,
         **(config.legacy_table_properties() if isinstance(config, ConfigWithWorkload) else {}),
@@ -119,7 +120,8 @@ def _schema_parameter_names(config: Config) -> list[str]:
 
 
 def _secret_fingerprints(config: Config) -> dict[str, str]:
-    """Return a fingerprint of each secret property that affects the records. The values must not be stored."""
+    """Return a hash of each secret setting that affects the loaded data. The hashes are saved in place of the
+    secrets."""
     parameters = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
     everything = config.everything()
     return {
@@ -152,16 +154,17 @@ class Manifest:
     explicit_properties: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
     """The names of the properties that the user set explicitly for the load."""
     has_unrelated_keys: bool = field(default=False, compare=False, repr=False)
-    """Whether the table already held someone else's keys when the scenario was loaded."""
+    """Whether the table already held someone else's keys before the benchmark data were loaded."""
     secret_fingerprints: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
     """Fingerprints of the load's secret property values, by name."""
     schema_parameters: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
-    """The names of the scenario parameters that affect how tables are created, but not their records. ``None`` if
-    version 0.4.0 wrote the manifest."""
+    """The names of the benchmark parameters that affect only the table definitions, not the rows. ``None`` if ycsbpy
+    0.4.0 loaded the table."""
 
     @classmethod
     def from_config(cls, config: Config, seed: int | None = None) -> Manifest:
-        """Build the manifest for a load with this configuration."""
+        """Collect from ``config`` the settings that a load saves with its table, such as the record count and key
+        format."""
         everything, workload = config.everything(), config.text("workload")
         load_properties = {name: everything[name] for name in _LOAD_ONLY_PROPERTIES}
         workload = "core" if workload in CORE_WORKLOAD_NAMES else workload
@@ -181,7 +184,8 @@ class Manifest:
 
     @classmethod
     def parse(cls, text: str, table: str) -> Manifest | None:
-        """Parse a manifest, or return ``None`` if it is invalid. Raises ``NotSupportedError`` for a newer version."""
+        """Parse a table's saved load settings from JSON, or return ``None`` if the text is invalid. Raises
+        ``NotSupportedError`` for a newer format version."""
         try:
             stored = json.loads(text)
             MANIFEST_FORMAT.check_version(stored, f"table {printable(table)}")
@@ -202,7 +206,7 @@ class Manifest:
             return None
 
     def serialize(self) -> str:
-        """Serialise the manifest as JSON."""
+        """Serialise the table's load settings as JSON."""
         info = {"allrecords": self.total_records, "seed": self.seed, "workload": self.workload, "version": __version__}
         signs = {
             "given": self.explicit_properties or (),
@@ -233,9 +237,10 @@ class Manifest:
         return {name: text for name, text in self.properties.items() if name not in (self.schema_parameters or ())}
 
     def unrecorded_schema_parameters(self, config: Config) -> list[str]:
-        """Return the names of the scenario's DDL parameters whose values at load time are unknown.
+        """Return the names of the parameters that affect the table definitions, but whose values were not saved at load
+        time.
 
-        Only manifests from old releases lack these values. For newer manifests, the list is empty.
+        The list is empty unless an old ycsbpy release loaded the table.
         """
         return _schema_parameter_names(config) if self.schema_parameters is None else []
 
@@ -260,8 +265,8 @@ class Manifest:
         return workload == self.workload or (workload in _BUILT_IN_WORKLOADS and self.workload in _BUILT_IN_WORKLOADS)
 
     def describe_parameter_changes(self, config: Config) -> str:
-        """Describe the parameters that were added to or removed from the scenario's load since this manifest was
-        written. Return an empty string if there are none."""
+        """Describe the parameters that the benchmark script's load function has gained or lost since the table was
+        loaded. Return an empty string if there are none."""
         then, now = (
             self.properties.keys() - {*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS},
             set(_load_parameter_names(config)),
@@ -308,10 +313,11 @@ class Manifest:
         ]
 
     def missing_secrets(self, config: Config) -> list[str]:
-        """Return the names of the secret properties that the user still has to pass to resume the load.
+        """Return the names of the secret settings that the user must pass again to resume a load, because secrets are
+        never saved.
 
-        A manifest stores no secret values, so each secret that the original load changed from its default must be
-        passed again. If an old manifest does not show which secrets were changed, all are required.
+        A secret that the original load left at its default is not needed. Old releases did not record which those were,
+        so their loads need all secrets.
         """
         unknown = [
             name
@@ -321,7 +327,10 @@ class Manifest:
         return [name for name in (*self.changed_secrets(config), *unknown) if not is_set_by_user(config, name)]
 
     def apply_stored_properties(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
-        """Return ``config`` with the stored ``values``. Raises ``PropertyError`` if the user has set different ones."""
+        """Return ``config`` with ``values``, the settings that the table was loaded with.
+
+        Raises ``PropertyError`` if the user has set a conflicting value. ``advice`` is appended to the error message.
+        """
         table, wanted = printable(config.text("table")), config.everything()
         known = {
             *_RECORD_PROPERTIES,
@@ -353,10 +362,10 @@ def is_set_by_user(config: Config, name: str) -> bool:
 
 
 def manifest_may_fix_error(config: Config, error: UsageError, *extra_names: str) -> bool:
-    """Return whether reading the table's manifest might fix a configuration error.
+    """Return whether a configuration error is about an unset property, such as ``recordcount``, that could be read from
+    the table's metadata.
 
-    It might if the error is about a property that the user has not set, and that a manifest can supply. ``extra_names``
-    adds to the list of such properties.
+    ``extra_names`` lists further properties that can be read from there.
     """
     names = (
         *_RECORD_PROPERTIES,
@@ -372,9 +381,9 @@ def manifest_may_fix_error(config: Config, error: UsageError, *extra_names: str)
 
 
 def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
-    """Fill in the configuration from the serialised manifest ``text``.
+    """Fill in the configuration from ``text``, the JSON of the settings that the table was loaded with.
 
-    Raises ``PropertyError`` if a user's value contradicts the manifest. The user's ``recordcount`` need not match, but
+    Raises ``PropertyError`` if the user has set a conflicting value. The user's ``recordcount`` need not match, but
     must not exceed the table's size. Pass that size as ``records`` if the table has grown since its load.
     """
     table = printable(config.text("table"))
@@ -403,8 +412,10 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
 
 
 def _ignore_manifest_advice(manifest: Manifest, config: Config) -> str:
-    """Return the hint for a user whose setting contradicts the manifest: pass ``--ignore-manifest``, plus ``-p`` flags
-    for the values that the manifest would have supplied."""
+    """Return advice for a user whose setting conflicts with the settings that the table was loaded with.
+
+    The advice lists the flags that override the check, and that supply the table's other settings by hand.
+    """
     loaded, wanted = {**_defaults_for_omitted_properties(config), **manifest.properties}, config.everything()
     names = (
         name
@@ -419,7 +430,8 @@ def _ignore_manifest_advice(manifest: Manifest, config: Config) -> str:
 
 
 def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) -> Iterator[str]:
-    """Yield a warning for each scenario parameter that may differ from its value during the load."""
+    """Yield a warning for each benchmark parameter that has changed, or might have changed, since the table was
+    loaded."""
     if changes := manifest.describe_parameter_changes(config):
         yield f"the table {table} was loaded {changes}; load it again if that changes its data"
     for name in manifest.unrecorded_schema_parameters(config):
@@ -434,10 +446,11 @@ def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) 
 
 
 def _handle_excess_recordcount(config: Config, records: int, advice: str) -> Config:
-    """Raise ``PropertyError`` because ``recordcount`` exceeds the table's size, which is ``records``.
+    """Handle a ``recordcount`` that exceeds the table's size (``records``), normally by raising ``PropertyError``.
 
-    Plain read-only runs in go-ycsb mode are exempt, because go-ycsb scripts use a high count to read absent keys. For
-    such a run, return a configuration with the true count and an equivalent ``absentreadfraction``.
+    go-ycsb users do this on purpose, to read absent keys. So for a read-only run of the whole table in go-ycsb mode,
+    return an equivalent configuration instead. For example, ``recordcount=200`` with 100 records becomes
+    ``recordcount=100`` and ``absentreadfraction=0.5``.
     """
     wanted = config.integer("recordcount")
     values = {"recordcount": str(records), "absentreadfraction": f"{1 - records / wanted:.6g}"}

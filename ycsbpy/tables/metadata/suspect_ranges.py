@@ -34,8 +34,8 @@ class PossiblyLostRanges:
     """The ranges of record numbers in which a load may have lost records."""
 
     during_interruptions: Sequence[range] = ()
-    """The record ranges most at risk of loss: those being written when a connection broke, a server failed over or a
-    load ended. Ranges with confirmed losses are listed here too."""
+    """The record ranges most at risk of loss: those being written when a connection broke, a server failed over, or a
+    load stopped (perhaps in a crash). Ranges with confirmed losses are listed here too."""
     during_stalls: Sequence[range] = ()
     """The record ranges that were being written when operations stalled. Most stalls are harmless, but behind a proxy a
     stall can be the only sign of a server restart."""

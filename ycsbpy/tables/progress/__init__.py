@@ -1,1 +1,2 @@
-"""Stores the progress of loads and runs (checkpoints, inserts and deletes), and plans repairs from it."""
+"""Saves which records have been loaded, inserted and deleted, so that loads can resume and lost records can be
+rewritten."""

@@ -53,11 +53,12 @@ _WRITE_TIMEOUT_S = 3.0
 def read_checkpoints(
     table: Table, config: Config, loaded_with: Mapping[str, str] | None = None
 ) -> dict[str, ShardLoadRange | None]:
-    """Return the table's load checkpoints by metadata key. Raises ``NotSupportedError`` for a newer format version.
+    """Return the table's load checkpoints by metadata key. A checkpoint left by an incompatible load maps to ``None``.
 
-    A checkpoint that does not match this load maps to ``None``. To match, it needs the same record format, which
-    ``loaded_with`` gives (by default, ``config``). A version 1 checkpoint also needs the same record range, shard and
-    batch size.
+    A load is compatible if it used the record format in ``loaded_with`` (by default, that of ``config``). For
+    checkpoints in the old version 1 format, the record range, shard and batch size must match too.
+
+    Raises ``NotSupportedError`` for a newer format version.
     """
     entries = {name: text for name, text in table.metadata.items() if name.startswith(CHECKPOINT_PREFIX)}
     return {name: _parse_checkpoint(config, name, text, loaded_with) for name, text in entries.items()}
@@ -103,7 +104,7 @@ def ranges_to_check_on_resume(table: Table, config: Config, start: int) -> Possi
     They are:
 
     - the ranges that the interrupted load marked as possibly lost;
-    - the last record before each checkpoint, in case ycsbpy crashed with the server and could mark nothing.
+    - the last record before each checkpoint, because a power failure, for example, leaves no time to mark anything.
     """
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
     ends = PossiblyLostRanges.from_record_numbers(
@@ -116,7 +117,7 @@ class Checkpointer(NullObserver):
     """Observes a load, and periodically stores its checkpoint in the table's metadata."""
 
     is_multi_step_load = False
-    """Whether the load has stages that must run in order: several load steps, or an ``after_load`` hook."""
+    """Whether the load consists of several sequential steps, such as filling two tables and then building indexes."""
 
     def __init__(self, table: Table, config: Config, workload: Workload) -> None:
         self._table = table
@@ -153,7 +154,7 @@ class Checkpointer(NullObserver):
     async def store_initial_checkpoint(
         self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]
     ) -> None:
-        """Store the manifest and the first checkpoint, and delete outdated metadata."""
+        """Save the load's settings and starting position in the table's metadata, and delete outdated metadata."""
         table, config, part = self._table, self._config, self.load_range
         old, new, parts = table.manifest, Manifest.from_config(config, seed), read_checkpoints(table, config)
         if is_set_by_resumed_load(config.origin("insertstart")):
@@ -231,6 +232,7 @@ class Checkpointer(NullObserver):
         return now is None or now.workload != new.workload or now.has_unrelated_keys
 
     def progress(self, progress: Progress) -> None:
+        """Handle a periodic progress report by saving a checkpoint in the background."""
         self.failover_watch.on_time_window_end(progress.window)
         if self._write_task is None or self._write_task.done():
             self._update_next_record()
@@ -327,10 +329,10 @@ class Checkpointer(NullObserver):
 
 
 def _first_written_record(parts: list[ShardLoadRange], end: int) -> int:
-    """Return the record number at which the earlier loads began, for a load that resumes at ``end``.
+    """Return the start of the contiguous range of loaded records that ends at record number ``end``.
 
-    ``parts`` are the checkpoints of the earlier loads. A checkpoint counts only if it reaches ``end``, alone or
-    continued by other checkpoints. Return ``end`` if none does.
+    ``parts`` are the checkpoints of earlier loads. For example, if they cover 0-100, 200-300 and 300-400, the result
+    for ``end=400`` is 200. Return ``end`` if there is no such range.
     """
     return min(
         [end, *(part.first for part in parts if part.next >= end or first_unwritten_record(parts, part.first) >= end)]

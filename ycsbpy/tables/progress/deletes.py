@@ -42,8 +42,8 @@ __all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "track_deletes
 DELETED_RANGES_FORMAT = VersionedFormat("note of deletes", version_key="format")
 
 _MAX_UNRECORDED_DELETE_SECONDS = 10
-"""How many seconds' worth of deletes a killed run may have failed to record. If more records are missing, data loss is
-suspected."""
+"""The longest time by which a run's saved delete progress is assumed to lag behind its actual deletes. If more records
+are missing than this lag explains, data loss is suspected."""
 _MAX_IN_FLIGHT_DELETES = 4096
 _FINAL_READ_TIMEOUT_S = 2.0
 
@@ -57,18 +57,19 @@ def has_deletes(workload: Workload) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class DeletedRanges:
-    """The ranges of record numbers that runs have deleted, and those that killed runs may have deleted."""
+    """The ranges of record numbers deleted by earlier benchmark runs. Some ranges are uncertain, because a process was
+    killed before it saved its progress."""
 
     certainly_deleted: tuple[range, ...] = ()
     possibly_deleted: tuple[range, ...] = ()
     suggests_data_loss: bool = False
-    """Whether records seem lost. A killed run does not record its last deletes, but too many are missing for that."""
+    """Whether more records are missing than the benchmark's own deletes are likely to explain."""
 
     def __bool__(self) -> bool:
         return bool(self.certainly_deleted or self.possibly_deleted)
 
     def undeleted_subranges(self, records: range) -> list[range]:
-        """Return the subranges of ``records`` that no run can have deleted."""
+        """Return the subranges of ``records`` that remain after excluding all deleted and possibly deleted records."""
         parts, start = [], records.start
         for gone in _join_ranges((*self.certainly_deleted, *self.possibly_deleted)):
             parts.append(range(start, min(gone.start, records.stop)))
@@ -108,7 +109,7 @@ def _join_ranges(parts: Iterable[range]) -> tuple[range, ...]:
 async def read_deleted_ranges(
     driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload
 ) -> DeletedRanges:
-    """Read from the table's metadata which records runs have deleted.
+    """Return the record ranges deleted by earlier benchmark runs, according to the table's metadata.
 
     Sample reads confirm the result, because another tool may have reloaded the records.
     """
@@ -178,7 +179,7 @@ def _parse_record_number(value: object) -> int:
 async def _find_end_of_deleted_range(
     driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedDeleteProgress
 ) -> int:
-    """Find out how far a killed or still running run got with its deletes, by reading records. Return the last deleted
+    """Read records to find out how far an unfinished run got with its sequential deletes. Return the last deleted
     record number plus one."""
     records = initial_record_range(workload)
     first = await first_existing_record(
@@ -198,7 +199,7 @@ async def _find_end_of_deleted_range(
 
 
 class _DeleteTracker:
-    """Stores the ranges that this run and earlier runs have deleted in the table's metadata."""
+    """Keeps the table's metadata up to date with the record ranges deleted so far, by this run and earlier ones."""
 
     def __init__(self, table: Table, workload: CoreWorkload, before: DeletedRanges, in_flight: int) -> None:
         self._table, self._workload, self._earlier_deletes, self._in_flight = table, workload, before, in_flight

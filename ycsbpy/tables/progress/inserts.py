@@ -1,14 +1,12 @@
-"""Tracks unacknowledged inserts in the table's metadata, so that later commands do not report their records as lost.
+"""Remembers which inserts were never acknowledged, so that their missing records are not later reported as data loss.
 
-A record whose insert was not acknowledged may or may not exist: it is *in doubt*. A range of such records is a *gap*.
+Once a second, each process of a run saves in the table's metadata:
 
-Once a second, each process of a run stores a metadata entry with:
+- the ranges of records (*gaps*) whose inserts failed or got no response;
+- its first unfinished insert. If the process is killed, the outcome of all inserts from there on is unknown.
 
-- its gaps;
-- its first unfinished insert. All its later inserts are in doubt too, because the process may be killed or stop early.
-
-If nothing is in doubt when the process ends, the entry is deleted. Entries that remain are taken over by the next run
-that inserts.
+A process deletes its entry on exit if there is nothing to remember. Otherwise, the next run that inserts merges that
+entry into its own.
 """
 
 from __future__ import annotations
@@ -54,15 +52,14 @@ _PROGRESS_INTERVAL_S = 5.0
 
 
 class _FirstPendingInsert(NamedTuple):
-    """The first insert that a benchmark process has not finished.
-
-    It is unknown whether this insert, and the process's later ones, were applied. The field names are stored as JSON
-    keys.
+    """The first insert that a benchmark process has not finished. Its records from here on may be missing.
 
     - ``insert``: the insert's sequence number.
     - ``record``: the number of the record that the insert writes.
-    - ``may_be_sent``: false if the process ended before sending the insert.
+    - ``may_be_sent``: whether the insert might have reached the database.
     - ``numbering``: the settings that map sequence numbers to record numbers.
+
+    Do not rename the fields: they are stored as JSON keys.
     """
 
     insert: int
@@ -172,8 +169,8 @@ def _collect_unacknowledged_ranges(
 def _pending_insert_ranges(pending: _FirstPendingInsert, workload: CoreWorkload, end: int) -> list[range]:
     """Return the record ranges that one process's unfinished inserts would have written.
 
-    In a single-process run, these are all records from ``pending`` to ``end``. In a run with several processes, their
-    record numbers interleave, so this process's numbers are regenerated from the run's seed.
+    In a single-process run, these are all records from ``pending`` to ``end``. With several processes, each inserts
+    only some of those records. The process's deterministic operation generator is then replayed to find out which.
     """
     if pending.numbering.shards == 1:
         return [range(pending.record, end)]
@@ -198,7 +195,8 @@ async def find_end_of_inserted_range(driver: Driver | SyncDriver, table: Table, 
 
 
 async def read_unacknowledged_inserts(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
-    """Load the ranges of unacknowledged inserts from the metadata into the workload, so that lookups skip them."""
+    """Make ``workload`` aware of the inserts that earlier runs sent without getting an acknowledgement, so that their
+    records are not expected to exist."""
     reset_insert_tracking(workload, RecordGaps(), 0)
     if table is None or not (entries := _read_shard_states(table)):
         return
@@ -225,9 +223,9 @@ async def resolve_unacknowledged_inserts(
 ) -> RecordGaps:
     """Return the ranges within ``records`` that readers must skip, because their inserts were never acknowledged.
 
-    The table's metadata describes some ranges only approximately, as in "at most 3 of these 100 records are missing".
-    The 100 records are then read, and the first 3 missing ones are returned. A fourth missing record would be data
-    loss, so it must not be skipped.
+    Some failures were saved only as a summary, such as "3 inserts failed among these 100 records". Those records are
+    read to find the missing ones. At most 3 are then skipped, so that any further missing record is still reported as
+    data loss.
     """
     known = insert_tracker(workload).possibly_missing_records().clip_to_range(records)
     all_reads = min(max_reads, known.record_count - known.gaps_with_no_acked_inserts().record_count)
@@ -260,7 +258,8 @@ def _add_record_to_gaps(gaps: list[RecordGap], number: int) -> None:
 
 
 class _InsertTracker:
-    """Stores one shard's unacknowledged inserts in the metadata, together with those inherited from earlier runs."""
+    """Saves in the database which of this process's inserts were not acknowledged. The saved list also includes the
+    unacknowledged inserts of earlier runs."""
 
     def __init__(self, table: Table, workload: CoreWorkload, inherited: RecordGaps, end: int) -> None:
         self._table, self._results = table, insert_tracker(workload)
@@ -288,7 +287,7 @@ class _InsertTracker:
         )
 
     async def save_progress(self) -> bool:
-        """Update the metadata entry, and return whether the write succeeded."""
+        """Save the current list of unacknowledged inserts in the database, and return whether the write succeeded."""
         return not await self._table.write_metadata(
             self._name, _serialize_shard_state(self._build_shard_state(has_ended=False))
         )

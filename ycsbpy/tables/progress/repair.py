@@ -90,10 +90,13 @@ async def plan_repair(
 
 
 def _repair_load_config(config: Config, part: ShardLoadRange, records: range, min_record: int) -> Config:
-    """Return the configuration for a small load that rewrites this shard's records within the lost range ``records``.
+    """Return the configuration for a small load that reinserts the lost ``records``.
 
-    Shards take batches round-robin, so a sharded load's start is rounded down to a batch boundary. If that boundary is
-    below ``min_record``, the load instead rewrites exactly ``records``, for all shards.
+    In a multi-process load, each process reinserts only its own batches, so the start is rounded down to a batch
+    boundary.
+
+    Records below ``min_record`` must not be written, because they may have been deleted on purpose. If rounding would
+    include them, this process reinserts all of ``records`` instead.
     """
     batches, index = divmod(records.start - part.first, part.batch)
     start, shard = records.start - index, Shard((part.shard - batches) % part.shards, part.shards)

@@ -1,1 +1,2 @@
-"""Looks up and recognises numbered records, and finds those that a failover has lost."""
+"""Checks which benchmark records exist, distinguishes them from an application's data, and finds those lost in a
+failover."""

@@ -20,8 +20,11 @@ __all__ = ["FailoverWatch"]
 
 _STALL_THRESHOLD_NS = 500_000_000
 _MAX_INTERVALS_TO_DETECT_ROLLBACK = 4
-"""How many reporting intervals may pass before a load notices that a failover has rolled back its metadata. All records
-written in that time count as possibly lost."""
+"""How many recent load positions to remember, one per progress report.
+
+A failover can go unnoticed for this many reports. Once it is noticed, all records since the oldest remembered position
+count as possibly lost.
+"""
 
 
 class FailoverWatch:
@@ -70,13 +73,11 @@ class FailoverWatch:
         )
 
     def is_metadata_loss_from_failover(self) -> bool:
-        """Return whether a failover, rather than another command's drop, explains why the table's metadata is missing.
+        """Return whether a failover is the likely reason why the table's metadata has vanished.
 
-        Both of these must hold:
-
-        - A server connection was lost, which suggests a failover.
-        - This process never paused long enough for its heartbeat to expire. That rules out a drop, because a live
-          heartbeat blocks drops.
+        The other possible reason is ``ycsbpy drop``. That command refuses to drop a table in active use, so it can only
+        have succeeded while this process was frozen. The result is therefore true if a connection was lost and this
+        process never froze.
         """
         return self.server_loss_count > 0 and not self._has_process_stalled()
 
@@ -90,7 +91,7 @@ class FailoverWatch:
         return min(self._part.end, self._part.record_at_offset(ended))
 
     def acknowledged_ranges(self) -> list[range]:
-        """Return the record ranges in which the database has acknowledged all of this load generator's inserts."""
+        """Return the ranges of record numbers that this process has inserted successfully."""
         part, workload = self._part, self._workload
         edges = [0, workload.loaded_operations()]
         if _tracks_each_insert(workload):

@@ -98,8 +98,7 @@ async def first_existing_record(
     """Return the number of the first existing record from ``start`` on, or ``None`` if probing finds none.
 
     - ``size``: how many record numbers to search.
-    - ``search_beyond``: also probe higher numbers, in larger steps. A killed run may have deleted the whole range
-      without recording its deletes.
+    - ``search_beyond``: also probe higher numbers, in larger steps, in case the whole range has been deleted.
     """
     gaps = possibly_missing_records(workload).gaps_with_no_acked_inserts()
 
@@ -128,7 +127,8 @@ async def first_existing_record(
 async def _bisect_first_existing(
     exist_at: Callable[[list[int]], Awaitable[list[bool]]], missing: int, existing: int
 ) -> int:
-    """Binary-search for the first existing record between the offsets of a missing and an existing one."""
+    """Binary-search for the first position at which a record exists. ``missing`` is the lower bound, which has no
+    record, and ``existing`` is the upper bound, which has one."""
     while existing - missing > 1:
         middle = (missing + existing) // 2
         (is_there,) = await exist_at([middle])
@@ -149,8 +149,8 @@ async def sample_missing_fraction(
 ) -> float | None:
     """Read an evenly spaced sample of the records, including both ends, and return the fraction that is missing.
 
-    Return ``None`` if the workload has no numbered records. Unacknowledged inserts are skipped unless ``include_gaps``
-    is set. Raises ``ClusterError`` if a read fails.
+    Return ``None`` if the workload cannot compute a key from a record number. Unacknowledged inserts are skipped unless
+    ``include_gaps`` is set. Raises ``ClusterError`` if a read fails.
     """
     gaps = (
         RecordGaps() if include_gaps or numbers.step != 1 else possibly_missing_records(workload).clip_to_range(numbers)

@@ -40,29 +40,31 @@ __all__ = [
 _MIN_SEARCH_MARGIN = 4096
 _READ_BATCH_SIZE = 256
 _MAX_EXHAUSTIVE_READS = 1_000_000
-"""The maximum number of records to read one by one in a lost range. In a longer range, the search skips ahead to find
-where the loss ends."""
+"""The maximum number of consecutive records to read when measuring the extent of a data loss. Beyond this number,
+records are only sampled."""
 _RECORDS_CHECKED_BEFORE_FAILURE, _RECORDS_CHECKED_PER_STALL, _MAX_FAILED_RANGES_CHECKED = 64, 192, 64
-"""Limits for the spot checks that look for lost records, in order:
+"""Limits on the reads that check for data loss where a load paused or had failed inserts. Either can indicate a server
+restart.
 
-- the number of records to read just before a stall or a failed insert;
-- the number of records to read among those written during a stall;
-- the number of ranges of failed inserts to check.
+- 64: how many of the records written just before each pause or failure to read.
+- 192: how many of the records written during each pause to read.
+- 64: how many ranges of failed inserts to check.
 """
 _SPOT_CHECK_LOOKBACK_FACTORS = [round(2 ** (step / 4)) for step in range(4, 64)]
-"""How far before a suspected failover to spot-check for lost records.
+"""The distances before a suspected failover at which to spot-check for lost records, in units of at least 4,096
+records.
 
-Each factor is multiplied by the search margin, which is at least 4,096 records. With that margin, the factor 2 checks
-the record 8,192 positions before the failover. The factors grow exponentially, so a few reads reach far back.
+The distances grow exponentially, so a few reads reach far back.
 """
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
 
 def intact_count_to_end_search(settings: RunSettings) -> int:
-    """Return how many consecutive records must exist before the search for lost records stops.
+    """Return how many records to read on each side of a lost record. If all of them exist, the loss is assumed to end
+    there.
 
-    The number grows with the concurrency, because records in flight are written in any order.
+    The number grows with the concurrency, because concurrent inserts are applied in any order.
     """
     return max(_MIN_SEARCH_MARGIN, 8 * settings.threadcount * settings.batch)
 
@@ -153,8 +155,11 @@ class LostRecordSearch:
         self._last_progress_s = monotonic()
 
     async def find_all(self, suspects: PossiblyLostRanges) -> LostRecords:
-        """Find and count the lost records. Search around each possible failover, and around each record that a spot
-        check finds missing."""
+        """Find and count the records that the database has lost.
+
+        Read the records written around the time of each suspected failover. Also spot-check the rest, and read the
+        neighbours of any missing record.
+        """
         spans = [self._records.indexes_of_records(span) for span in suspects.during_interruptions]
         spans += [
             range(record_index, record_index + 1)
@@ -234,8 +239,10 @@ class LostRecordSearch:
         self.lost.missing_count += missing
 
     async def _find_indexes_of_missing_records(self, indexes: Sequence[int]) -> list[int]:
-        """Read the acknowledged records at the given indexes, and return the indexes of those that are missing. Indexes
-        out of range are ignored."""
+        """Read the given records, and return the indexes of those that are missing.
+
+        An index is a position in the sequence of successfully inserted records. Indexes out of range are ignored.
+        """
         indexes, missing = [record_index for record_index in indexes if 0 <= record_index < len(self._records)], []
         for at in range(0, len(indexes), _READ_BATCH_SIZE):
             some = indexes[at : at + _READ_BATCH_SIZE]

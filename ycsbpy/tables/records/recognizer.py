@@ -17,7 +17,8 @@ while an application's sequential ids, as in ``user42``, are below it."""
 
 
 class BenchmarkDataRecognizer:
-    """Recognises benchmark keys and fields, using both the command's properties and the stored manifest."""
+    """Recognises benchmark data by its key and field names, such as ``user123`` and ``field0``. It accepts both the
+    configured name prefixes and those that the table was loaded with."""
 
     def __init__(self, configured: Manifest, stored: Manifest | None) -> None:
         loads = (stored or configured, configured)
@@ -37,8 +38,8 @@ class BenchmarkDataRecognizer:
         return self._numbered_key_pattern.fullmatch(key) is not None
 
     def matches_loaded_keys(self, key: bytes) -> bool:
-        """Return whether the load described by the manifest could have generated this key. If so, a drop need not
-        inspect the value."""
+        """Return whether the key has the prefix and number range of the keys loaded into this table. Such a key counts
+        as benchmark data, whatever its value."""
         found = self._numbered_key_pattern.fullmatch(key)
         return found is not None and int(found["number"][-30:]) in self._loaded_key_numbers
 
@@ -47,10 +48,10 @@ class BenchmarkDataRecognizer:
         return self._field_pattern.fullmatch(name.lower()) is not None
 
     def is_benchmark_record(self, key: bytes, row: Row | None) -> bool:
-        """Return whether a key and its row look like a benchmark record.
+        """Return whether a key and its row look like a YCSB record.
 
-        All fields must have benchmark names, such as ``field1``. Applications use such names too, so the record must
-        also have a key like ``user123``, or a ``field0``.
+        All fields must have names like ``field1``. An application could use such names too, so one more sign is
+        required: a key like ``user123``, or field numbers that start at 0, as YCSB's do.
         """
         if not row or not all(map(self.is_benchmark_field, row)):
             return False

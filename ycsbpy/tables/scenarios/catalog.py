@@ -62,10 +62,10 @@ class KeyValueScenarioCatalog(ScenarioCatalog):
     which is created on first use."""
 
     async def is_empty(self, table: str) -> bool:
-        """Return whether the scenario has no data.
+        """Return whether the benchmark script has no data in the database.
 
-        - If its key-value table exists, return whether that table is empty.
-        - If not, a load may still have filled other tables. Return true only if the metadata shows no load.
+        Check the table that backs the script's ``get`` and ``put`` calls. If that table does not exist, the script may
+        have filled other tables, so return true only if the metadata shows no load.
         """
         if await self.table_manager.has_key_table(table):
             return await self._catalog.is_empty(table)

@@ -104,10 +104,11 @@ class ScenarioDropper:
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
 
     async def record_remaining_objects(self) -> None:
-        """Store the list of the scenario's objects that were not dropped, such as an extension that is still in use.
+        """Save the list of the benchmark's objects that could not be dropped, such as an extension that is still in
+        use.
 
-        The list allows a later drop to delete them. Call this after deleting the table's metadata, which would erase
-        the list.
+        A later drop can then delete them. The list is part of the table's metadata, so call this only after the old
+        metadata has been deleted.
         """
         if self._remaining_objects != CreatedObjects():
             await self._inventory.write_created_objects(self._remaining_objects)
@@ -119,8 +120,8 @@ class ScenarioDropper:
 
         Raises ``UsageError`` if a table has rows. Return what was not dropped, as a pair:
 
-        - the scenario's own objects, such as an extension that is still in use;
-        - the objects that may be the user's.
+        - objects that the benchmark created but that are still in use, such as an extension;
+        - objects that were kept because the load is not known to have created them.
         """
         ownership, kept = await self._plan_drop(ownership)
         if (
@@ -134,7 +135,7 @@ class ScenarioDropper:
         return await self._delete_owned_objects(ownership, kept, notify, is_requested=False)
 
     async def check_tables_empty(self, ownership: TableOwnership) -> None:
-        """Raise ``UsageError`` if clearing the earlier load's tables would delete rows. Nothing is written."""
+        """Raise ``UsageError`` if any table left by an earlier load still has rows."""
         await self._check_no_rows(*await self._plan_drop(ownership))
 
     async def _check_no_rows(self, ownership: TableOwnership, kept: ObjectsKeptOnDrop) -> None:
@@ -205,8 +206,8 @@ class ScenarioDropper:
         return CreatedObjects(tables, tuple(await manager.verified_objects(ownership.created_objects.objects))), kept
 
     async def _drop_still_owned_objects(self, ownership: TableOwnership, notify: Callable[[str], None]) -> None:
-        """Drop the scenario's tables and objects that remain after its ``before_drop`` hook has run. Tables that the
-        hook has renamed or replaced are left alone."""
+        """Drop the benchmark's tables and other objects that remain after the user's cleanup function (``before_drop``)
+        has run. Tables that the function renamed or replaced are left alone."""
         manager, lasting = self._table_manager, self._table_manager.stable_identity
         present = await manager.fetch_table_identities(ownership.owned_tables)
         tables = [name for name in present if lasting(present[name]) == lasting(ownership.existing_tables[name])]
@@ -227,14 +228,14 @@ class ScenarioDropper:
         )
 
     def _should_call_before_drop(self, ownership: TableOwnership) -> bool:
-        """Return whether the scenario has a ``before_drop`` cleanup hook that is safe to call.
+        """Return whether the benchmark script has a cleanup function (``before_drop``) that is safe to call.
 
-        If schema creation failed, the hook's ``DROP TABLE`` could hit a user's table of the same name. So the hook is
-        called only in these cases:
+        If schema creation failed, the function's ``DROP TABLE`` could hit a user's table of the same name. So at least
+        one of these conditions must hold:
 
         - the schema was created successfully;
-        - ycsbpy can check the hook's statements, and block harmful ones;
-        - the scenario has neither a load nor declared tables.
+        - ycsbpy can check the function's statements, and block harmful ones;
+        - the script loads no data and lists no tables.
         """
         if not self._has_before_drop:
             return False
@@ -259,10 +260,9 @@ class ScenarioDropper:
     # -- messages
 
     async def _describe_retained_objects(self, ownership: TableOwnership, kept: ObjectsKeptOnDrop) -> list[str]:
-        """Describe the objects that the drop leaves in place, each with the reason.
+        """Return messages that name the database objects which are not dropped, each with the reason.
 
-        Indexes and triggers share the fate of their table, so they are omitted if the drop's messages already name that
-        table.
+        For brevity, indexes and triggers are omitted if their table is itself reported as dropped or kept.
         """
         unnamed = await self._undeclared_tables(ownership)
         proven = await self._table_manager.tables_with_same_identity(ownership.created_objects.tables, unnamed)

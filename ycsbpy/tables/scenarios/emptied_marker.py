@@ -22,7 +22,8 @@ _CHECK_TIMEOUT_S = 5.0
 
 
 async def mark_tables_may_be_emptied(table: Table) -> None:
-    """Record that this run may empty the tables. This is done in advance, because the run may be killed."""
+    """Save a flag that this run may delete all rows, so that later runs do not mistake empty tables for data loss. The
+    flag is saved in advance, because the run may be killed."""
     await table.write_metadata(EMPTIED_BY_RUN_KEY, _EMPTIED_MARKER_JSON)
 
 

@@ -1,6 +1,7 @@
-"""Distinguishes a scenario's keys from an application's keys in the same table by their prefixes.
+"""Distinguishes a benchmark script's keys from an application's keys in the same table.
 
-A scenario can write any key, so a dry run in memory collects example keys.
+The script is run against an in-memory database to collect example keys. A real key counts as the script's if it has the
+same prefix as an example, such as ``order/``.
 """
 
 from __future__ import annotations
@@ -71,7 +72,10 @@ def _key_grouping_prefix(key: bytes) -> bytes:
 
 
 def _common_prefix_regex(keys: Collection[bytes]) -> bytes | None:
-    """Return a regular expression for the common prefix of the keys, or ``None`` if they start with a number."""
+    """Return a regular expression for the common prefix of the keys.
+
+    Return ``None`` if the prefix is empty or just a digit, because that would match unrelated keys too.
+    """
     if word := _WORD_AND_SEPARATOR_PATTERN.match(min(keys)):
         return re.escape(word[0])
     start = _leading_word(min(keys)) or min(keys)[:1]

@@ -1,8 +1,8 @@
-"""Works out which database objects a scenario created, if it was loaded by an old release that did not record this
+"""Guesses which database objects a benchmark script created, for data loaded by old releases that did not track this
 reliably.
 
-The evidence is the SQL in the scenario's source code. For safety, that evidence is used only to keep objects, and never
-to drop additional ones.
+The guess is based on the SQL in the script's source code. It can be wrong, so it may exempt an object from being
+dropped, but never causes one to be dropped.
 """
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
@@ -29,10 +29,10 @@ _VERSIONS_WITHOUT_OBJECT_LIST = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
 
 def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
-    """Build a placeholder ``CreatedObjects`` for a scenario that was loaded without recording which database objects it
-    created.
+    """Return an empty list of created database objects, for a load that saved no such list.
 
-    Before version 0.6.0, only scenarios that declared ``tables=`` recorded them.
+    If a release before 0.6.0 did the load, the result is flagged as incomplete, because those releases could create
+    objects without listing them.
     """
     stored = json.loads(manifest)
     is_old = str(stored.get("version")).startswith(_VERSIONS_WITHOUT_OBJECT_LIST)
@@ -44,12 +44,12 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
 async def correct_legacy_object_list(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
 ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
-    """Correct a list of created objects that a release before 0.7.0 stored. Return ``(safe to drop, to keep)``.
+    """Split an old release's list of benchmark-created database objects into ``(safe to drop, to keep)``.
 
-    Those releases also listed objects that the load did not create. An object is kept if:
+    Releases before 0.7.0 also listed objects that the data load did not create. An object is not safe to drop if:
 
-    - a ``before_run`` hook may have created or renamed it; or
-    - it is a table that the load's SQL does not create. A hook that has since been removed may have created it.
+    - the script's per-run setup (``before_run``) may have created or renamed it; or
+    - it is a table that the load's SQL does not create, and so may come from setup code that has since been removed.
     """
     created_objects = replace(created_objects, hook_checksums={})
     if not (created_objects.objects or scenario._before_run_hooks_that_write):
@@ -81,7 +81,8 @@ async def correct_legacy_object_list(
 
 
 async def find_unrecorded_objects(manager: ScenarioTableManager, scenario: Scenario) -> ObjectsKeptOnDrop:
-    """Return the existing objects that a load before version 0.6.0 probably created without recording them."""
+    """Guess from a benchmark script's SQL which existing tables, views and other objects it created. Releases before
+    0.6.0 saved no complete list of them."""
     created, renamed = await manager.find_defined_objects(
         [*_string_literals_in_load_hooks(scenario), *collect_literals(scenario._before_run_hooks_that_write)]
     )

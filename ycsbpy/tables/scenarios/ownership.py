@@ -1,10 +1,10 @@
-"""Determines which database objects belong to a scenario.
+"""Determines which database objects belong to a benchmark script (scenario), and may therefore be dropped.
 
-There is one rule: a scenario owns the tables in ``tables=`` that it has created, and whatever else its schema or
-``after_load`` has newly created. A rename or a move never changes the owner. Everything else belongs to the user.
+A script owns the tables that it lists and has created, and any other objects that its DDL created during the data load.
+Everything else belongs to the user. Renaming or moving an object never changes its owner.
 
-The metadata entry ``created_objects`` holds the identity of each owned object. ``schema.py`` adds objects to that
-entry, and ``drop.py`` deletes only those whose identity still matches.
+``schema.py`` saves a unique id, such as the OID, for each created object. ``drop.py`` deletes an object only if its id
+still matches.
 """
 
 from __future__ import annotations
@@ -42,17 +42,18 @@ class TableOwnership:
     written by old releases are filtered out."""
     objects_in_metadata: CreatedObjects | None
     wrongly_claimed_objects: ObjectsKeptOnDrop
-    """The objects that an old ycsbpy release listed as the scenario's, although its load may not have created them. A
-    drop leaves them in place."""
+    """The database objects that an old ycsbpy release listed as created by the benchmark, possibly by mistake. They are
+    never dropped."""
     has_manifest: bool
-    """Whether a manifest exists, which means that a load got past creating the schema."""
+    """Whether a load has saved its settings (the manifest) in the database, which it does only after creating the
+    schema."""
     existing_tables: Mapping[str, str]
     """Maps the name of each existing scenario table to its identity in the database, such as PostgreSQL's OID."""
     owned_tables: Sequence[str]
     """The existing tables that the scenario is proven to have created."""
     missing_tables: Sequence[str]
-    """The tables that the scenario declares but that do not exist. On Redis, where a table is a key prefix, a loaded
-    prefix without keys counts as empty, not as missing."""
+    """The tables that the benchmark script needs but that do not exist. A Redis "table" is only a key prefix, so once
+    it has been loaded it never counts as missing."""
 
     @property
     def unowned_tables(self) -> list[str]:
@@ -65,7 +66,7 @@ class TableOwnership:
 
     @property
     def has_legacy_metadata(self) -> bool:
-        """Whether a release before 0.7.0 wrote the list of created objects."""
+        """Whether a ycsbpy release before 0.7.0 wrote the metadata about who created these tables."""
         return self.objects_in_metadata is not None and self.objects_in_metadata.hook_checksums is None
 
 
@@ -115,10 +116,10 @@ class ScenarioObjectInventory:
             self._in_memory_created_objects = created
 
     async def restore_created_objects(self) -> None:
-        """Store the list of the scenario's objects again if the database has lost it, as Redis does on a restart.
+        """Save the list of benchmark-created tables again if the database has lost it, as Redis does on a restart.
 
-        Without the list, the data written after the restart would count as the user's, and could be neither dropped nor
-        reloaded.
+        ycsbpy drops or reloads only the tables on that list, so without it the benchmark's data could not be cleaned
+        up.
         """
         if not self._last_created_objects_json or CREATED_OBJECTS_KEY in await self.read_metadata():
             return
@@ -231,7 +232,7 @@ class ScenarioObjectInventory:
                 self.absent_tables = absent
 
     async def claim_new_tables(self) -> None:
-        """Record the declared tables that have appeared during this run as the scenario's, so that a later drop may
+        """Add the tables that this run has created to the saved list of benchmark tables, so that ``ycsbpy drop`` may
         delete them."""
         names = list(await self.table_manager.fetch_table_identities(sorted(self.absent_tables)))
         if appeared := await self.table_manager.take_ownership(
@@ -245,7 +246,7 @@ class ScenarioObjectInventory:
     # -- messages
 
     async def explain_unowned_tables(self, state: TableOwnership) -> str:
-        """Return a message that explains why ycsbpy cannot confirm that this scenario created its existing tables."""
+        """Return a message that explains why some existing tables are not recognised as created by this benchmark."""
         names = self.format_table_names(state.unowned_tables)
         if state.created_objects.schema_state is SchemaCreationState.IN_PROGRESS:
             return f"a load has ended during its schema, and it is not known whether it has created {names}"
@@ -274,10 +275,10 @@ class ScenarioObjectInventory:
         return UsageError(f"{await self.explain_unowned_tables(state)}, {consequence}; if nobody needs the data, {way}")
 
     async def _find_owner_of_unowned_tables(self, state: TableOwnership) -> str:
-        """Find out whether another ycsbpy load created the tables that occupy this scenario's table names.
+        """Find the other ycsbpy load, if any, that created tables with the names which this benchmark needs.
 
-        Return the name under which that load stored its metadata (its ``--table``). Return an empty string if no single
-        load created all the tables.
+        Return that load's ``--table`` value, which identifies it. Return an empty string if no single load created all
+        the tables.
         """
         foreign = {name: state.existing_tables[name] for name in state.unowned_tables}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata

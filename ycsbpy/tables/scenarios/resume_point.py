@@ -52,9 +52,10 @@ class ResumePoint(NamedTuple):
 
 
 def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
-    """Return advice on restarting a scenario's load from scratch.
+    """Return advice on restarting a benchmark script's data load from scratch.
 
-    ycsbpy can delete declared tables and key-value data itself. For other data, the advice is to remove them by hand.
+    ycsbpy can delete key-value data, and tables whose names the script lists. For other data, the advice is to remove
+    them by hand.
     """
     if has_only_keys:
         return "to start over, delete its keys with ycsbpy drop, and load without --resume"
@@ -171,6 +172,7 @@ class IdempotencyGuard(NullObserver):
         self._table, self._stop = table, stop
 
     def progress(self, progress: Progress) -> None:
+        """Stop the load if a periodic progress report shows that it attempted a non-idempotent call."""
         if _find_not_idempotent_error(progress.error_counts) is not None and not self._stop.reason:
             self._stop.request(REFUSED_CALL)
 

@@ -1,4 +1,5 @@
-"""Runs a scenario's schema-changing functions, protects the user's objects from them, and records what they create."""
+"""Runs a benchmark script's DDL safely: blocks statements that would damage the user's data, and records which objects
+are created."""
 
 from __future__ import annotations
 
@@ -48,10 +49,10 @@ _IGNORE_MANIFEST_ADVICE = "; --ignore-manifest sends it all the same"
 
 
 async def _can_reuse_existing_tables(tables: ScenarioCatalog, state: TableOwnership, *, is_only_loader: bool) -> bool:
-    """Return whether a load can use the scenario's existing tables instead of creating them.
+    """Return whether a load can use the existing benchmark tables instead of creating them.
 
-    The schema must be complete. Empty tables are recreated anyway, in case their definition has changed, but only if no
-    other process takes part in the load (``is_only_loader``).
+    All the tables must exist. A single-process load (``is_only_loader``) does not reuse empty tables, because
+    recreating them picks up any change to their definition.
     """
     if not state.created_objects.is_schema_ready or not state.owned_tables or state.missing_tables:
         return False
@@ -79,7 +80,7 @@ async def check_recreate_deletes_no_rows(
 async def create_tables(
     tables: ScenarioCatalog, schema: Callable[[], Awaitable[None]], notify: Notify, *, is_only_loader: bool
 ) -> None:
-    """Run the scenario's schema function, unless the existing tables can be reused."""
+    """Create the benchmark's tables by calling ``schema``, unless the existing tables can be reused."""
     inventory = tables.inventory
     state = await inventory.read_ownership()
     if await _can_reuse_existing_tables(tables, state, is_only_loader=is_only_loader):
@@ -126,10 +127,10 @@ async def wait_for_tables(inventory: ScenarioObjectInventory, notify: Notify) ->
 async def guard_schema_changes(
     inventory: ScenarioObjectInventory, hook: SchemaHook, notify: Notify, *, is_retry: bool = False
 ) -> AsyncIterator[SchemaGuard]:
-    """Provide the context in which an ``after_load`` or ``before_run`` hook runs.
+    """Check and track the DDL that a benchmark script sends within this context.
 
-    Within the context, statements that would harm the user's objects are rejected. On exit, the objects that the hook
-    has created or rebuilt are recorded in the metadata.
+    Statements that would damage tables or other objects which the script did not create are rejected. On exit, the list
+    of objects that it has created or rebuilt is saved in the database.
     """
     state = await inventory.read_ownership()
     created_objects, kept = await inventory.verify_objects(state)
@@ -150,10 +151,11 @@ async def guard_schema_changes(
 async def _user_tables_named_in_schema_ddl(
     inventory: ScenarioObjectInventory, state: TableOwnership, created_objects: CreatedObjects, kept: ObjectsKeptOnDrop
 ) -> set[str]:
-    """Return the user's existing tables whose names appear in ``CREATE`` statements of the scenario's ``schema`` hook.
+    """Return the user's existing tables that have the same name as a table in the benchmark script's ``CREATE``
+    statements.
 
-    A load records such name collisions when it runs the hook. If the hook has been edited since, that list is outdated,
-    so this function searches the hook's source code.
+    The statements are read from the script's current source code, because it may have been edited since the data were
+    loaded.
     """
     created = (
         await inventory.table_manager.find_defined_objects(collect_literals(inventory.scenario.schema_steps.values()))
@@ -251,10 +253,10 @@ class _SchemaHookCall:
     async def check_load_spares_user_tables(self) -> None:
         """Raise ``UsageError`` if the load would write to a user's table by accident.
 
-        That happens if the scenario tried to create a table, but the user already had one with that name.
+        That happens if the benchmark tried to create a table, but the user already had one with that name.
 
-        The check needs the stored list of the scenario's objects, and is skipped without it: tables from earlier loads
-        would look like the user's.
+        The check is skipped if there is no saved list of benchmark-created tables, because ycsbpy then cannot
+        distinguish those from the user's.
         """
         if (
             self._permissions.colliding_tables
@@ -266,11 +268,10 @@ class _SchemaHookCall:
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _store_ids_that_survive_rebuild(self) -> None:
-        """Keep the scenario's tables recognisable, even if ycsbpy is killed during the hook.
+        """Save the ids of the benchmark's tables in a form that ``ALTER`` and ``TRUNCATE`` do not change.
 
-        ycsbpy drops a table only if its identity matches the stored one, and the hook's ``ALTER`` or ``TRUNCATE`` can
-        change part of that identity. So before the hook runs, each stored identity is reduced to the part that does not
-        change.
+        ycsbpy drops a table only if its id in the database matches the saved id. Call this before running DDL, so that
+        the tables can still be dropped if ycsbpy is killed partway through.
         """
         before, lasting = self._ownership_before, self._table_manager.stable_identity
         await self._inventory.kept_object_store.write(self._kept_objects)

@@ -45,8 +45,11 @@ class MultiStepLoadCheckpointer(Checkpointer):
     async def store_initial_checkpoint(
         self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]
     ) -> None:
-        """Store the manifest and the first checkpoint. Delete the checkpoints of earlier loads of another size, which
-        could be mistaken for this load's progress."""
+        """Save the load's settings and starting position in the table's metadata.
+
+        Also delete the checkpoints of earlier loads with a different record count, which could be mistaken for this
+        load's progress.
+        """
         others = read_checkpoints(self._table, self._config)
         await super().store_initial_checkpoint(seed, notify, warn)
         await self._table.delete_metadata(
@@ -153,11 +156,8 @@ def _checkpointed_load_steps(table: Table) -> list[Any] | None:
 
 
 def describe_unfinished_load(table: Table, parts: list[ShardLoadRange]) -> str:
-    """Describe where an unfinished multi-step load stopped. Return an empty string if the load is complete or has no
-    steps.
-
-    A run cannot use the partial data of such a load.
-    """
+    """Return a message that names the step and record at which a multi-step load was interrupted. Return an empty
+    string if the load is complete or has no steps."""
     steps, number = _checkpointed_load_steps(table), first_unwritten_record(parts, 0)
     if steps is None or number >= max(part.end for part in parts):
         return ""
