@@ -19,8 +19,8 @@ namespace ycsbpy::http2 {
 
 /// How to handle the payload of a frame.
 enum class PayloadAction : std::uint8_t {
-    data,   ///< call `sink.data(piece, is_last)` for each piece, without padding, and at least once
-    whole,  ///< call `sink.frame(header, payload)`
+    data,   ///< call `sink.on_data_chunk(piece, is_last)` for each piece, without padding, and at least once
+    whole,  ///< call `sink.on_whole_frame(header, payload)`
     start,  ///< like `whole`, but with only the first `kTruncatedPayloadBytes` bytes
     skip,   ///< ignore the payload
     stop,   ///< stop reading; `read` returns false from now on
@@ -31,15 +31,16 @@ inline constexpr std::size_t kTruncatedPayloadBytes =
 
 /// Splits a byte stream into HTTP/2 frames and passes them to a sink, which must have these callbacks:
 ///
-/// - `begin(header)` returns a `PayloadAction`, which selects how the frame's payload is delivered.
-/// - `data(piece, is_last)` receives a payload in pieces.
-/// - `frame(header, payload)` receives a whole payload.
+/// - `on_frame_header(header)` returns a `PayloadAction`, which selects how the frame's payload is delivered.
+/// - `on_data_chunk(piece, is_last)` receives a payload in pieces.
+/// - `on_whole_frame(header, payload)` receives a whole payload.
 /// - `on_bad_padding()` is called for invalid padding.
 ///
 /// The last three return false to stop reading.
 class FrameReader {
   public:
-    /// Process received bytes. Returns false if the sink has stopped reading.
+    /// Parse received bytes into HTTP/2 frames, and pass the frames to the callbacks of `sink`. Returns false once a
+    /// callback has asked to stop, for example after a protocol error.
     template <class Sink>
     [[nodiscard]] bool read(std::span<const std::byte> bytes, Sink& sink) {
         while (!bytes.empty()) {

@@ -255,11 +255,11 @@ class Decoder {
         return _arena.get();
     }
 
-    /// Empty the buffer of decoded strings if the header list has exceeded `list_limit`. Such a list is discarded, but
-    /// must still be decoded to its end without overflowing the buffer.
+    /// Discard the strings decoded so far if the headers are larger than `list_limit`. Oversized headers are dropped,
+    /// but must still be decoded to their end without overflowing the string buffer.
     ///
-    /// A buffer of three times `list_limit` is therefore enough: one part each for the earlier fields, the next name
-    /// and the next value.
+    /// This runs before each field. So the buffer holds at most the earlier fields, one name and one value, each of up
+    /// to `list_limit` bytes.
     void reuse_arena_if_over_limit() noexcept {
         if (_list_size > _list_limit) {
             _arena_used = 0;

@@ -53,8 +53,8 @@ class Sender {
         return _partial_frame.left() != 0 || !_control.empty() || (_next_ring_slot != kNone && !_stopped);
     }
 
-    /// The caller's send buffers that the queue no longer references, each identified by the tag that it was queued
-    /// with. The caller clears this list after processing it.
+    /// The message buffers that the caller may now reuse, because they were sent or dropped. Each entry has the ID
+    /// (`tag`) that the caller gave the buffer. The caller clears this list after processing it.
     [[nodiscard]] std::vector<ReleasedBuffer>& released() noexcept { return _released; }
 
     /// The number of control frame bytes written to the socket so far. `control_bytes_total` adds those still queued.
@@ -126,8 +126,8 @@ class Sender {
         return used;
     }
 
-    /// Advance the send queue after the socket has accepted `count` of the bytes from `gather`. Calls `ended(slot)` for
-    /// each stream whose END_STREAM frame was among those bytes.
+    /// Remove `count` bytes from the send queue after they were written to the socket. Calls `ended(slot)` for each
+    /// stream whose END_STREAM frame was among those bytes.
     template <class Ended>
     void wrote(std::size_t count, Ended&& ended) {
         count -= advance_partial_frame(count);

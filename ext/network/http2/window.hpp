@@ -41,7 +41,8 @@ class SendWindow {
 
 class ReceiveWindow {
   public:
-    /// Create a receive window of `size` bytes. It is replenished whenever half of `target` bytes have been received.
+    /// Create a flow control window that initially lets the peer send `size` bytes. `target` is the configured window
+    /// size: a WINDOW_UPDATE is due whenever half that many bytes have arrived.
     constexpr ReceiveWindow(std::uint32_t size, std::uint32_t target) noexcept : _size(size), _target(target) {}
 
     [[nodiscard]] constexpr std::int64_t size() const noexcept { return _size; }

@@ -106,7 +106,8 @@ inline constexpr std::ptrdiff_t kWouldBlock = -1, kConnectionLost = -2;
     }
 }
 
-/// Wait for data on a socket that allows blocking reads. Returns the same values as `read_some`.
+/// Read from a socket, waiting until data arrives. First put the socket in blocking mode with `allow_blocking_reads`.
+/// Returns the byte count, 0 at the end of the stream, `kWouldBlock` after a timeout or signal, or `kConnectionLost`.
 [[nodiscard]] inline std::ptrdiff_t read_blocking(int fd, std::span<std::byte> buffer) noexcept {
     const auto count = ::recv(fd, buffer.data(), buffer.size(), 0);
     if (count >= 0) {

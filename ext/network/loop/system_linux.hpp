@@ -27,8 +27,8 @@ inline constexpr std::uint32_t kReadable = EPOLLIN;
 inline constexpr std::uint32_t kWritable = EPOLLOUT;
 inline constexpr std::uint32_t kFailed = EPOLLERR | EPOLLHUP;
 
-/// Waits for socket events with epoll. The caller gives each socket an id, which its events carry in `data.u64`. The id
-/// of a closed socket can be reused without calling `remove`.
+/// Waits for socket events with epoll. The caller registers each socket with an id, which its events carry in
+/// `data.u64`. Closing a socket unregisters it, so a new socket can then use the same id.
 class Poller {
   public:
     Poller() : _fd(epoll_create1(EPOLL_CLOEXEC)) {

@@ -33,8 +33,8 @@ inline constexpr std::uint32_t kReadable = POLLIN;
 inline constexpr std::uint32_t kWritable = POLLOUT;
 inline constexpr std::uint32_t kFailed = POLLERR | POLLHUP | POLLNVAL;
 
-/// Waits for socket events with poll(2). The caller gives each socket an id, which its events carry in `data.u64`. The
-/// id of a closed socket can be reused without calling `remove`.
+/// Waits for socket events with poll(2). The caller registers each socket with an id, which its events carry in
+/// `data.u64`. Registering a new socket with the id of a closed one replaces the old entry.
 class Poller {
   public:
     void add(int fd, std::uint32_t events, std::uint64_t id) {

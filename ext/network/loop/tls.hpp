@@ -195,7 +195,8 @@ class TlsSession {
         }
     }
 
-    /// Read and decrypt until `buffer` is full or no more data is available. Returns the same values as `read_some`.
+    /// Read and decrypt until `buffer` is full or no more data is available. Returns the byte count, 0 at the end of
+    /// the stream, `kWouldBlock` or `kConnectionLost`.
     [[nodiscard]] std::ptrdiff_t read(int fd, std::span<std::byte> buffer) {
         std::size_t filled = 0;
         bool is_drained = false;  // then a further system call would nearly always find nothing
@@ -304,7 +305,8 @@ class TlsSession {
         return size == 2 && name[0] == 'h' && name[1] == '2';
     }
 
-    /// Move data from the socket to OpenSSL. Returns the same values as `read_some`.
+    /// Move encrypted data from the socket to OpenSSL. Returns the byte count, 0 at the end of the stream,
+    /// `kWouldBlock` or `kConnectionLost`.
     [[nodiscard]] std::ptrdiff_t receive_ciphertext(int fd) {
         std::array<std::byte, kReadChunkBytes> buffer;
         const std::ptrdiff_t count = read_some(fd, buffer);

@@ -34,7 +34,7 @@ class Wire {
     /// Continue the TLS handshake. With TLS, call this after connecting until it is done.
     [[nodiscard]] TlsSession::Handshake handshake() { return _tls->handshake(_fd.get()); }
 
-    /// Read without blocking. Returns the same values as `read_some`.
+    /// Read without blocking. Returns the byte count, 0 at the end of the stream, `kWouldBlock` or `kConnectionLost`.
     [[nodiscard]] std::ptrdiff_t read(std::span<std::byte> buffer) {
         return is_plain() ? read_some(_fd.get(), buffer) : _tls->read(_fd.get(), buffer);
     }

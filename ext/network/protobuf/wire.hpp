@@ -144,8 +144,9 @@ class Reader {
         const char* end;  ///< null: the varint is invalid
     };
 
-    /// Read a varint of any length. Separate from `varint`, so that the compiler inlines the common cases. Static, so
-    /// that the reader can stay in registers.
+    /// Decode a varint of any length. This is the slow path, kept separate so that the code for short varints is
+    /// inlined. It is static because passing `this` would force the reader's fields out of CPU registers and into
+    /// memory.
     [[nodiscard, gnu::noinline]] static Varint read_long_varint(const char* at, const char* end) noexcept {
         std::uint64_t value = 0;
 #pragma GCC unroll 10
