@@ -44,6 +44,7 @@ class EtcdCatalog(Catalog):
         self._force = force
 
     async def notes(self, table: str) -> dict[str, str]:
+        """Return all metadata entries that ycsbpy has stored for a table, by name."""
         prefix = metadata_prefix(table)
         response = await send_ignoring_permission_error(
             self._send, RangeRequest(key=prefix, range_end=_prefix_range_end(prefix))
@@ -53,9 +54,11 @@ class EtcdCatalog(Catalog):
         return {_decode_utf8(pair.key[len(prefix) :]): _decode_utf8(pair.value) for pair in response.kvs}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
+        """Store one named metadata entry for a table."""
         await self._send(PutRequest(key=metadata_prefix(table) + name.encode(), value=text.encode()))
 
     async def delete_note(self, table: str, name: str) -> None:
+        """Delete one of a table's metadata entries."""
         await self._send(DeleteRangeRequest(key=metadata_prefix(table) + name.encode()))
 
     async def is_empty(self, table: str) -> bool:

@@ -39,7 +39,10 @@ async def send_ignoring_permission_error(send: SendRequest, request: object) -> 
 
 
 async def check_job_allowed(send: SendRequest, intent: JobIntent) -> None:
-    """Raise ``UsageError`` if the job would write to a TiKV cluster's PD, or the user lacks a permission."""
+    """Raise ``UsageError`` if the etcd user lacks a permission that the job needs.
+
+    Also reject writes if the server is really TiKV's placement driver (PD), which embeds etcd and uses the same port.
+    """
     config, table = intent.config, intent.table
     key = record_key(table, config.text("keyprefix").encode(errors="surrogateescape") + b"0")
     if intent.writes_data:

@@ -104,6 +104,7 @@ class EtcdDriver(Driver):
         return self._catalog
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> EtcdAccess:
+        """Return the key-value API for a table. ``atomic`` enables compare-and-swap."""
         return EtcdAccess(self._calls, self.members, self.config, table, atomic=atomic)
 
     @property
@@ -237,8 +238,8 @@ def _apply_update(read_response: Any, values: Mapping[str, bytes]) -> bytes | Re
 def _put_if_exists(key: bytes, value: bytes) -> TxnRequest:
     """Build an etcd transaction that writes a key only if the key exists.
 
-    A batch update nests one such transaction per key, so that missing keys are skipped. A put with ``ignore_lease``, as
-    used for single updates, would fail the whole batch if one key were missing.
+    A batch update nests one such transaction per key, so that missing keys are skipped. Single updates instead set
+    ``ignore_lease``, which makes etcd reject a put of a missing key. That rejection would fail a whole batch.
     """
     return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
 

@@ -77,8 +77,11 @@ class EtcdAdapter(ServerAdapter):
         return member.address, member.tls is not None, token, round(member.connect_timeout_s * 1000), *needs_login
 
     def classify_error(self, code: str, message: str) -> Result | None:
-        """Convert a gRPC error from the engine to a ``Result``. ``code`` is the gRPC status name followed by the
-        message, because the outcome depends on both."""
+        """Convert a gRPC error that the native engine received to a ``Result``.
+
+        The first word of ``code`` is the gRPC status name, such as ``UNAVAILABLE``. The engine appends the error
+        message, because errors with the same status can have different outcomes.
+        """
         return classify_status(grpc.StatusCode[code.partition(" ")[0]], message)
 
     def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:

@@ -206,8 +206,11 @@ class EtcdAccess(AutoCommitKeyValueApi):
         return False, next((pair.value for pair in response.responses[0].range.kvs), None)
 
     async def _write(self, writes: Sequence[RequestOp]) -> None:
-        """Send puts and deletes in one etcd transaction. With ``tikv.type=raw``, atomicity is not required, so a large
-        batch is split into several transactions."""
+        """Send puts and deletes atomically, in one etcd transaction.
+
+        A scenario can waive atomicity with ``tikv.type=raw``, which despite its name also applies to etcd. A large
+        batch is then split into several transactions.
+        """
         parts = split_into_transactions(writes) if self._is_raw or not writes else [writes]
         for number, part in enumerate(parts):
             try:

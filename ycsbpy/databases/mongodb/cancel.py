@@ -24,8 +24,8 @@ __all__ = ["MongoAbandonedCall"]
 _RETRYABLE_KILL_ERROR_CODES = (6, 7, 50, 89, 133, 202, 262, 9001, 11601)
 """The error codes after which ``killSessions`` is retried: timeouts, interruptions and unreachable servers.
 
-All other codes mean that the server does not allow the command. Those cannot be listed, because hosted services define
-their own codes.
+Any other code is taken to mean that the command is forbidden, because hosted MongoDB services reject it with
+nonstandard codes.
 """
 _PING_TIMEOUT_S = 1.0
 _KILL_CHECK_DELAY_S = 0.05

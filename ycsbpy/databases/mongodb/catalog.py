@@ -56,6 +56,7 @@ class MongoCatalog(Catalog):
         return self._databases.database_of(table).primary_handle[METADATA_COLLECTION]
 
     async def notes(self, table: str) -> dict[str, str]:
+        """Return all metadata entries that ycsbpy has stored for a table, by name."""
         try:
             entries = await self.run_in_session(self._metadata_collection(table).find({"_id.table": table}).to_list)
         except _NotAllowedError:  # go-ycsb needs rights only on the table
@@ -63,12 +64,14 @@ class MongoCatalog(Catalog):
         return {str(entry["_id"].get("name")): str(entry.get("text")) for entry in entries}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
+        """Store one named metadata entry for a table."""
         entries, entry = self._metadata_collection(table), _metadata_filter(table, name)
         await self._calls.run_admin_call(
             self._sessions, lambda session: entries.replace_one(entry, {"text": text}, upsert=True, session=session)
         )
 
     async def delete_note(self, table: str, name: str) -> None:
+        """Delete one of a table's metadata entries."""
         await self._calls.run_admin_call(
             self._sessions,
             lambda session: self._metadata_collection(table).delete_one(_metadata_filter(table, name), session=session),
@@ -94,7 +97,10 @@ class MongoCatalog(Catalog):
         return await read_collection_layout(self.run_command_if_allowed, self._databases.database_of(table).name, table)
 
     async def fetch_collection_info(self, table: str) -> list[Document]:
-        """Return the table's ``listCollections`` entry (name and type), or an empty list if it is missing or hidden."""
+        """Return a collection's name and type, as reported by ``listCollections``.
+
+        The list is empty if the collection does not exist, or the user has no permission to see it.
+        """
         return first_cursor_batch(
             await self.run_command_if_allowed(self._databases.database_of(table).name, _list_collection_command(table))
         )

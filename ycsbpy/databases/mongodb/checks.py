@@ -164,10 +164,10 @@ def check_privileges(intent: JobIntent, database: str, privileges: Iterable[Docu
 
 
 def _required_privileges(intent: JobIntent) -> set[str]:
-    """Return the MongoDB privilege actions, such as ``find``, that a job needs on its table.
+    """Return the MongoDB privileges, such as ``find``, that a job needs on its table.
 
-    If the job lists every operation type, its workload has probably not declared which types it uses. No privileges are
-    then required for its operations, so that a job that would work is not rejected.
+    A workload that does not declare its operation types appears to use all of them. In that case the operations are
+    ignored, because demanding every privilege could reject a valid job.
     """
     actions = set()
     if not intent.operations.issuperset(_PRIVILEGES_BY_OPERATION):

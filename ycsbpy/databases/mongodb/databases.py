@@ -56,8 +56,10 @@ class MongoDatabaseHandles(NamedTuple):
 
 
 class DatabaseLocator:
-    """Determines which MongoDB database contains each table: ``mongodb.db``, or ``admin`` for tables of an earlier
-    release.
+    """Determines which MongoDB database contains each table.
+
+    Normally, the property ``mongodb.db`` names the database. But tables that an older ycsbpy version loaded may be in
+    ``admin``.
 
     If ``must_search_admin_db`` is true, call ``find_tables_in_admin_db`` before ``database_of``. The constructor raises
     ``PropertyError`` for an invalid database name.

@@ -390,7 +390,10 @@ async def _write_batch(
     *,
     merge_fields: bool = False,
 ) -> list[Result]:
-    """Write a batch. Operations on the same key are combined, because a command's statements are unordered."""
+    """Write a batch of records, and return a result for each.
+
+    Several writes to the same key are merged into one, because MongoDB may apply an unordered bulk write in any order.
+    """
     names, changes = [_record_id(row.key, row.values or ()) for row in rows], dict[str, "Row"]()
     for name, row in zip(names, rows, strict=True):
         if name is not None:

@@ -48,8 +48,8 @@ class CollectionLayout:
 
     @property
     def is_default(self) -> bool:
-        """Whether the collection has no custom options, secondary indexes or custom sharding, which a drop would
-        discard."""
+        """Whether this is a plain collection, with no custom options, secondary indexes or sharding. A plain collection
+        can be dropped and recreated without losing any configuration."""
         return not self.options and not self.indexes and self.has_default_sharding
 
     @property

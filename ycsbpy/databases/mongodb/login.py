@@ -29,7 +29,8 @@ _OP_MSG_HEADER = struct.Struct("<iiiiIB")
 
 
 class Credentials(NamedTuple):
-    """The credentials for a login. An empty ``mechanism`` selects the strongest one that the user supports."""
+    """The credentials for a MongoDB login. If ``mechanism`` is empty, SCRAM-SHA-256 is used if the server offers it for
+    this account, and otherwise SCRAM-SHA-1."""
 
     name: str
     password: str

@@ -1,4 +1,4 @@
-"""The engine adapter for MongoDB (``ext/servers/mongodb/``). PyMongo still tracks which server is the primary."""
+"""Connects ycsbpy's C++ load generator (``ext/servers/mongodb/``) to MongoDB. PyMongo is used to find the primary."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ _SUPPORTED_URL_OPTION_PATTERN = re.compile(
     "|tlsDisableOCSPEndpointCheck|tlsInsecure|uuidRepresentation|w|waitQueue.*|wTimeoutMS",
     re.IGNORECASE,
 )
-"""Matches the names of the MongoDB URL options with which the native engine can be used, whatever their value."""
+"""Matches the names of MongoDB URL options that are compatible with the native engine, regardless of their values."""
 _SUPPORTED_OPTION_VALUES = {
     "authmechanism": SCRAM_MECHANISMS,
     "readpreference": ("primary",),

@@ -65,9 +65,9 @@ _COMMIT_COMMAND = Command("commitTransaction", {"commitTransaction": 1}, "", Com
 
 
 class SharedSessionState:
-    """The connection pool and timeouts that all scenario sessions of one driver share.
+    """The MongoDB connection pool and timeouts that all clients of a scenario share.
 
-    ``open_sockets`` opens the connections for a given number of clients.
+    The constructor's ``open_sockets`` argument is a callback that opens connections for a given number of clients.
     """
 
     resumes_load = False
@@ -209,8 +209,8 @@ class _MongoSession(Session):
         """Send a command on a pooled session, record its latency, and return the response.
 
         - ``if_lost``: the outcome to report if no response arrives.
-        - ``work``: the callback that sends the command. It must return a server's rejection as a ``StatementError``
-          instead of raising it, so that the pool keeps the session.
+        - ``work``: the callback that sends the command. It must return server errors, not raise them, because an
+          exception can make the pool discard a healthy session.
 
         Raises ``StatementError`` if the command fails.
         """
@@ -441,7 +441,8 @@ async def _as_awaitable(response: Document) -> Document:
 def _document_ids(insert: Command) -> list[object]:
     """Return the ``_id`` of each document in an ``insert`` command, or an empty list if any document lacks one.
 
-    A resumed load needs the IDs to skip existing documents, so it never repeats an insert without IDs.
+    When an interrupted load is resumed, the IDs are used to skip documents that were already inserted. Inserts without
+    IDs are never sent a second time.
     """
     try:
         return [document["_id"] for document in insert.document["documents"]]

@@ -1,7 +1,7 @@
 """Warns about MongoDB URL options and properties that have no effect.
 
-Some options make ycsbpy switch from the native engine to PyMongo (see ``native.py``). Those options do take effect, and
-get no warning.
+An option needs no warning if ycsbpy honours it by running the benchmark with PyMongo instead of the native engine (see
+``native.py``).
 """
 
 from __future__ import annotations

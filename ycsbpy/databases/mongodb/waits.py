@@ -29,7 +29,8 @@ contain the command name itself."""
 def create_activity_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> ActivitySampler:
     """Create a sampler that polls ``$currentOp`` to see what the benchmark's operations are waiting for.
 
-    Polling takes no session away from the benchmark's clients. PyMongo opens an extra socket if necessary.
+    The sampler bypasses the benchmark's session pool, so clients never wait for it. PyMongo opens an extra socket if
+    necessary.
     """
     command = current_op_command(client.options.pool_options.appname or "")
     waits_for_replicas = setup is None or setup.copies != 1
@@ -117,8 +118,8 @@ def _parse_current_op_response(response: Document, *, waits_for_replicas: bool) 
 def _command_label(name: str, collection: str, fields: Document) -> str:
     """Return a label for the command in a ``$currentOp`` entry, such as ``find account by _id``.
 
-    The label begins like ``Command.text``, so that the entry can be matched to a scenario's command. If the entry names
-    no collection, the label is only the command name. This can happen while a write waits for its write concern.
+    ycsbpy's client-side statistics label commands in the same way, so the two can be matched. If the entry names no
+    collection, the label is only the command name. This can happen while a write waits for its write concern.
     """
     if collection.startswith("$cmd"):
         return name

@@ -1,6 +1,7 @@
-"""Determines how durable a write is when MongoDB acknowledges it, from the write concern and the kind of server.
+"""Determines whether MongoDB has synced and replicated a write by the time that it acknowledges the write.
 
-Some rules differ from MongoDB's manual. Tests prove each rule on servers whose syncs are slow.
+This depends on the write concern and the kind of server. MongoDB sometimes behaves differently from its manual, so
+tests verify each case on servers with slow disk syncs.
 """
 
 from __future__ import annotations

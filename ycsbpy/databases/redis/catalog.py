@@ -56,6 +56,7 @@ class RedisCatalog(Catalog):
         return commands
 
     async def notes(self, table: str) -> dict[str, str]:
+        """Return all metadata entries that ycsbpy has stored for a table, by name."""
         key = metadata_key(table)
         reply = await self._router.send(LOST_READ_OUTCOME, key, encode_command(("HGETALL", key)))
         if isinstance(reply, Result):
@@ -65,9 +66,11 @@ class RedisCatalog(Catalog):
         return {name: text.decode(errors="replace") for name, text in (parse_hash_reply(reply) or {}).items()}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
+        """Store one named metadata entry for a table."""
         await self._send_for_each_key(LOST_WRITE_OUTCOME, "HSET", [metadata_key(table)], name, text)
 
     async def delete_note(self, table: str, name: str) -> None:
+        """Delete one of a table's metadata entries."""
         await self._send_for_each_key(LOST_WRITE_OUTCOME, "HDEL", [metadata_key(table)], name)
 
     async def is_empty(self, table: str) -> bool:

@@ -122,7 +122,8 @@ class RedisDriver(Driver):
         return info
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
-        """Return the session factory for scenarios, which uses the native engine's connections."""
+        """Return the object through which scenarios send Redis commands. The commands use the native engine's
+        connections."""
         if self._sessions is None:
             self._sessions = RedisSessions(self._settings, self._router)
         return self._sessions

@@ -31,16 +31,16 @@ if TYPE_CHECKING:
 __all__ = ["HashLayout", "parse_hash_reply"]
 
 _EXISTENCE_CHECKS_AFTER_MISS = 1000
-"""How many updates check that their key exists before writing, after one update has found a key missing.
+"""The number of updates that take a slower, safer path after an update has hit a missing key.
 
-Without the check, ``HSET`` creates a missing record by accident. Readers can see that record until the driver deletes
-it.
+The safer path checks that the key exists before sending ``HSET``. Otherwise, ``HSET`` would create a partial record,
+which readers could see until the driver deletes it.
 """
 _STRAY_RECORD_CLEANUP_WAIT_S = 0.2
-"""How long to wait for another client to delete a stray record.
+"""How long to wait before concluding that an incomplete record really exists.
 
-An update of a missing key creates such a record, because ``HSET`` cannot require that the key exists. The updating
-client then deletes it again.
+The record may be temporary. When another client updates a missing key, its ``HSET`` creates the key, and that client
+then deletes the key again.
 """
 _MAX_HSET_UNDO_ATTEMPTS = 3
 _MAX_TRACKED_STRAY_RECORDS = 10_000
@@ -65,8 +65,8 @@ class HashLayout(RecordLayout):
         self._existence_checks_left = 0
         self._has_partial_records = False
         self._undo_deadlines: dict[bytes, float] = {}
-        """For each key that an update created by accident: the time until which other clients may still be deleting the
-        fields that they added."""
+        """For each missing key that an update's ``HSET`` has created: the time until which concurrent updates of that
+        key may still be undoing their writes."""
 
     def encode_read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes:
         return encode_command((b"HMGET", key, *fields) if fields else (b"HGETALL", key))
@@ -134,11 +134,11 @@ class HashLayout(RecordLayout):
         return list(map(parse_count_reply, await self._router.send_all(LOST_WRITE_OUTCOME, commands)))
 
     async def _undo_updates_of_missing_records(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
-        """Undo updates that may have created a record by accident, as ``HSET`` does for a missing key.
+        """Undo updates of records that did not exist. This is needed because ``HSET`` creates a missing key.
 
-        1. Delete the fields that the updates created (``added``, by key). Other clients delete theirs, so an accidental
-           record becomes empty and disappears.
-        2. If a record still exists, its update was valid after all. Write the deleted fields again.
+        1. Delete the newly created fields (``added``, by key). Concurrent updates do the same, and Redis removes the
+           hash once it is empty.
+        2. If the hash remains, the record did exist and the update was valid. Write the deleted fields again.
 
         Return the result of each update that failed or found no record, by key.
         """
@@ -164,11 +164,11 @@ class HashLayout(RecordLayout):
         return unsuccessful
 
     async def _find_missing_records(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
-        """Return ``NOT_FOUND_RESULT`` for each key without a record, and an error for each key that could not be
-        checked.
+        """Check which records exist. Map each missing key to ``NOT_FOUND_RESULT``, and each failed check to its error.
 
-        Another client's ``HSET`` may have created a record by accident, and that client will soon delete it. So a
-        record that is incomplete, or was recently missing, is polled briefly to see whether it disappears.
+        A missing record can briefly appear to exist: when another client updates it, ``HSET`` creates the key, and that
+        client then deletes the key again. So a record that lacks fields, or was recently missing, is polled to see
+        whether it disappears.
 
         Polling is turned off once the table proves to have permanently incomplete records.
         """

@@ -70,9 +70,10 @@ class RedisAdapter(ServerAdapter):
     def _unsupported_batch_reason(self, rows: Sequence[Operation]) -> str:
         """Return the reason why the native engine cannot send this batch, or an empty string if it can.
 
-        A batch is unsupported if it updates one key twice with different fields, because the engine cannot keep those
-        updates in order. There is one exception, which built-in workloads need: single-field updates of a multi-field
-        record are supported.
+        The engine cannot keep several updates of one key in order. It therefore accepts them only in two cases:
+
+        - All of them write the same fields.
+        - Each writes a single field of a multi-field record, as in the built-in workloads.
         """
         if rows[0].kind not in (OpKind.UPDATE, OpKind.READ_MODIFY_WRITE):
             return ""

@@ -1,6 +1,6 @@
-"""Protects the user's existing Redis keys from a ``RENAME`` in a scenario's setup code.
+"""Rejects a ``RENAME`` in a scenario's setup code if it would move a user's existing Redis key into a benchmark table.
 
-Dropping a scenario's table deletes all keys with the table's prefix, including any key that was renamed to that prefix.
+A table is a key prefix, so dropping the table would delete the renamed key too.
 """
 
 from __future__ import annotations
@@ -19,11 +19,12 @@ __all__ = ["RenameCommandValidator"]
 
 
 class RenameCommandValidator:
-    """Rejects a scenario's ``RENAME`` that would move a user's existing Redis key into one of the scenario's tables.
+    """Rejects a ``RENAME`` that would move a user's existing Redis key into a benchmark table.
 
     A table is a key prefix, so dropping the table would delete the renamed key too.
 
-    Each instance checks one scenario function. That function is allowed to rename the keys that it wrote itself.
+    Each instance checks the commands of one function in the benchmark script, such as its setup function. That function
+    may rename keys that it wrote itself.
     """
 
     def __init__(self, rights: HookPermissions) -> None:

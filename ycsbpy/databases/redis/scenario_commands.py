@@ -45,7 +45,7 @@ _KEYLESS_READ_COMMANDS = frozenset(
     {"MULTI", "EXEC", "PING", "ECHO", "TIME", "INFO", "ROLE", "CONFIG GET", "SCRIPT EXISTS", "FUNCTION LIST"}
     | {"CLIENT ID", "CLIENT INFO", "CLIENT LIST", "CLUSTER INFO", "CLUSTER KEYSLOT", "MEMORY STATS", "SLOWLOG GET"}
 )
-"""Commands that change nothing but lack Redis's ``readonly`` flag, which only commands that read keys have."""
+"""Read-only commands that access no key. They must be listed here, because Redis does not flag them as ``readonly``."""
 _COMMON_READ_COMMANDS = """
     GET MGET STRLEN EXISTS TYPE TTL PTTL SCAN DBSIZE HGET HMGET HGETALL HLEN HSCAN LRANGE LLEN SMEMBERS
     SISMEMBER SCARD SSCAN ZRANGE ZREVRANGE ZRANGEBYSCORE ZSCORE ZRANK ZREVRANK ZCARD ZCOUNT ZSCAN XRANGE XLEN""".split()  # noqa: SIM905  shorter
@@ -141,7 +141,11 @@ class CommandTable:
         self.is_loaded = True
 
     def find(self, args: CommandArgs) -> CommandInfo:
-        """Look up a command. Raises ``UsageError`` if it would block or change the connection, which clients share."""
+        """Return the properties of a Redis command.
+
+        Clients share one connection, so ``UsageError`` is raised for blocking commands (``BLPOP``) and for commands
+        that change connection state (``SELECT``).
+        """
         name = _uppercase_name(args[0])
         if " " in name:
             raise UsageError('pass each word of a command as an argument of its own, as in db.command("GET", key)')

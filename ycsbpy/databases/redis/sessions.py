@@ -431,7 +431,8 @@ def _record_stats(parts: Sequence[_SubPipeline], replies: Sequence[Any], ns: int
 
 
 def _was_rejected(replies: Sequence[Any]) -> bool:
-    """Return whether the node rejected a single command, or an entire ``MULTI`` block."""
+    """Return ``True`` if Redis rejected the request as a whole. ``replies`` belong to one command, or to one ``MULTI``
+    … ``EXEC`` block."""
     return isinstance(replies[-1], Exception) and (len(replies) == 1 or replies[0] == b"OK")
 
 

@@ -60,7 +60,8 @@ class JsonStringLayout(RecordLayout):
 
 
 def _parse_set_reply(reply: object, if_nil: Result) -> Result:
-    """Convert the reply to ``SET`` to a ``Result``."""
+    """Convert the reply to ``SET`` to a ``Result``. Return ``if_nil`` for a nil reply, which ``SET … XX`` gives if the
+    key does not exist."""
     if reply == b"OK":
         return OK_RESULT
     if reply is None:

@@ -1,4 +1,8 @@
-"""Reads Redis's counters before and after a phase, and warns if missing records slowed the updates."""
+"""Reads Redis's counters before and after a benchmark phase.
+
+Also warns if updates hit missing records, because later updates then need an extra round trip to check that their key
+exists.
+"""
 
 from __future__ import annotations
 
