@@ -1,4 +1,5 @@
 """The database implementations, one subpackage each. Nothing here is public.
 
-Jobs and the layers below them reach a database only by name, through the registry in ``ycsbpy.drivers``.
+The code that runs benchmarks does not import these subpackages. It looks up a database by name in
+``ycsbpy.drivers.registry``.
 """

@@ -1,8 +1,10 @@
 """The key-value API of one table, with single calls and transactions. ``Driver.access`` returns it.
 
-Keys and values are ``bytes``. Keys do not include the table's prefix, and no call reaches outside the table. A failed
-call raises ``AccessError``. A call that the driver or the data mode does not support raises ``NotSupportedError``. A
-missing key is not an error. Calls may run concurrently, even within one transaction.
+Keys and values are ``bytes``. Keys do not include the table's prefix, and no call reaches outside the table. A missing
+key is not an error. Calls may run concurrently, even within one transaction.
+
+A failed call raises ``AccessError``. An unsupported call, such as a transaction with ``tikv.type=raw``, raises
+``NotSupportedError``.
 
 Each call has the timeout ``tikv.timeout``. A transaction that is older than the timeout fails at its next call.
 """
@@ -89,7 +91,8 @@ class AccessError(Exception):
 
 
 def aborted_transaction_error(error: AccessError) -> UsageError:
-    """Build the error for a scenario that keeps using a transaction after an expected error has aborted it."""
+    """Build the exception for user code that has caught the database error ``error``, and then keeps using the aborted
+    transaction."""
     name = error.result.error
     return UsageError(f"the transaction cannot go on after {name}; do not catch it, or catch it around db.transaction")
 
@@ -109,7 +112,8 @@ class KeyValueCalls(Protocol):
 
     @abstractmethod
     def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> Awaitable[dict[bytes, bytes]]:
-        """Return the values of the keys that exist."""
+        """Return the values of the keys that exist. With ``to_write``, a pessimistic transaction also locks the keys,
+        like ``SELECT … FOR UPDATE``."""
 
     @abstractmethod
     def scan(

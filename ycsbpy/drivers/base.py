@@ -98,14 +98,15 @@ class DriverBase(ABC):
     def catalog(self) -> Catalog | None:
         """Return the ``Catalog`` that manages the open driver's tables, or ``None``.
 
-        Without a catalog, tables have no manifest, and ``--resume`` and ``drop`` are unavailable. A driver with
-        ``needs_tikv`` gets TiKV's catalog without overriding this method.
+        Without a catalog, a load cannot save its record count and format in the database, and ``--resume`` and ``drop``
+        are unavailable. TiKV drivers get a catalog automatically, and need not override this method.
         """
         return None
 
     @property
     def modifies_in_two_calls(self) -> bool:
-        """Whether a read-modify-write is a read and an update, which can then be measured separately."""
+        """Whether ``read_modify_write`` has its default implementation, which calls ``read`` and then ``update``. If
+        so, the two calls can be timed separately."""
         own = getattr(type(self), "read_modify_write", None)
         return own in (Driver.read_modify_write, SyncDriver.read_modify_write)
 

@@ -1,7 +1,8 @@
-"""The ``Capabilities`` record, through which higher layers find out which features a database supports.
+"""Describes which optional features each database driver supports.
 
-A built-in driver declares the record as ``_ycsbpy_capabilities``. For a plugin, the record is built from the flags and
-methods of ``base.py``. Plugin attributes that merely collide with those names are ignored (``ycsbpy.plugin_members``).
+A built-in driver declares its ``Capabilities`` in the attribute ``_ycsbpy_capabilities``. For a plugin, they are
+inferred from its class attributes and overridden methods. If a plugin uses a name such as ``catalog`` for an unrelated
+purpose, that attribute is ignored (see ``ycsbpy.plugin_members``).
 """
 
 from __future__ import annotations
@@ -45,10 +46,9 @@ _DRIVER_FLAG_TYPES = {
     "any_loop": int,
     "data_limits": DataLimits,
 }
-"""Maps each flag that a driver can declare as a class attribute to its required type.
+"""The expected type of each class attribute with which a driver declares a feature.
 
-A flag with a value of the wrong type is ignored. Flags that map to ``object`` accept any value, for compatibility with
-early plugins.
+A value of another type is ignored. The type ``object`` disables this check, for compatibility with early plugins.
 """
 
 _TIKV_CATALOG_IMPORT_PATH = "ycsbpy.databases.tikv.catalog:TikvCatalog"
@@ -70,14 +70,15 @@ class JobIntent:
     loads_records: bool
     writes_data: bool
     drops_table: bool
-    """Whether the table is dropped after the checks (``dropdata``)."""
+    """Whether the job will drop or truncate the existing table before loading it (``dropdata=true``)."""
     max_record_bytes: int
     """The maximum total size of a record's values in bytes; 0 if unknown."""
     warn: Callable[[str], None]
     max_key_bytes: int = 0
     """The maximum key length in bytes; 0 if unknown."""
     is_scenario: bool = False
-    """Whether the workload is a scenario, which makes its own calls instead of storing YCSB records."""
+    """Whether the workload is a Python script with custom queries (a scenario), rather than standard YCSB
+    operations."""
     scenario_tables: Sequence[str] = ()
     """The tables that a scenario declares with ``tables=``."""
     transaction_modes: Sequence[bool | str] = ()
@@ -103,15 +104,17 @@ class Watcher(Protocol):
     """
 
     async def begin(self, *, reads: bool) -> None:
-        """Read the servers' settings and counters before the phase. If ``reads`` is false, diagnosis is disabled and no
-        server is queried."""
+        """Read the servers' settings and counters before the phase, as a baseline.
+
+        Pass ``reads=False`` to skip all queries, if the user has turned off the bottleneck diagnosis.
+        """
 
     @property
     def servers(self) -> int:
-        """The number of servers that responded during ``begin``."""
+        """The number of servers that responded before the benchmark phase."""
 
     async def unresponsive_servers(self) -> tuple[str, ...]:
-        """Return the addresses of the servers that responded during ``begin`` but do not respond now."""
+        """Return the addresses of the servers that responded before the benchmark phase, but do not respond now."""
 
     async def stop(self) -> None:
         """Stop the background work that ``begin`` started. This is called even if the phase has failed."""
@@ -123,9 +126,10 @@ class Watcher(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Capabilities:
-    """The features that a database supports, and the hooks that a job calls.
+    """The optional features that a database driver supports, and the callbacks that implement them.
 
-    The flags are documented in ``base.py``. Each hook takes the driver as its first argument.
+    Each callback takes the driver as its first argument. The first six fields mirror the ``Driver`` attributes of the
+    same names, and are documented there.
     """
 
     needs_tikv: bool = False
@@ -151,7 +155,7 @@ class Capabilities:
     address: Callable[[Any], str] | None = None
     """Returns the address that the driver would connect to, without secrets. The driver need not be open."""
     set_wait_notifier: Callable[[Any, Callable[[str], None]], None] | None = None
-    """Registers a callback that notifies the user when ``open`` or a catalog search is slow."""
+    """Registers a callback that shows the user a message during a long wait, for example while the driver connects."""
     get_insert_with_ttl: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
     """Returns an ``insert`` function that takes a time to live as its last argument, if the driver's settings allow
     one."""

@@ -1,6 +1,7 @@
-"""Table management and metadata storage, which manifests, ``--resume``, ``drop`` and sweeps need.
+"""The optional driver interface for creating and dropping tables, and for storing metadata such as a load's progress.
 
-A driver supports these by returning a ``Catalog`` from ``catalog()``. Loads and runs also work without a catalog.
+A driver implements it by returning a ``Catalog`` from ``catalog()``. The commands ``drop``, ``sweep`` and ``load
+--resume`` need a catalog. Plain loads and runs do not.
 """
 
 from __future__ import annotations
@@ -29,8 +30,8 @@ class Selection(Protocol):
     start: bytes
     """The prefix of the keys that ``Catalog.drop`` must scan. It is normally empty, which means the whole table.
 
-    If the ``keyprefix`` property contains a colon, this is its text up to the last colon. For example,
-    ``keyprefix=b:user`` limits the drop to keys that begin with ``b:``.
+    Stored keys have the form ``table:key``, so a colon in the ``keyprefix`` property acts as a nested table name. For
+    example, ``keyprefix=b:user`` limits the drop to keys that begin with ``b:``.
     """
 
     async def choose(
@@ -73,8 +74,9 @@ class Catalog(ABC):
     """Manages an open driver's tables, and stores ycsbpy's metadata about them.
 
     A metadata entry ("note") is a text of a few kB. Its name is empty, or has up to 32 ASCII letters, digits and
-    hyphens. Entries are stored outside their table, where all commands see them. Each method has a timeout, and raises
-    ``ClusterError`` with a one-line message if the database fails.
+    hyphens. Store the entries where other ycsbpy processes can read them, but not in the table that they describe.
+
+    Each method has a timeout, and raises ``ClusterError`` with a one-line message if the database fails.
     """
 
     separator: ClassVar[str] = ":"
@@ -96,7 +98,7 @@ class Catalog(ABC):
         """Delete a metadata entry, if it exists."""
 
     async def forget(self, table: str) -> None:
-        """Delete all metadata entries of a dropped table. The table's manifest, whose entry has the empty name, is
+        """Delete all metadata entries of a dropped table. The main entry, which has the record count and format, is
         deleted last."""
         for name in sorted(await self.notes(table), reverse=True):
             await self.delete_note(table, name)
@@ -116,14 +118,16 @@ class Catalog(ABC):
         """Delete the data that a benchmark wrote. Return messages for the user, for example about disk space that is
         not freed yet.
 
-        An implementation must use ``selection`` to protect application data.
+        ``selection`` is a safety filter that distinguishes benchmark records from application data. An implementation
+        must use it in one of two ways.
 
         If the database stores a table as a key prefix, scan the keys in pages. Pass each page to ``selection.choose``,
         and delete the keys that it returns.
 
         If the database has real tables:
 
-        1. Pass the column names to ``selection.check_fields``, or all keys to ``selection.check_records``.
+        1. Pass the column names to ``selection.check_fields``, or all keys to ``selection.check_records``. Both raise
+           an error if they find application data.
         2. Drop the table.
-        3. Call ``selection.dropped_whole``.
+        3. Report the drop by calling ``selection.dropped_whole``.
         """

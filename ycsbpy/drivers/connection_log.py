@@ -132,7 +132,8 @@ def connection_log() -> ConnectionLog:
 
 @contextmanager
 def use_connection_log(log: ConnectionLog) -> Iterator[ConnectionLog]:
-    """Make ``log`` the connection log within the ``with`` block and the tasks that it starts."""
+    """Record lost connections and reconnects in ``log`` during the ``with`` block. Tasks started in the block use
+    ``log`` too."""
     token = _CURRENT_CONNECTION_LOG.set(log)
     try:
         yield log

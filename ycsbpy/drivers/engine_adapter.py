@@ -78,8 +78,10 @@ class RecordConstraints:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SingleStatementOperation:
-    """A scenario operation that consists of one SQL statement. If a run has no other operation, the native engine can
-    send it instead of Python clients."""
+    """A scripted benchmark operation that consists of one SQL statement.
+
+    If this is a run's only operation, the run can use the faster C++ engine rather than Python.
+    """
 
     name: str
     operation_type_id: int
@@ -87,7 +89,7 @@ class SingleStatementOperation:
     source_location: str
     """The source location of the statement, such as ``oltp.py:12``."""
     events_if_no_rows: Mapping[str, int]
-    """The amount to add to each of the scenario's custom counters (``db.count``) whenever the statement finds no
+    """The increments of user-defined counters (``db.count``), by name, to apply each time this operation's SQL finds no
     row."""
     failure_if_no_rows: Result | None
     max_retries: int
@@ -129,8 +131,8 @@ class EngineAdapter(ABC):
 
     @abstractmethod
     def record_constraints(self) -> RecordConstraints:
-        """Return the rules that operations from a ``Workload`` class or a trace must meet for the native engine to send
-        them."""
+        """Return the native engine's restrictions on records for this database, such as UTF-8 values. Operations
+        generated in Python are checked against them."""
 
     @abstractmethod
     def create_phase_engine(
@@ -139,16 +141,18 @@ class EngineAdapter(ABC):
         """Create the native engine that runs one phase. The driver must be open. If ``threads`` is 0, the adapter
         chooses the number.
 
-        ``plan`` has the keyword arguments of ``PhaseEngine``, such as the number of clients. It also has ``strict`` and
-        ``retries_inserts``, which only TiKV's ``Engine`` takes.
+        ``plan`` has the keyword arguments for the engine's constructor, such as the number of clients. Adapters for
+        databases other than TiKV must remove the two TiKV-only arguments, ``strict`` and ``retries_inserts``.
         """
 
     def create_statement_adapter(self, work: SingleStatementOperation) -> EngineAdapter:
-        """Return an adapter that sends a scenario's statements instead of records. Only SQL servers support this."""
+        """Return an adapter that makes the native engine run the custom SQL statement in ``work``, rather than the
+        standard YCSB operations. Only SQL databases support this."""
         raise NotImplementedError
 
     def call_counts(self) -> Mapping[str, CallCounts]:
-        """Return the counts of the scenario statements that the engine has sent so far, by operation name."""
+        """Return the calls, rows and bytes counted so far for custom SQL statements, by operation name. The result is
+        empty for standard YCSB workloads."""
         return {}
 
     def is_script_error(self, error: str) -> bool:

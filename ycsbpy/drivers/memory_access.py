@@ -1,7 +1,7 @@
 """The key-value API of the memory driver.
 
-Transactions read a snapshot. Pessimistic transactions do not wait for each other: they fail with a conflict if a key
-that they locked was changed.
+Transactions read a snapshot. There are no real locks, so pessimistic transactions are only emulated: the commit fails
+with a conflict if another client has changed a key that was read for update.
 """
 
 from __future__ import annotations

@@ -99,7 +99,8 @@ class RowCodec:
         return decode_row(data, self._names, fields, self._any_names)
 
     def merge(self, data: bytes, values: Mapping[str, bytes]) -> bytes:
-        """Return the row ``data`` with the fields in ``values`` changed. Columns that are not configured are kept."""
+        """Update the encoded row ``data`` with ``values``, and return the new encoding. All other columns are
+        preserved, even if the row has more columns than this codec has fields."""
         row = decode_row(data, self._all_names, None, self._any_names)
         if len(encode_row(row, self._all_columns, self._any_names)) != len(data):  # some columns were not decoded
             raise ValueError(f"the row has a column above {len(self._all_names)}, or a column twice")

@@ -19,12 +19,13 @@ __all__ = ["DatabaseRegistryEntry", "UrlSyntax", "install_command"]
 
 @dataclass(frozen=True, kw_only=True)
 class UrlSyntax:
-    """The connection URL syntax that a database accepts in place of its name."""
+    """The syntax of a database's connection URLs, such as ``postgres://user@host/db``."""
 
     schemes: tuple[str, ...]
     example: str
     parse_url: Callable[[DatabaseUrl], dict[str, str]]
-    """Returns the properties that a URL sets, without their prefix. Raises ``UsageError``."""
+    """Parses a URL into property values, keyed by short names such as ``host`` for ``pg.host``. Raises
+    ``UsageError``."""
     defaults_by_scheme: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """Default property values that apply only with a particular URL scheme."""
 

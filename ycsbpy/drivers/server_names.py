@@ -21,8 +21,10 @@ _SERVER_IMPORT_PATHS = (
 )
 SERVERS: tuple[DatabaseRegistryEntry, ...] = tuple(map(resolve_name, _SERVER_IMPORT_PATHS))
 SERVER_DRIVERS = {name: server for server in SERVERS for name in (server.name, *server.aliases)}
-"""The database entries by go-ycsb name and alias. A plugin with the same name takes precedence, because it may predate
-the built-in driver."""
+"""The built-in databases, by name and alias.
+
+A plugin with the same name takes precedence, so that adding a built-in driver does not break an existing plugin.
+"""
 
 
 def aliases() -> list[str]:

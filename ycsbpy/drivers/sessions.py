@@ -1,8 +1,8 @@
-"""The session interface between scenarios and database servers. Each operation gets a session, which may pin a
-connection.
+"""The session interface through which scenarios use databases such as MySQL and Redis.
 
-For these databases, ``Driver.access`` returns a ``SessionFactory``. A database overrides the calls that it supports;
-the others raise an error that suggests an alternative.
+The driver supplies a ``SessionFactory`` through ``Driver.access``. Each operation then gets a ``Session``, which may
+pin a connection. A database overrides the calls that it supports; the others raise an error that suggests an
+alternative.
 """
 
 from __future__ import annotations
@@ -52,8 +52,7 @@ _MAX_STATEMENT_GROUPS, _MAX_STATEMENTS = 200, 25_000
 class StatementError(AccessError):
     """A scenario's statement or command has failed.
 
-    If ``is_script_error`` is true, the cause is a script error that the user must fix, so the report shows the
-    scenario's source line.
+    ``is_script_error`` marks a bug in the user's code, such as invalid SQL. The report then shows the source line.
     """
 
     is_autocommit_conflict = False
@@ -95,10 +94,11 @@ class StatementCountersByText(dict[str, StatementCounter]):
 
 
 class Session(Access):
-    """The database session of one scenario operation.
+    """The database session of one scenario operation. SQL databases add an ``sql`` method, and command-based databases
+    add ``command``.
 
-    After the operation, the runner calls ``check_ended`` unless the operation failed, and then ``release``. SQL
-    databases add an ``sql`` method, and command-based databases add ``command``.
+    After a successful operation, the caller uses ``check_ended`` to detect a transaction that was left open. The caller
+    must always ``release`` the session.
     """
 
     uses_keys = False
@@ -127,8 +127,10 @@ class Session(Access):
         """Return the connection to the pool, or close it if it cannot be reused."""
 
     def begin(self, *, pessimistic: bool = False, isolation: str = "") -> Transaction:
-        """Begin a transaction. ``isolation`` is the user's choice: an SQL isolation level, ``optimistic`` or
-        ``pessimistic``."""
+        """Begin a transaction. ``pessimistic`` selects locking rather than optimistic concurrency control.
+
+        ``isolation`` is the text of the user's ``transaction=`` option, such as ``"serializable"`` or ``"optimistic"``.
+        """
         raise self._key_value_error()
 
     def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]:
@@ -161,7 +163,8 @@ class Session(Access):
 
 
 class SessionFactory(ABC):
-    """Creates a session for each scenario operation, and counts the statements."""
+    """Creates a database session for each scenario operation, and keeps statistics on the SQL statements or commands
+    that these sessions send."""
 
     seconds: float
     """The timeout of one call, and of a transaction including its retries."""
@@ -169,14 +172,16 @@ class SessionFactory(ABC):
     has_scenario_tables = False
     """Whether the scenario declares its own tables with ``tables=``.
 
-    On an SQL server, such a scenario cannot use key-value calls such as ``db.get``. These calls store their data in a
-    separate table, which ycsbpy's metadata cannot track in addition to the declared tables.
+    On an SQL server, this disables key-value calls such as ``db.get``. They would need an extra table, and ycsbpy
+    manages either that table or the declared ones, not both.
     """
     only_counts_rows = False
     """Whether the operations ignore the values in SQL results, so that rows may be returned as empty tuples."""
     continues_after_errors = False
-    """Whether a transaction can continue after a statement fails with an error that the scenario allows (``expect=``).
-    If so, ``Session.begin`` accepts ``is_expected``."""
+    """Whether a transaction can continue after one of its statements fails.
+
+    If so, ``Session.begin`` takes a predicate, ``is_expected``, that selects the errors to recover from.
+    """
     merges_inserts = False
     """Whether a load's transactions can merge single-row INSERTs into multi-row statements (see
     ``scenario/batch_loader.py``)."""

@@ -24,7 +24,11 @@ ALWAYS_RETRIED_ERRORS = CONFLICT_ERRORS | {
     "max_timestamp_not_synced", "not_leader", "proposal_dropped", "proposal_in_merging_mode", "region_not_found",
     "region_not_initialized", "request_discarded", "server_is_busy", "stale_command", "undetermined_result",
 }  # fmt: skip
-"""The errors that are retried even before the first successful operation."""
+"""The errors that a load always retries, such as timeouts and deadlocks.
+
+Other transient errors can also mean a wrong address or setting. A load retries those only after a successful operation
+has shown that the setup works.
+"""
 
 TRANSIENT_ERRORS = ALWAYS_RETRIED_ERRORS | {
     "no_connection", "not_sent", "unavailable",

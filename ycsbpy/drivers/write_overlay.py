@@ -61,7 +61,8 @@ class _OverwrittenRanges:
         self._edges[first:last] = [edge for edge, index in ((start, first), (end, last)) if index % 2 == 0]
 
     def skip_overwritten_start(self, keys: _ScanRange) -> _ScanRange:
-        """Return the scan range without any leading part that is fully overwritten or deleted."""
+        """Advance the start of a scan past the keys that the current transaction has overwritten or deleted, and return
+        the remaining range."""
         if not keys.reverse:
             if (index := bisect_right(self._edges, keys.start)) % 2:
                 return keys._replace(start=self._edges[index])

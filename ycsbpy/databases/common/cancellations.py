@@ -1,9 +1,10 @@
 """Cancels statements on the server after the client has stopped waiting for them.
 
-A server does not notice when the connection of a running statement is closed. The statement would keep running, hold
-its locks and connection, and distort this run and the next. So each call without a response is tracked as an
-``AbandonedCall``, whether it came from ``CallRunner``, a scenario or the native engine. Each database implements only a
-single cancel attempt; this module does the retries.
+Closing the connection is not enough, because a server does not notice that during a statement. The statement would keep
+its locks and connection, and distort this run and the next.
+
+Each database subclasses ``AbandonedCall`` to send a cancel request. ``CallCanceller`` retries that request until the
+statement has ended.
 """
 
 from __future__ import annotations
@@ -28,15 +29,18 @@ _MAX_CONCURRENT_CANCELS = 8
 _MAX_CANCEL_ATTEMPTS = 20
 """The maximum number of cancel requests for one statement. Only requests that reach a server count.
 
-One request is not enough, because a load balancer may send it to the wrong server. Also, a statement cannot be
-cancelled while it waits in a connection pooler's queue. So the count is reset whenever that queue may have advanced,
-which is when another abandoned statement ends.
+A request can have no effect for two reasons:
+
+- A load balancer has sent the request to the wrong server.
+- The statement is still queued in a connection pooler, behind other statements. To allow for long queues, the count
+  restarts whenever another statement is successfully cancelled.
 """
 _ATTEMPT_TIMEOUT_S = 5.0
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
 _EXPEDITED_CANCEL_DELAY_S = 0.005
 _FINISH_TIMEOUT_S = 3.0
-"""How long ``wait_for_cancellations`` waits for the next abandoned call to end."""
+"""The timeout for pending statement cancellations. If none completes within this time, ``wait_for_cancellations`` gives
+up."""
 
 
 class CannotCancelError(Exception):

@@ -36,8 +36,8 @@ class Connector(ABC, Generic[C]):
     connect_timeout_s: float = 10.0
     """The timeout of ``connect``."""
     reconnects = ReconnectTracker()
-    """Tracks reconnects after a failover. Each database sets an instance that recognises its errors such as "read
-    only"."""
+    """Decides which connections to reopen after a failover. Subclasses replace this default with a tracker configured
+    with their database's failover errors, such as "read only"."""
 
     @abstractmethod
     async def connect(self) -> C:
@@ -162,7 +162,8 @@ class Pool(ConnectionSource[C]):
     async def fill(self, count: int) -> None:
         """Grow the pool to ``count`` open connections, so that no operation waits for a login.
 
-        On failure, close the new connections to free them for other clients, and raise ``ClusterError``.
+        Raises ``ClusterError`` if a connection fails. The pool then shrinks to its previous size, so that it does not
+        use up the server's connection limit.
         """
         size, before = self.size, len(self)
         self.size = max(size, count)

@@ -30,7 +30,7 @@ _MIN_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
 class _LoginProvider(Protocol):
-    """The part of ``ServerAdapter`` that ``EngineConnections`` uses."""
+    """The interface for logging in to a database and sizing its connection pools. ``ServerAdapter`` implements it."""
 
     reconnects: ReconnectTracker
     ready_timeout_s: float
@@ -54,7 +54,7 @@ class _ConnectionSlot:
     thread_index: int
     is_open: bool = False
     server_label: str = ""
-    """The server of the slot's latest connection."""
+    """The name of the server that was last connected to, such as ``mysql at 127.0.0.1:3306``."""
     failover_count_at_connect: int = 0
     """The value of the driver's failover counter when this connection was opened. A connection that is older than its
     server's last suspected failover must be reopened."""
@@ -66,7 +66,8 @@ class _ConnectionSlot:
 
 
 class EngineConnections(NativeEngine):
-    """Manages the connections of a native server engine. It is created on the driver's event loop, and runs there."""
+    """Opens database connections for the C++ load generator, and replaces lost ones. Create it on the driver's event
+    loop, where its tasks run."""
 
     engine: ServerEngine
 

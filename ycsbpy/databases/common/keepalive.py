@@ -1,4 +1,5 @@
-"""TCP keepalive, so that a statement with a timeout of days still ends soon after its server has vanished."""
+"""Enables TCP keepalive, which detects a dead server during long statements such as schema changes. These statements
+have practically no timeout."""
 
 from __future__ import annotations
 

@@ -51,8 +51,10 @@ class ReconnectTracker:
         return rejection.error in self._failover_errors or rejection.detail in self._failover_errors
 
     def record_failover_error(self, server: str, message: str) -> None:
-        """Handle an error such as "read only" by having all connections to the server reopened, unless that was done
-        just before. Call this on the event loop, because it writes to the connection log."""
+        """Mark all connections to a server for reopening after a failover error, such as "read only".
+
+        Nothing happens if they were marked very recently. This method is not thread-safe, so call it on the event loop.
+        """
         if self.try_mark_for_reconnect(server):
             connection_log().record_reconnect_round(server, message)
 

@@ -1,4 +1,5 @@
-"""Records in databases without a schema: the order of their fields, and go-ycsb's JSON for Redis and etcd."""
+"""Helpers for storing YCSB records in schemaless databases. They sort a record's fields, and encode it in the JSON
+format that go-ycsb uses for Redis and etcd."""
 
 from __future__ import annotations
 
@@ -62,7 +63,8 @@ def encode_base64_values(values: Mapping[str, bytes]) -> dict[str, str]:
 
 
 def json_unsupported_reason(config: Config) -> str:
-    """Return why the native engine cannot handle these records as JSON, or an empty string if it can."""
+    """Return an error message if the configured field names may need escaping in JSON, which the native engine does not
+    support. Otherwise return an empty string."""
     if is_json_safe_name(config.text("fieldnameprefix")):
         return ""
     return "fieldnameprefix has characters that JSON may escape"

@@ -1,7 +1,10 @@
 """Samples the server-side activity of the benchmark's sessions several times a second, and aggregates the samples.
 
 The intervals are random, so that samples do not synchronise with a target rate. Each sample is weighted by the time
-since the previous one. Statement texts from the server stay in memory: the report contains only the scenario's texts.
+since the previous one.
+
+SQL texts read from the server are never written to the report. The report shows the matching SQL from the benchmark
+script instead.
 """
 
 from __future__ import annotations
@@ -42,8 +45,10 @@ _MAX_STATEMENT_CHARS = 300
 _MAX_TIME_BUCKETS = 240
 _LITERAL_PATTERN = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
 _MIN_PREFIX_MATCH_FRACTION = 0.6
-"""The threshold for recognising a scenario's statement in an SQL text that the server shows. Their common prefix must
-cover this fraction of the statement. The rest may differ, because a driver may rewrite it."""
+"""The fraction of a benchmark statement, counted from its start, that must match the SQL shown by the server.
+
+An exact match is not required, because a driver may rewrite the rest of the statement.
+"""
 
 
 def session_application_name(config: Config) -> str:
@@ -74,7 +79,11 @@ class ActivitySample(NamedTuple):
 
 @dataclass
 class _TimeBucket:
-    """A time bucket of consecutive samples, with the sum of their timestamps and their session counts per activity."""
+    """One point in the time series of server activity, averaged over several consecutive polls of the server's
+    sessions.
+
+    The timestamps and session counts are stored as sums. Divide them by ``sample_count`` to get the means.
+    """
 
     sample_count: int = 0
     timestamp_sum_s: float = 0.0
@@ -89,10 +98,11 @@ class _TimeBucket:
 
 
 class ActivitySampler:
-    """Polls what a server's sessions are doing or waiting for, about every ``pause_s`` seconds.
+    """Polls what a server's sessions are doing or waiting for. A failed poll is skipped.
 
-    A failed poll is skipped. The callback ``close`` runs when sampling ends. Polls are at least ``min_pause_s`` apart,
-    so that the server does not return a cached result.
+    - ``pause_s``: the mean of the random intervals between polls.
+    - ``min_pause_s``: the shortest interval. InnoDB, for example, returns stale lock data if it is polled too often.
+    - ``close``: a callback that runs when sampling ends.
     """
 
     def __init__(
@@ -244,9 +254,11 @@ def mask_literals(text: str) -> str:
 
 
 def _match_statement(sampled_text: str, statements: Mapping[str, str]) -> str:
-    """Return the scenario statement that matches a text shown by the server, or an empty string.
+    """Identify which of the benchmark's SQL statements a server session is running. Return an empty string if none
+    matches.
 
-    Either text may be truncated. ``statements`` maps each statement to its form without literals.
+    ``sampled_text`` is the SQL that the server shows. ``statements`` maps each candidate to its text without literals.
+    Matching is by prefix, because long texts are truncated.
     """
     text = statement_name(sampled_text)
     if text in statements:

@@ -39,8 +39,11 @@ _KEEP_CONNECTION, _CLOSE_CONNECTION, _RECONNECT = range(3)
 
 
 class ServerAdapter(EngineAdapter):
-    """The Python side of the native engine for one database: logs in its connections, classifies errors, and supplies
-    settings and SQL texts to the C++ protocol codec.
+    """The database-specific Python code that supports the native (C++) engine. A subclass:
+
+    - opens and authenticates the engine's connections;
+    - classifies the server's errors;
+    - supplies settings and SQL texts.
 
     Each phase has its own instance. Engine threads call ``classify_error`` and ``handle_engine_request`` synchronously.
     """
@@ -52,7 +55,8 @@ class ServerAdapter(EngineAdapter):
     """Whether all connections must be open before the phase starts. If false, the phase starts once each engine thread
     has one open connection in each connection pool."""
     failover_errors: ClassVar[frozenset[str]] = frozenset()
-    """Additional error names that indicate a failover, and so trigger a reconnect."""
+    """The names of errors that indicate a failover, and so make the native engine reconnect. Errors that already make
+    the Python driver reconnect need not be listed."""
 
     product_name: str
     """The database's name in messages, such as ``mysql`` or ``TiDB``."""
@@ -62,11 +66,8 @@ class ServerAdapter(EngineAdapter):
     """The timeout of a call."""
     connect_timeout_s = 10.0
     ready_timeout_s = 0.0
-    """A lower bound on the timeout for the native engine's connections to become ready before a phase.
-
-    Normally the connect timeout applies. Subclasses set this to allow more time if each connection first prepares many
-    statements.
-    """
+    """The timeout for initialising connections after login, for subclasses that prepare many statements on each
+    connection. It applies only if it is longer than the normal connect timeout."""
     reconnects = ReconnectTracker()
     """The failover state, shared with the Python driver's connections."""
     dedicated_threads_per_core = 0
@@ -83,7 +84,8 @@ class ServerAdapter(EngineAdapter):
         return "strict checks need TiKV" if work.has_strict_checks else ""
 
     def shared_thread_count(self, clients: int) -> int:
-        """Return the default number of engine threads if each thread serves many clients."""
+        """Return the number of native engine threads to spread ``clients`` over: about one per 16 clients, limited by
+        the available CPU cores."""
         return max(1, min(max_engine_threads(), clients // _MIN_CLIENTS_PER_THREAD))
 
     def default_thread_count(self, clients: int, *, is_closed_loop_run: bool) -> int:
@@ -124,8 +126,8 @@ class ServerAdapter(EngineAdapter):
     def classify_error(self, code: str, message: str) -> Result | None:
         """Convert a server error to a ``Result``, or return ``None`` if the connection must be closed.
 
-        For a missing table, return the outcome ``NOT_FOUND``. The native engine reuses the result for later errors with
-        the same ``code``.
+        Implementations must map a "no such table" error to the outcome ``NOT_FOUND``. The caller caches the results by
+        ``code``.
         """
 
     @abstractmethod
@@ -134,7 +136,7 @@ class ServerAdapter(EngineAdapter):
         text."""
 
     def server_label_of(self, wire: Wire) -> str:
-        """Return the name of the server that ``wire`` is connected to, for messages."""
+        """Return the name of the server that a socket is connected to, such as ``mysql at 127.0.0.1:3306``."""
         return f"{self.product_name} at {wire.address}" if wire.address else self.server_label
 
     def on_connection_lost(self, pool: int) -> None:

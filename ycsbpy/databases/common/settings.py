@@ -31,7 +31,8 @@ def tag_as_go_ycsb(*properties: Property) -> tuple[Property, ...]:
 
 
 def timeout_property(prefix: str, *, differs: str = "go-ycsb waits forever") -> Property:
-    """Define the property ``PREFIX.timeout``, the timeout of one call."""
+    """Define the property ``PREFIX.timeout``, the timeout of one call. ``differs`` is a remark for the manual on how
+    go-ycsb behaves differently."""
     return Property(
         f"{prefix}.timeout",
         Kind.DURATION,

@@ -19,7 +19,10 @@ __all__ = ["TlsContext", "describe_tls_failure", "tls_context", "verification_le
 
 
 class TlsContext(ssl.SSLContext):
-    """An ``SSLContext`` that remembers its files, because the native engine has an OpenSSL of its own."""
+    """An ``SSLContext`` that also stores the paths of its certificate and key files.
+
+    The C++ engine cannot use Python's ``SSLContext``, so it builds its own TLS context from these files.
+    """
 
     files: Mapping[str, Path]
     """The paths of the TLS files, keyed by ``ca``, ``cert`` and ``key``."""

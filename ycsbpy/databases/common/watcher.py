@@ -1,32 +1,38 @@
-"""Reads a database's settings and counters before and after a phase, for analysis by ``ycsbpy.diagnosis``.
+"""Reads a database's settings and counters before and after a benchmark phase, to diagnose bottlenecks.
 
-Each database supplies a function that returns a ``ServerStatsSnapshot`` with any of these counters:
+Each database translates its statistics to the common counter names below. All counters are optional, and ``_s`` means
+seconds.
 
-====================================  =====================================================================
-``uptime_s``                          the time since the server started
-``requests``, ``writes``              data requests from all clients, and the writes among them
-``syncs``, ``sync_s``                 log syncs, and their time
-``most_syncs``                        replaces ``syncs`` if only an upper bound is known
-``pages``, ``misses``, ``miss_s``     page requests, cache misses, and the time of the misses
-``untimed_misses``                    ``misses`` again, if activity samples count their time as running
-``lock_waits``, ``lock_s``            row lock waits, and their time
-``conflicts``, ``deadlocks``          writes retried after a conflict; deadlocks
-``serialization_failures``            replaces ``deadlocks``: transactions aborted by other conflicts
-``evictions``                         records evicted to free memory
-``full_scans:T``, ``scanned_rows:T``  full scans of table T, and their rows; T is empty if unknown
-``indexed_rows``, ``changed_rows``    rows read through indexes; rows updated or deleted
-``temporary_bytes``                   bytes that sorts and joins wrote to temporary files
-``commands:C``, ``command_s:C``       calls of command C and their time, on a single-threaded server
-``A_s``, ``A_s:S``                    the time that all calls, or statement S, spent in ``Activity`` A
-====================================  =====================================================================
+Counters for the whole server:
 
-On TiDB, S is the statement's ``normalize_statement``, or only its verb, and there are also ``executions:S``,
-``read_rows:S`` and ``skipped_rows:S``. ``commits``, ``written_keys``, ``inserts`` and ``timestamps`` count only the
-benchmark's statements. ``plan_misses:S`` counts plan cache misses, including ``uncacheable:S``; a connection may need
-up to ``plans:S`` plans.
+- ``uptime_s``: the time since the server started.
+- ``requests``, ``writes``: data requests from all clients, and the writes among them.
+- ``syncs``, ``sync_s``: log syncs. ``most_syncs`` replaces ``syncs`` if only an upper bound is known.
+- ``pages``, ``misses``, ``miss_s``: page requests and cache misses.
+- ``untimed_misses``: cache misses during which the server shows the session as running, not as waiting.
+- ``lock_waits``, ``lock_s``: row lock waits.
+- ``conflicts``: writes retried after a conflict.
+- ``deadlocks`` or ``serialization_failures``: transactions aborted by deadlocks, or by other conflicts.
+- ``evictions``: records evicted to free memory.
+- ``indexed_rows``, ``changed_rows``: rows read through indexes, and rows updated or deleted.
+- ``temporary_bytes``: bytes that sorts and joins wrote to temporary files.
+- ``running_s``, and likewise for each other ``Activity``: the time spent in that state. A database can supply an
+  ``ActivitySampler`` instead.
 
-A database may add further counters for ``ServerStatsSnapshot.confirm_durability``. It reports server time per activity
-either as counters such as ``running_s``, or through a ``ActivitySampler``.
+Counters for one table, command or statement have its name after a colon:
+
+- ``full_scans:orders``, ``scanned_rows:orders``: full scans of the table ``orders``. The name is empty if unknown.
+- ``commands:get``, ``command_s:get``: calls of the command ``get`` on a single-threaded server.
+- ``running_s:commit``: the running time of the statement ``commit``.
+
+TiDB names a statement by its normalised text or its first keyword, and adds:
+
+- ``executions``, ``read_rows``, ``skipped_rows``: totals per statement.
+- ``plan_misses``, ``uncacheable``: plan cache misses per statement, and those due to an uncacheable plan.
+- ``plans``: the maximum number of cached plans that a statement needs per connection.
+- ``commits``, ``written_keys``, ``inserts``, ``timestamps``: totals over the benchmark's statements.
+
+A database may add further counters to verify the durability of writes.
 """
 
 from __future__ import annotations
@@ -65,7 +71,7 @@ __all__ = [
 ]
 
 SETTINGS_AND_COUNTERS_LABEL = "the server's settings and counters"
-"""The text that a warning uses for all server statistics together, when none could be read."""
+"""The phrase that names the missing data in a warning, if no server statistics could be read."""
 
 CounterMapping = Mapping[str, tuple[str, float]]
 """Maps each server counter to the ycsbpy counter that it is added to, and a scale factor."""
@@ -98,8 +104,8 @@ class CounterSample(NamedTuple):
 
 
 class StatsCollector(Protocol):
-    """Collects server statistics that are not simple counters, such as per-statement times. Both methods may raise
-    ``ClusterError``."""
+    """Collects server statistics that are not simple counters, such as per-statement times. ``before_phase`` and
+    ``after_phase`` may raise ``ClusterError``."""
 
     async def before_phase(self) -> None: ...
 
@@ -110,17 +116,20 @@ class StatsCollector(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class ServerStatsSnapshot:
-    """A snapshot of the counters and settings of a database's servers, taken before or after a phase.
+    """The counters and settings of a database's servers, read before or after a benchmark phase.
 
     - ``samples``: each server's counters, by address.
     - ``missing_data_reason``: which data could not be read, and why.
-    - ``requests_per_record``: the maximum number of requests that an operation sends, such as ``{"INSERT": 2}``.
-    - ``confirm_durability``: a function that checks the configured durability against the phase's counters.
+    - ``requests_per_record``: the maximum number of requests for one operation. ``{"INSERT": 2}`` means that inserting
+      a record takes up to two.
+
+    The driver also uses this object to pass on its optional monitoring helpers:
+
+    - ``confirm_durability``: checks the configured durability against the phase's counters.
     - ``sampler``: polls session activity during the phase.
     - ``collectors``: gather further statistics during the phase. Each key is a label for warnings.
 
-    ``sampler`` and ``collectors`` are ignored in the snapshot after the phase. ``ServerCounters`` documents the other
-    fields.
+    The last two are used only if supplied before the phase. ``ServerCounters`` documents the other fields.
     """
 
     samples: Mapping[str, CounterSample] = field(default_factory=dict)
@@ -176,9 +185,10 @@ class _TimestampedSnapshot(NamedTuple):
 
 
 class ServerWatcher:
-    """Reads a server before and after a phase, and adds its settings and counter deltas to the summary.
+    """Measures how a database server's counters change during a benchmark phase, and adds the changes and the server's
+    settings to the results.
 
-    All server drivers use this as their ``Watcher``. ``ping`` makes one no-op round trip.
+    The driver supplies two callbacks: ``read`` fetches the statistics, and ``ping`` makes one no-op round trip.
     """
 
     def __init__(
