@@ -35,10 +35,13 @@ if TYPE_CHECKING:
 __all__ = ["METADATA_TABLE", "TikvCatalog"]
 
 METADATA_TABLE = "ycsbpy.tables"
-"""The table that stores the metadata of all other tables.
+"""The table in which ycsbpy stores metadata about its benchmark tables.
 
-The key ``TABLE`` holds the manifest, ``TABLE/load-…`` a load's checkpoint, and ``TABLE:NAME`` any other entry. Table
-names contain no colon.
+For a table named ``usertable``, the keys are:
+
+- ``usertable``: the record count and record format (the manifest).
+- ``usertable/load-…``: the checkpoint of a load.
+- ``usertable:NAME``: any other entry. This is unambiguous, because table names contain no colon.
 """
 
 _CHECKPOINT_NAME_PATTERN = re.compile(r"load-[0-9a-f]{16}")
@@ -62,6 +65,7 @@ class TikvCatalog(Catalog):
         self._known_metadata_names = known_names
 
     async def notes(self, table: str) -> dict[str, str]:
+        """Return all metadata entries that ycsbpy has stored for a table, by name."""
         manifest, progress, others = await asyncio.gather(
             self._read_metadata(table, ""),
             self._scan_metadata(table, f"{table}/load-"),
@@ -95,6 +99,7 @@ class TikvCatalog(Catalog):
             start = keys[-1] + b"\0"
 
     async def write_note(self, table: str, name: str, text: str) -> None:
+        """Store one named metadata entry for a table."""
         self._raise_on_failure(
             await self._call_driver(
                 self._driver.insert,
@@ -108,6 +113,7 @@ class TikvCatalog(Catalog):
         return f"{self._config.text('fieldnameprefix')}0"
 
     async def delete_note(self, table: str, name: str) -> None:
+        """Delete one of a table's metadata entries."""
         self._raise_on_failure(await self._call_driver(self._driver.delete, METADATA_TABLE, _metadata_key(table, name)))
 
     async def forget(self, table: str) -> None:
@@ -209,9 +215,9 @@ def _metadata_key(table: str, name: str) -> bytes:
 
 
 def _metadata_name_from_key(table: str, key: bytes) -> str:
-    """Extract the name of a metadata entry from its key.
+    """Extract the name of a metadata entry from its key, such as ``NAME`` from ``usertable:NAME``.
 
-    Return an empty string if the key belongs to another table, or holds the manifest, which has no name.
+    Return an empty string if the key is only the table's name, or belongs to another table.
     """
     name = key[len(_encode_utf8(table)) + 1 :].decode(errors="replace")
     return name if _metadata_key(table, name) == key else ""
@@ -222,12 +228,12 @@ def _metadata_text(row: Row | None) -> str:
 
 
 def _row_if_ycsb_encoded(value: bytes, first_field: str) -> Row | None:
-    """Return the placeholder row ``{first_field: value}`` if ``value`` is an encoded YCSB record, otherwise ``None``.
+    """Check whether a stored value is a YCSB record, so that dropping a table does not delete an application's data.
 
-    Before a table is dropped, this distinguishes benchmark records from an application's data. The real row cannot be
-    returned, because the encoding stores no field names.
+    Return ``None`` if it is not. Otherwise return ``{first_field: value}``, because the real field names are not
+    stored.
 
-    A record without fields gives ``None``, because it is a single zero byte that any application could have written.
+    An empty record also gives ``None``: it is a single zero byte, which any application could have written.
     """
     try:
         _ROW_CODEC.decode(value)

@@ -44,10 +44,10 @@ down scans.
 _WAITING_MESSAGE_DELAY_S = 1.0
 _MIN_FREED_DISK_FRACTION_TO_AWAIT = 0.1
 _STORE_REPORT_WAIT_S, _DISK_MEASURE_INTERVAL_S = 12, 60
-"""The two delays before PD shows the disk space that a compaction has freed.
+"""How long to wait until PD shows the disk space that a compaction has freed.
 
-- A store reports to PD only every 10 s. The wait adds a margin.
-- Some TiKV versions measure their disk usage only once a minute.
+- 12 s for the next store heartbeat, which is sent every 10 s.
+- Up to 60 s more, because some TiKV versions measure their disk usage only once a minute.
 """
 
 

@@ -56,8 +56,8 @@ def raw_txn_mismatch_error(table: str, stored_mode: str) -> PropertyError:
 def is_mvcc_key(key: bytes) -> bool:
     """Return whether a key has the format of transactional (MVCC) data: a memcomparable key followed by a timestamp.
 
-    Used to filter the results of raw scans. Transactions store long values in the same column family as raw data, so a
-    raw scan can return MVCC keys. This affects tables with short names, whose key prefix the encoding leaves unchanged.
+    Used to filter MVCC keys out of raw scans. Transactions store long values in the same column family as raw data. The
+    encoding keeps a key's first eight bytes, so a scan for a short prefix such as ``users:`` finds both kinds of key.
     """
     if key.isascii():  # an encoded key never is, and decoding is slow
         return False

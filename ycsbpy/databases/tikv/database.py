@@ -200,9 +200,10 @@ class TikvDatabase(DatabaseUnderTest):
 
     @asynccontextmanager
     async def recording_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:
-        """Diagnose each measured phase and record cluster events, unless disabled.
+        """Record the TiKV cluster's events while the job runs.
 
-        In a sharded run, only the first shard queries PD and the stores.
+        If the ``diagnosis`` property is set, also collect the stores' metrics to find each phase's bottlenecks. With
+        several workers, only the first one queries PD and the stores.
         """
         job, pd, tls = running.job, self.tikv.pd, self.tikv.tls_files
         if not job.settings.shard.index and job.config.boolean("diagnosis"):
@@ -219,7 +220,11 @@ class TikvDatabase(DatabaseUnderTest):
 
     @contextmanager
     def publishing_to_dashboard(self, observer: Observer) -> Iterator[Observer]:
-        """Yield an observer that also feeds the playground's web page, if the cluster is this user's playground."""
+        """Yield an observer that also sends live results to the cluster's web dashboard.
+
+        Only local clusters that this user started with ``ycsbpy playground`` have a dashboard. For other clusters,
+        yield ``observer`` unchanged.
+        """
         home = None if self._discovered_pd is None else find_playground_by_pd(self.tikv.pd)
         if home is None:
             yield observer

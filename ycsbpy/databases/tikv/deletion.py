@@ -49,7 +49,8 @@ _KEYS_PER_REQUEST = 256
 _LOCK_POLL_INTERVAL_S = 0.1
 _LOCK_WAIT_NOTICE_MS = 2000
 _MEMCOMPARABLE_GROUP_BYTES = 8
-"""The number of leading bytes that memcomparable encoding leaves unchanged."""
+"""The group size of TiKV's memcomparable key encoding. A marker byte follows each group, so only a key's first eight
+bytes are the same after encoding."""
 
 
 @dataclass(slots=True)
@@ -72,7 +73,7 @@ class DeletionStats:
 class KeyDeleter(ABC):
     """Scans and deletes either the raw or the transactional keys of a cluster.
 
-    Keys are passed without the keyspace prefix. All methods raise ``CallFailed``.
+    Keys are passed without the keyspace prefix. If a request to TiKV fails, ``CallFailed`` is raised.
     """
 
     def __init__(self, regions: RegionClient, settings: TikvSettings) -> None:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 __all__ = ["MIN_RESERVE_FRACTION", "NO_RESERVE", "DiskReserve", "compute_disk_reserve", "fetch_disk_reserves"]
 
 MIN_RESERVE_FRACTION = 0.05
-"""The minimum disk reserve as a fraction of capacity, unless the reserve is disabled."""
+"""The minimum fraction of its disk that a TiKV store keeps free, unless ``storage.reserve-space`` is 0."""
 _DEFAULT_RESERVE_BYTES = 5 * GIB
 _HTTP_TIMEOUT_S = 2.0
 _MAX_CONCURRENT_REQUESTS = 32
@@ -52,7 +52,8 @@ def compute_disk_reserve(disk: Disk, setting: str = "") -> DiskReserve:
 
 
 def fetch_disk_reserves(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, DiskReserve]:
-    """Fetch each store's disk reserve from its status port."""
+    """Return how much disk space each TiKV store keeps free (``storage.reserve-space``), by store ID. The setting is
+    read from each store's HTTP status port."""
 
     def fetch(disk: Disk) -> DiskReserve:
         settings = fetch_store_settings(disk.address, disk.status_address, tls, _HTTP_TIMEOUT_S)

@@ -34,10 +34,10 @@ __all__ = ["DiskSpaceMonitor", "check_free_space", "watch_disks"]
 
 DISK_POLL_INTERVAL_S = 1.0
 _SMALL_LOAD_MAX_DISK_FRACTION = 0.1
-"""A load counts as small if it needs less than this fraction of a store's usable free space.
+"""The size limit for loading data onto an almost full disk, as a fraction of the store's usable free space.
 
-Small loads are allowed even on an almost full disk. They are stopped only before they would use half of the usable free
-space.
+A load below this limit is exempt from the usual minimum of free space. It may fill up to half of the usable space that
+is left.
 """
 _DISK_USAGE_FORECAST_S = 12
 """How many seconds ahead a load's disk usage is predicted. This must cover the ten seconds until a store next reports
@@ -79,6 +79,7 @@ class DiskSpaceMonitor(NullObserver):
         self.write_rate_known = asyncio.Event()
 
     def progress(self, progress: Progress) -> None:
+        """Update the estimated write rate from the load's latest progress report."""
         if progress.planned and progress.elapsed_ns:
             self._now_s = progress.elapsed_ns / 1e9
             self._bytes_per_second = self.size * progress.ended / progress.planned / self._now_s
@@ -107,8 +108,11 @@ class DiskSpaceMonitor(NullObserver):
         return ""
 
     def min_free_bytes(self, disk: Disk) -> float:
-        """Return how many bytes the load must leave free on a store's disk. The limit is computed once per store, so it
-        does not shrink as the disk fills."""
+        """Return how many bytes the load must leave free on a store's disk.
+
+        The amount can depend on the current free space. It is cached on first use, so that it stays constant while the
+        load fills the disk.
+        """
         return self._min_free_by_store.setdefault(disk.store, self._compute_min_free(disk))
 
     def describe_min_free(self, disk: Disk) -> str:

@@ -133,7 +133,8 @@ class TikvDriver(Driver):
 
     @classmethod
     def from_settings(cls, settings: TikvSettings, config: Config) -> Self:
-        """Create a driver, not yet connected, from the settings for TiKV and the names of the table and its fields."""
+        """Create an unconnected driver. ``settings`` has the TiKV options, and ``config`` supplies the table name and
+        field names."""
         if not settings.pd:
             raise config.error("tikv.pd", "is not set; write HOST:PORT of PD")
         for name, reason in cls.refusals(settings).items():
@@ -250,6 +251,7 @@ class TikvDriver(Driver):
 
     @property
     def modifies_in_two_calls(self) -> bool:
+        """Whether a read-modify-write is a separate read and update, rather than one transaction."""
         return self.settings.type != "txn"
 
     def describe(self) -> Mapping[str, str]:
@@ -329,6 +331,8 @@ class TikvDriver(Driver):
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
     ) -> Result:
+        """Read several records, pass them to the callback ``change``, and write the fields that it returns."""
+
         async def work(calls: KeyValueCalls) -> Result:
             stored = await calls.get_many(keys, to_write=True)
             if any(key not in stored for key in keys):

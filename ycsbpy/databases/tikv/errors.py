@@ -1,17 +1,21 @@
-"""Decides from TiKV's errors whether a write may have taken effect. All TiKV drivers use these rules.
+"""Classifies TiKV's errors by whether a write may have been applied. All TiKV drivers use these rules.
 
-A write that ended with an error is ``FAILED`` only if it certainly did not take effect and never will. Otherwise it is
-``UNKNOWN``. This depends on two things.
+A write that ends with an error is reported as ``FAILED`` only if it was certainly not applied and never will be.
+Otherwise it is ``UNKNOWN``.
 
-*What the error proves about its own attempt* (``ApplyGuarantee``). A store rejects most requests before proposing them
-to Raft, or while applying the entry, with the same result on every replica. A rejected attempt will not take effect.
-But ``stale_command`` (the leader changed) and ``region_not_found`` (the peer was removed) are also returned for
-requests that were already proposed, and the next leader may commit their entries. A broken connection proves nothing.
+For a single attempt:
 
-*What is known about earlier attempts.* Client libraries retry by themselves. The first attempt may have taken effect
-although its response was lost, and the second may then fail because the server is busy. So an error decides the whole
-operation only if no earlier attempt can have taken effect, or if the request itself is invalid (too large, wrong column
-family), because then every attempt was rejected.
+- Most errors mean "not applied". The store rejected the request before proposing it to Raft, or every replica rejected
+  it when applying the entry.
+- ``stale_command`` (the leader changed) and ``region_not_found`` (the peer was removed) mean "maybe applied". The
+  request may be in the Raft log, and the next leader may commit it.
+- A broken connection also means "maybe applied".
+
+Client libraries retry, so earlier attempts matter too. For example, the first attempt is applied but its response is
+lost, and the second fails because the server is busy. A write is therefore ``FAILED`` only in two cases:
+
+- Every attempt was "not applied".
+- The request itself is invalid (too large, wrong column family), so no attempt can have succeeded.
 """
 
 from __future__ import annotations
@@ -109,7 +113,8 @@ GUARANTEE_BY_REGION_ERROR: Mapping[str, ApplyGuarantee] = {
     "data_is_not_ready": ApplyGuarantee.MAYBE_APPLIED,
     "bucket_version_not_match": ApplyGuarantee.MAYBE_APPLIED,
 }
-"""Maps each field of ``errorpb.Error`` to whether the write may have been applied. Unlisted fields prove nothing."""
+"""Maps each kind of Region error (a field of ``errorpb.Error``) to whether the write may have been applied. After an
+unlisted error, the write counts as possibly applied."""
 
 
 def _compile_patterns(*known: tuple[str, str]) -> Sequence[tuple[re.Pattern[str], str]]:

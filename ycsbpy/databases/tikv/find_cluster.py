@@ -34,7 +34,8 @@ class Cluster:
 
     @property
     def is_embedded(self) -> bool:
-        """Whether the cluster is ycsbpy's embedded implementation, as PD's version string shows."""
+        """Whether the cluster is ycsbpy's small TiKV emulator for learning and tests, rather than real TiKV. The
+        emulator is recognised by PD's version string."""
         return self.is_newly_started or "+ycsbpy" in self.info.get("version", "")
 
 

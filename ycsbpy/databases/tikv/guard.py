@@ -27,12 +27,15 @@ if TYPE_CHECKING:
 __all__ = ["OWN_CLUSTERS_ENV_VAR", "ClusterSafetyChecker"]
 
 OWN_CLUSTERS_ENV_VAR = "YCSBPY_OWN_CLUSTERS"
-"""The environment variable that lists the PD addresses of disposable clusters. These get the same relaxed safety checks
-as the user's local playgrounds."""
+"""The environment variable that lists the PD addresses of disposable test clusters. On these clusters, some unsafe
+actions are allowed, such as mixing raw and transactional data."""
 
 _CHECK_TIMEOUT_S, _ADVISORY_CHECK_TIMEOUT_S = 10.0, 1.0
-"""The timeouts of the cluster safety checks: the minimum for a check that can reject the job, and a shorter one for a
-check that can only warn."""
+"""The timeouts for querying the cluster during a safety check.
+
+A check that can reject the job waits 10 s, which ``tikv.timeout`` can extend. A check that can only warn gives up after
+1 s.
+"""
 _WAITING_MESSAGE_DELAY_S = 3.0
 
 
@@ -51,15 +54,18 @@ class ClusterSafetyChecker:
     notify: Callable[[str], None] = field(default=lambda _: None)
 
     def new_pd_directory(self) -> PdDirectory:
-        """Create a ``PdDirectory`` for the cluster. The caller must close it."""
+        """Create a client that looks up the cluster's Regions and stores in PD. The caller must close it."""
         if isinstance(self.driver, TikvDriver) and self.driver.settings == self.cluster.tikv:
             return self.driver.directory()
         return PdDirectory(self.cluster.tikv)
 
     @property
     def is_forced(self) -> bool:
-        """Whether the user gave ``--force``. Setting ``force`` in a properties file does not count, because the file
-        may be meant for another cluster."""
+        """Whether the user gave ``--force`` to override the safety checks.
+
+        ``force`` in a properties file is ignored. Otherwise, reusing a test cluster's file could disable the checks in
+        production.
+        """
         config = self.cluster.config
         return config.boolean("force") and config.rank("force") >= Rank.OPTION
 
@@ -88,10 +94,10 @@ class ClusterSafetyChecker:
             self.reject_unless_forced(danger, "write tikv.cf=default")
 
     async def check_raw_access_is_safe(self, table: str, *, splits: bool = False) -> None:
-        """Reject raw access to a cluster that has transactional data.
+        """Reject use of the raw API on a cluster that has transactional data.
 
-        With API V1, both kinds of data share Regions. TiKV splits a large or hot Region at a raw key, after which
-        transactional clients cannot use the Region.
+        With API V1, both kinds of data share Regions, and TiKV may split a large or hot Region at a raw key.
+        Transactional clients cannot decode such a Region boundary, so they lose access to the Region.
         """
         tikv = self.cluster.tikv
         if tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.is_newly_started:
@@ -144,7 +150,10 @@ class ClusterSafetyChecker:
             await calls.close()
 
     def is_users_playground(self) -> bool:
-        """Return whether the cluster is this user's playground, or was started for this command."""
+        """Return whether the cluster is only for tests, so that some safety checks can be relaxed.
+
+        This is true if ycsbpy started the cluster for this user, or if ``YCSBPY_OWN_CLUSTERS`` lists it.
+        """
         pd = self.cluster.tikv.pd
         if self.cluster.is_newly_started or set(pd) <= set(os.environ.get(OWN_CLUSTERS_ENV_VAR, "").split(",")):
             return True

@@ -43,7 +43,7 @@ def is_tidb_key(key: bytes) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class KeyCodec:
-    """Converts keys to and from the forms that TiKV stores and PD use.
+    """Encodes keys for requests to TiKV, and converts them to and from PD's format for Region boundaries.
 
     ``api_version`` is the ``kvrpcpb.APIVersion`` in requests: 0 for V1 and V1TTL, 2 for V2. ``is_txn`` is true for
     transactional data.

@@ -28,8 +28,10 @@ class LockRequestDispatcher:
     """A thread that serves one engine's lock resolution requests until the phase ends. Owns the resolver."""
 
     def __init__(self, engine: Engine, resolver: LockResolver, seconds: float) -> None:
-        """Create the thread without starting it. ``seconds`` is the timeout for determining whether a transaction was
-        committed."""
+        """Prepare a background thread that resolves transaction locks for ``engine``. Call ``start`` to run it.
+
+        ``seconds`` is the timeout for determining whether a transaction was committed.
+        """
         self._engine = engine
         self._resolver = resolver
         self._seconds = seconds

@@ -34,8 +34,8 @@ class LockState(IntEnum):
     request's ``Context.resolved_locks``, and retry immediately.
     """
     COMMITTED = 2
-    """The lock's transaction is committed, and its changes belong to the blocked read's snapshot. Never returned for
-    writes.
+    """A read hit the lock of a transaction that committed before the read's snapshot, so the read must see the new
+    value. Never returned for writes.
 
     Add that transaction to the request's ``Context.committed_locks``, and retry immediately.
     """
@@ -46,7 +46,8 @@ class LockState(IntEnum):
 class LockResolution(NamedTuple):
     state: LockState
     pause_ms: int = 0
-    """How long to wait for an ``ALIVE`` lock, at most its remaining TTL."""
+    """How long to wait before retrying, if the transaction that holds the lock is still running. At most the lock's
+    remaining TTL."""
 
 
 class LockResolver(Protocol):

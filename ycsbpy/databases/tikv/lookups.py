@@ -36,7 +36,8 @@ class PdLookupThread:
         self._update_routes([(start, end)], [], needs_pd_leader=self._needs_timestamps)
 
     def start(self) -> None:
-        """Start serving lookups until the engine stops. The engine must already be running."""
+        """Start the thread that looks up Regions and store addresses for the native engine. The engine must already be
+        running, and the thread ends when the engine stops."""
         self._thread.start()
 
     def cancel(self) -> None:

@@ -89,6 +89,7 @@ class TikvNativeDriver(TikvPythonDriver):
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
+        """Return an error message for each setting that this driver does not support, by property name."""
         refused = dict(super().refusals(settings))
         if find_spec("ycsbpy._native.engine") is None:
             refused["tikv.driver"] = "the native engine is not built; reinstall ycsbpy"
@@ -161,13 +162,14 @@ class TikvNativeDriver(TikvPythonDriver):
         return self._caller
 
     async def serve_with(self, engine: NativeEngine) -> None:
-        """Make ``engine`` the native engine that executes key-value calls from Python code, and close the previous
-        engine."""
+        """Route this driver's key-value calls, such as ``get`` and ``put``, through ``engine``. The engine that handled
+        them before is closed."""
         before, self._call_engine = self._call_engine, BackgroundEngineRunner(engine, self.caller)
         if before is not None:
             await before.close()
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> contract.Access:
+        """Return the key-value API for a table, starting the native engine if necessary."""
         from ycsbpy._native.calls import NativeTableAccess
 
         start, end = map(self.codec.add_prefix, table_range(table, b""))

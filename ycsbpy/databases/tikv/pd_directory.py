@@ -101,7 +101,8 @@ class PdDirectory:
     """
 
     def __init__(self, settings: TikvSettings, codec: KeyCodec | None = None, client: PdClient | None = None) -> None:
-        """Create a directory that queries PD through ``client``, or through its own ``PdClient`` if none is given."""
+        """Set up Region and store lookups in PD. ``client`` is an existing PD connection to share; by default, a new
+        one is created."""
         self._codec = codec or KeyCodec()
         self.client = client or PdClient(settings)
         self._owns_client = client is None
@@ -111,7 +112,8 @@ class PdDirectory:
         self._stores: dict[int, _CachedAddress] = {}
 
     def close(self) -> None:
-        """Make this directory's running and future calls raise ``ClusterError``. A shared PD client stays open."""
+        """Cancel this object's PD requests. Running and later lookups raise ``ClusterError``. A PD connection that was
+        passed to the constructor stays open."""
         self._calls.cancel()
         if self._owns_client:
             self.client.close()
@@ -191,11 +193,11 @@ class PdDirectory:
         return self._call("GetGCSafePoint", pdpb.GetGCSafePointRequest(), pdpb.GetGCSafePointResponse).safe_point
 
     def disks(self) -> list[Disk]:
-        """Return the disk space of each store that has reported it and is not being removed.
+        """Return the disk capacity and free space of each TiKV store. Stores without statistics, or being removed, are
+        skipped.
 
-        Stores on localhost that report the same capacity are assumed to share one disk. This does not apply if the
-        capacity is a configured quota rather than the disk's size. A quota is assumed if used and available space add
-        up exactly to the capacity.
+        Stores on localhost with equal capacity are counted as sharing one disk. The exception is a store whose used and
+        free space add up exactly to its capacity, which indicates a configured quota.
         """
         disks, local, stores = [], {}, self.stores()
         with ThreadPoolExecutor(_MAX_CONCURRENT_CALLS) as pool:

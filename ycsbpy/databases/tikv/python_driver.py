@@ -44,9 +44,10 @@ _PROBE_READ_TIMEOUT_S = 3.0
 def new_calls(
     settings: TikvSettings, codec: KeyCodec, connections: int = 1, directory: PdDirectory | None = None
 ) -> RawKvClient:
-    """Create an unconnected raw KV client, which takes ownership of ``directory``.
+    """Create an unconnected client for TiKV's raw API.
 
-    Raises ``DriverError`` if a certificate cannot be read.
+    ``directory`` is used to look up Regions in PD, and is closed together with the client. Raises ``DriverError`` if a
+    certificate cannot be read.
     """
     return RawKvClient(
         directory or PdDirectory(settings, codec),
@@ -159,12 +160,14 @@ class TikvPythonDriver(TikvDriver):
         )
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
+        """Return the raw or transactional key-value API for a table."""
         seconds = self.settings.timeout_seconds
         if self._txn_client is None:
             return RawAccess(self.calls, table, seconds, atomic=atomic)
         return TxnAccess(self._txn_client, table, seconds, read_timestamps=read_timestamps)
 
     def failure(self, error: Exception) -> Failure:
+        """Classify a request's exception by whether a write may have been applied."""
         if isinstance(error, CallFailed):
             return error.failures[-1]
         return Failure(snake_case(type(error).__name__), ApplyGuarantee.MAYBE_APPLIED, str(error))

@@ -56,7 +56,11 @@ _OVERDUE_AFTER_S = 1.0
 """How long to wait for a store's response before asking PD whether the Region has a new leader. PD is then polled at
 this same interval."""
 _MIN_WRITE_WAIT_S = 4.0
-"""The minimum time that a write waits for its response, even if the Region has a new leader."""
+"""The minimum time to wait for the response to a write.
+
+A request to an unresponsive store is normally cancelled once another store becomes the Region's leader. Writes get this
+extra time, because they cannot safely be retried.
+"""
 _STALLED_STORE_FAILURE = Failure(
     "store_silent", ApplyGuarantee.MAYBE_APPLIED, "the store did not respond, and another one is now the leader"
 )
@@ -120,7 +124,8 @@ class StoreRpc(Generic[ResponseT]):
 
 
 class _RpcAttempt:
-    """A request that was sent to the leader of a key's Region."""
+    """An in-flight request to a TiKV store, tracked so that it can be cancelled if the store hangs and another store
+    becomes the Region's leader."""
 
     def __init__(self, rpc: Any, key: bytes, store_id: int, earliest_abandon_time: float) -> None:
         self.rpc = rpc

@@ -1,36 +1,36 @@
-"""The driver for ``tikv-client`` 0.0.4, the Rust client with Python bindings. Its wheels support only CPython 3.11.
+"""The TiKV driver based on ``tikv-client`` 0.0.4, the Rust client library with Python bindings.
 
-A ``RawClient`` has one connection to each store, so ``tikv.conncount`` clients are used round-robin. The client sends
-no batches, and converts keys and values byte by byte (about 20 ns per byte, while holding the GIL). It supports neither
-TLS nor API V2, times to live, compare-and-swap or reverse scans, and always asks for a timestamp before it reads
-transactional data.
+The library has these limitations:
 
-Each request times out after a fixed 2 s, and one call may make ten requests. This driver therefore enforces the timeout
-of the whole call (``tikv.timeout``) by cancelling the call. A cancelled write is ``UNKNOWN``.
+- Its wheels support only CPython 3.11.
+- It lacks TLS, API V2, TTLs, compare-and-swap, reverse scans, request batching, and one-phase and async commit.
+- It copies keys and values byte by byte, at about 20 ns per byte, while holding the GIL.
+- It always fetches a timestamp before a transactional read.
+- It waits only 1.5 s for another transaction's lock, and then fails with ``locked``. ``txn.retries`` applies.
+- It wrongly rolls back another client's async commit if that client was interrupted and left its locks behind. Set
+  ``tikv.async_commit=false`` on other clients to prevent this.
 
-*Errors.* The client's errors are only texts, and it retries without reporting earlier errors. After a lost response it
-waits at least 2 ms before it retries. So an error that is returned sooner belongs to the first attempt. If the call
-took longer, a failed write is ``UNKNOWN``, unless the error refuses the request itself (for example, because it is too
-large).
+The driver works around the following problems.
 
-*Scans can lose rows.* If a scan's response contains a region error (the leader moved, or the Region was split), the
-client treats the Region as empty. It keeps the outdated route until a get or put receives the same error. Such a scan
-returns too few rows, or starts after its start key. This driver therefore repeats every scan that is short, starts at
-another key or fails, with our own client (``raw_client``), and updates the route with a get. One case is not detected:
-a full scan that starts correctly, and skips a Region with an outdated route between two others. Use
-``tikv.driver=python`` to avoid this.
+*Connections.* A ``RawClient`` has one connection per store. The driver uses ``tikv.conncount`` clients round-robin.
 
-*Transactions* use two-phase commit, because the client has neither one-phase nor async commit. The client waits only
-1.5 s for the lock of another transaction, and then fails (``locked``). ``txn.retries`` applies to this error too. An
-open transaction that is dropped would panic, so each one is committed or rolled back, also if its operation is
-cancelled.
+*Timeouts.* The library allows a fixed 2 s per request, and up to ten requests per call. The driver cancels the call
+after ``tikv.timeout``. A cancelled write is ``UNKNOWN``.
 
-*Commits can be lost.* If the client finds no leader for a Region, or cannot connect to it for the first time, it drops
-that Region's writes, makes the others, and reports success. This driver therefore reads all written records again, at
-the timestamp of the commit. If they are not all there, the result is ``UNKNOWN`` (``unconfirmed_commit``).
+*Silent retries.* The library retries after at least 2 ms, and reports only the last error, as text. So a write that
+fails after 2 ms or more is ``UNKNOWN``, unless the request itself was invalid (for example, too large).
 
-*Async commits of others can be undone.* If another client is interrupted just after an async commit, its locks remain.
-This client does not know such locks and rolls them back. ``tikv.async_commit=false`` prevents them.
+*Incomplete scans.* After a leader change or split, scans treat the Region as empty until a get or put refreshes the
+library's Region cache. If a scan fails, is short or starts at another key, the driver repeats it with ``raw_client``
+and refreshes the cache with a get. A Region skipped in the middle of a full-length result is not detected;
+``tikv.driver=python`` avoids this.
+
+*Partial commits.* If a Region has no leader, or the first connection to it fails, the library omits that Region's
+writes but reports success. The driver reads all written records back at the commit timestamp. If any are missing, the
+result is ``UNKNOWN`` (``unconfirmed_commit``).
+
+*Panics.* The library panics if an open transaction is discarded. The driver always commits or rolls back, even after a
+cancellation.
 """
 
 from __future__ import annotations
@@ -134,6 +134,7 @@ class TikvClientDriver(TikvDriver):
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
+        """Return an error message for each setting that tikv-client does not support, by property name."""
         refused = dict(super().refusals(settings))
         if settings.apiversion == "V2":  # clusters with V1TTL accept requests of V1
             refused["tikv.apiversion"] = "tikv-client supports only V1 and V1TTL; write tikv.driver=python"
@@ -183,6 +184,7 @@ class TikvClientDriver(TikvDriver):
             raise DriverError("tikv-client: the driver is not open") from None
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
+        """Return the raw or transactional key-value API for a table."""
         seconds = self.settings.timeout_seconds
         if self.settings.type == "txn":
             return TxnAccess(self, table, seconds, read_timestamps=True, conflicts={*CONFLICT_ERRORS, "locked"})
@@ -203,8 +205,8 @@ class TikvClientDriver(TikvDriver):
     async def answer(self, call: Awaitable[Any], deadline: float, *, proofs: Container[str] = ()) -> Any:
         """Await a tikv-client call until the deadline, and convert its errors to ``CallFailed``.
 
-        tikv-client retries silently, so a failed write may have been applied by an earlier attempt. ``proofs`` lists
-        the error names that rule this out.
+        tikv-client retries silently, so a failed write normally counts as possibly applied. ``proofs`` names the
+        errors, such as a write conflict, which guarantee that nothing was written.
         """
         started = self._clock.now_ns()
         try:
@@ -218,8 +220,11 @@ class TikvClientDriver(TikvDriver):
     async def scan_again(
         self, client: Any, start: bytes, end: bytes, count: int, deadline: float, *, keys_only: bool
     ) -> list[Pair]:
-        """Redo a scan with ycsbpy's Python client, because tikv-client may have skipped rows. Also make tikv-client
-        refresh its cached Region route."""
+        """Repeat a possibly incomplete scan with ycsbpy's own Python client.
+
+        tikv-client silently skips a Region's rows if its cached location of the Region is stale. This method also
+        refreshes that cache.
+        """
         if self._scanner is None:
             self._scanner = new_calls(self.settings, KeyCodec())
         repeated, _ = await asyncio.gather(
@@ -234,6 +239,7 @@ class TikvClientDriver(TikvDriver):
                 await client.get(key, cf=self.settings.cf)
 
     def failure(self, error: Exception) -> Failure:
+        """Classify a tikv-client exception by whether a write may have been applied."""
         if type(error) is Exception:
             return text_failure(str(error))
         if isinstance(error, TimeoutError):
@@ -308,7 +314,8 @@ class _RawClientAdapter:
 
 
 class UnconfirmedCommit(Exception):  # noqa: N818  its name becomes that of the result's error
-    """The client has reported a commit, but the written records cannot be read."""
+    """Raised when tikv-client reports a successful commit, but reading the records back does not confirm it. The
+    library can silently omit writes to an unreachable Region."""
 
 
 class _Transaction:

@@ -212,22 +212,20 @@ def _decode_key(key: bytes) -> bytes | None:
 
 
 def _may_hold_txn_data(region: RegionBounds) -> bool:
-    """Return whether a Region could contain transactional data, judging by its boundary keys.
+    """Return whether a Region could contain transactional data, judging by its start and end keys.
 
-    This is true in two cases:
-
-    - Either boundary is a transactional key.
-    - Each boundary is empty or valid in the memcomparable encoding, which transactional clients require.
+    Transactional clients need Region boundaries in the memcomparable encoding. So a Region with an unencoded boundary
+    is ruled out, unless its other boundary is a transactional key.
     """
     is_usable = all(not bound or _decode_key(bound) is not None for bound in region)
     return is_usable or any(map(_is_txn_key_boundary, region))
 
 
 def _boundary_implies_txn_data(bound: bytes) -> bool:
-    """Return whether a Region boundary by itself proves that the cluster has transactional data.
+    """Return whether a Region's start or end key shows that an application, such as TiDB, stores transactional data.
 
-    The boundary must be an encoded transactional key. A benchmark table's key, such as ``usertable:user1``, is no
-    proof, because a table's Region boundaries remain after it is dropped.
+    Transactional keys are recognised by their memcomparable encoding. Benchmark keys, such as ``usertable:user1``, are
+    ignored, because they remain as Region boundaries even after their table is dropped.
     """
     key = _decode_key(bound) or b""
     return _is_txn_key_boundary(bound) and (

@@ -146,8 +146,11 @@ class Transaction:
         self._write_buffer.update(values)
 
     async def commit(self) -> None:
-        """Commit all writes atomically, or raise ``CallFailed``. If one of its failures has
-        ``ApplyGuarantee.MAYBE_APPLIED``, the transaction may still have been committed."""
+        """Commit all writes atomically.
+
+        On error, raises ``CallFailed``, which lists the error of each attempt. If any attempt is marked
+        ``MAYBE_APPLIED``, the transaction may have been committed anyway.
+        """
         held = self._pessimistic_locks
         if not self._writes and not (held and held.keys):
             return
