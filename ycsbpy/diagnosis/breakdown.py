@@ -35,9 +35,9 @@ Metrics above this limit are ignored as implausible. The limit is above 1 becaus
 different periods.
 """
 _METRICS_LAG_S = 1.2
-"""How long a request may take to appear in TiKV's latency metrics.
+"""How long a request may take to appear in the latency metrics of a busy TiKV store.
 
-TiKV's threads buffer their measurements. A busy thread publishes them once a second, and an idle thread keeps them.
+TiKV's threads publish their measurements once a second. An idle thread publishes nothing until it gets new work.
 """
 _OUTCOME_SUFFIXES = ["" if outcome is Outcome.OK else f"-{outcome.name}" for outcome in Outcome]
 _REQUESTS_BY_OPERATION = {
@@ -231,7 +231,7 @@ def _stage_latencies_in_store(request_type: str, store: Store, request_types: Co
 def _has_fresh_metrics(store: Store, request_types: Collection[str]) -> bool:
     """Return whether a store's latency metrics contain only this run's requests.
 
-    TiKV buffers latency measurements, so those of an earlier run can appear during this run. That is assumed if the
+    TiKV buffers latency measurements, so those of an earlier run can appear during this run. Return ``False`` if the
     store reports clearly more measurements than it received requests.
     """
     received = store.figures.get("requests", 0.0) + _METRICS_LAG_S * store.rate("requests")

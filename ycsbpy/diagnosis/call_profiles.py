@@ -33,16 +33,13 @@ _MAX_LABEL_CHARS = 40
 
 
 class CallProfile(NamedTuple):
-    """The time that one operation type spent on one SQL statement or command.
+    """The timing statistics of one SQL statement or command within one operation type, such as TPC-C's payment.
 
-    - ``statement``: the statement's text. It is empty for workloads other than scenarios, where a whole operation
-      counts as one call.
+    - ``statement``: the statement's text. Empty if only whole operations are timed, as in YCSB workloads.
     - ``counts``: the statement's call count and summed latency.
-    - ``time_in_statement_ns``: the total time that operations waited for the statement. This is less than the summed
-      latency if calls ran concurrently.
-    - ``operation_count``, ``total_operation_ns``, ``fastest_operation_ns``: statistics of all operations of this type.
-    - ``grouped_statements``: the statements that share this profile because they differ only in a table's number
-      (``sbtest1``, ``sbtest2``).
+    - ``time_in_statement_ns``: the total wait for the statement. Less than the summed latency if calls overlapped.
+    - ``operation_count``, ``total_operation_ns``, ``fastest_operation_ns``: statistics of the enclosing operations.
+    - ``grouped_statements``: the statement's text for each numbered table, such as ``sbtest1`` and ``sbtest2``.
     """
 
     operation: str

@@ -83,8 +83,10 @@ def diagnose(
 def diagnose_from_recorded_metrics(
     summary: Summary, recorded: Diagnosis, *, covers_all_shards: bool = True
 ) -> Diagnosis:
-    """Find the bottlenecks of a benchmark phase on any database, from its summary and the server metrics in
-    ``recorded``."""
+    """Find the bottlenecks of a benchmark phase without contacting the database.
+
+    ``summary`` has the client's measurements. ``recorded`` has the server metrics that were collected during the phase.
+    """
     counters = get_server_counters(recorded)
     if counters is None:
         return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)

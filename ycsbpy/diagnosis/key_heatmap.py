@@ -106,11 +106,11 @@ class KeySamples:
 
 
 def _assign_keys_to_buckets(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
-    """Distribute sorted keys over ``width`` heat map buckets, starting at ``begin``. Yield each key and its bucket.
+    """Assign sorted keys to ``width`` heat map buckets, numbered from ``begin``. Yield each key and its bucket.
 
-    The buckets are divided by key prefix, recursively, as in a trie. For example, with the keys ``a1``, ``a2`` and
-    ``z1``, the prefixes ``a`` and ``z`` each get half of the buckets. So busy key ranges are not stretched, and unused
-    ranges take no space.
+    The buckets are divided equally among the key prefixes that occur, recursively, as in a trie. For example, with the
+    keys ``a1``, ``a2`` and ``z1``, the prefixes ``a`` and ``z`` each get half. A prefix with many requests gets no
+    extra buckets, so it stands out as hot.
     """
     if len(keys) == 1 or width < 1 / 16:
         yield from ((key, int(begin + width / 2)) for key in keys)

@@ -59,7 +59,8 @@ _UNKNOWN_HOLDER_ADVICE = {
 
 
 class _ConflictType(Enum):
-    """The kinds of conflict. Each value is the title of the finding."""
+    """The ways in which concurrent transactions can block or abort each other. Each value is a heading in the
+    bottleneck report."""
 
     LOCKS = "Locks"
     CONTENTION = "Contention"
@@ -115,7 +116,7 @@ def may_have_slow_lock_holders(server: ServerMetrics, operation: Breakdown) -> b
 
 
 def _is_lock_held_by_other_program(server: ServerMetrics, operation: Breakdown) -> bool:
-    """Return whether the awaited lock must be held by another program, not by the benchmark's clients."""
+    """Return whether the evidence shows that another program holds the lock that blocks the benchmark's clients."""
     kind = _most_awaited_lock_type(server, operation)
     is_foreign_kind = kind in (Activity.TABLE_LOCK, Activity.GLOBAL_LOCK) and not _find_statement_taking_lock(
         server, kind

@@ -65,8 +65,11 @@ class HostLoad(NamedTuple):
 
 
 class StoreRequestStats(NamedTuple):
-    """The count and latency of the requests to one TiKV store, and how much the store's long pauses (stalls) add to the
-    mean latency."""
+    """The request count and latencies of one TiKV store.
+
+    ``mean_stall_ns`` is the part of the mean latency that comes from extremely slow requests, as when the store
+    freezes.
+    """
 
     requests: float
     mean_ns: float
@@ -162,9 +165,10 @@ class PhaseMetrics:
         return round_trip_ns(self.summary, ping_times_s(self.stores))
 
     def latency_component(self, part: Callable[[Breakdown], float]) -> LatencyComponent:
-        """Summarise one source of latency, such as lock waits, over all operation types.
+        """Return the mean time per operation spent on one source of latency, and the operation type that is most
+        affected.
 
-        ``part`` selects the source: given an operation type's latency breakdown, it returns the nanoseconds to count.
+        ``part`` is a function that extracts the source's nanoseconds, such as lock wait time, from a latency breakdown.
         """
         mean = sum(part(each) * each.count for each in self.breakdowns) / self.operation_count
         frequent = [each for each in self.breakdowns if each.count >= self.operation_count / 100] or self.breakdowns

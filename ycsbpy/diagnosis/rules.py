@@ -136,8 +136,8 @@ def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> boo
 def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False) -> Finding | None:
     """Detect that throughput is limited by the number of clients: all are busy, but the database has spare capacity.
 
-    ``has_write_timings`` means that the server measured what writes wait for. If writes are slow and that measurement
-    is missing, nothing is reported, because the database might be the limit.
+    Slow writes can mean that the database is the limit after all. They suppress this diagnosis, unless the server has
+    measured its fsync and replication waits (``has_write_timings``).
     """
     summary, waited = run.summary, run.time_in_components("client")
     if (
@@ -209,7 +209,7 @@ def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
 def detect_other_traffic(run: PhaseMetrics) -> Finding | None:
     """Detect that programs other than this benchmark send many requests to the TiKV stores.
 
-    If they send 40 % of the requests, they are blamed for 40 % of the latency that depends on the stores' CPU.
+    Their cost is estimated as their fraction of all requests, multiplied by the CPU-bound part of the latency.
     """
     received, others = run.total_and_external_qps
     return other_traffic_finding(others, received, "requests per second to the stores", _cpu_bound_latency_ns(run))
@@ -514,10 +514,10 @@ def _cpu_bound_latency_ns(run: PhaseMetrics) -> float:
 
 
 def _load_fraction_without_skew_or_other_traffic(run: PhaseMetrics, stores: Sequence[int]) -> float:
-    """Return the fraction of the stores' load that is caused neither by other programs nor by an uneven distribution.
+    """Return the fraction of the stores' load that would remain without hotspots and without other programs' requests.
 
-    Those two causes have their own findings. A finding about CPU shortage scales its latency by this fraction, so that
-    no latency is reported twice.
+    Only this fraction of the CPU-bound latency is blamed on a lack of CPU. Hotspots and other programs are reported
+    separately, and must not be counted twice.
     """
     (received, others), (busiest, excess) = run.total_and_external_qps, find_overloaded_store(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)

@@ -1,7 +1,7 @@
 """Splits the latency of database calls into server, network and client time, for all databases except TiKV.
 
-The time that the server reports is subtracted first, and then the network round trips. Delays in the load generator are
-estimated from the remaining latency.
+Server time comes from the server's statistics, and network time from the number of round trips. Client delays are
+estimated from the latency that these two leave unexplained.
 """
 
 from __future__ import annotations
@@ -67,8 +67,8 @@ def _split_tikv_time_into_stages(parts: defaultdict[str, float], stores: Sequenc
     ``parts`` maps latency components to nanoseconds, and is updated in place. The stores' metrics give each stage's
     proportion.
 
-    TiDB's own execution time is moved from the key ``running`` to ``tidb``. That time can include TiKV requests that
-    TiDB does not measure separately.
+    Also renames ``parts["running"]`` to ``parts["tidb"]``, so that reports label it as execution time in TiDB. That
+    time can include TiKV requests that TiDB does not measure separately.
     """
     parts["tidb"] = parts.pop("running", 0.0)
     for part, kinds in (("store_reads", READ_REQUEST_TYPES), ("store_writes", ("kv_prewrite", "kv_commit"))):

@@ -34,9 +34,9 @@ _MIN_LOCK_HOLDER_SAMPLES = 3
 _SATURATED_CPU_FRACTION = 0.95
 _SLOW_SYNC_WHEN_SATURATED_S = 0.01
 _SETUP_REQUESTS_PER_CONNECTION, _EXTRA_REQUESTS_PER_FAILURE = 8, 4
-"""Upper bounds for ycsbpy's overhead requests: per new connection, and per operation that fails or finds no record.
+"""The maximum number of extra requests that ycsbpy sends per new connection, and per unsuccessful operation.
 
-The overhead is counted as the benchmark's traffic, so that it is not attributed to other programs.
+Other programs' traffic is estimated as the server's request count minus ycsbpy's own requests, including these.
 """
 _METADATA_REQUESTS_PER_S, _REQUESTS_PER_SAMPLE = 6, 2
 _OVERHEAD_REQUESTS_PER_PROCESS = 50
@@ -143,7 +143,7 @@ class ServerMetrics:
     def sampled_waits(self) -> Waits:
         """The wait events that were sampled from the benchmark's sessions on the server.
 
-        Empty if the samples cannot be used, because they include sessions of other workers or programs.
+        If sessions of other workers or programs were sampled too, the samples are discarded and the result is empty.
         """
         waits, run = self.counters.waits, self.phase
         if waits is None or not run.covers_all_shards or self.has_session_name_collision:

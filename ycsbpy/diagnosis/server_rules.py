@@ -116,8 +116,8 @@ class _LatencyComponentTime(NamedTuple):
     def is_worth_diagnosing(self) -> bool:
         """Whether this source of latency accounts for at least a quarter of the operation's service time.
 
-        If the load generator lacks CPU, the service time is inflated and every other source looks small. So the load
-        generator's CPU waits are excluded from the service time, up to half of that time.
+        Time that the load generator waited for a CPU is deducted first, because it makes every other source look small.
+        The deduction is capped at 50 % of the service time.
         """
         service_ns = self.breakdown.service_ns
         return self.breakdown.of(*self.component_names) >= MIN_BOTTLENECK_TIME_FRACTION * max(

@@ -78,10 +78,10 @@ def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
 def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add the execution and wait times from the server's per-statement statistics to ``times_by_call``.
 
-    The server groups statements by normalised text, so one group can cover several benchmark statements. The group's
-    time is divided among those statements, in proportion to the latency that each still has unaccounted for.
+    One entry in the server's statistics can match several benchmark statements. Its time is then divided among them.
+    Each statement's weight is its client-side latency minus the server time that it was already given.
 
-    The catch-all groups ``select`` and ``begin`` are processed last, so that specific groups take priority.
+    The entries named just ``select`` or ``begin`` match many statements, so they are processed last.
     """
     counters = server.counters
     executions = counters.increase_by_table_or_command("executions")
@@ -112,13 +112,12 @@ def calls_matching_fingerprint(calls: Sequence[CallProfile], fingerprint: str) -
 
 
 def _max_statement_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) -> float:
-    """Return the maximum number of times that the benchmark can have executed a SQL statement.
+    """Return an upper bound for how often the benchmark executed a SQL statement.
 
-    ``fingerprint`` is the statement's normalised text. Only the executions that belong to the profile ``call`` are
-    counted.
+    ``call`` has the client's call counts, and ``fingerprint`` is the statement's normalised text.
 
-    The server's statistics also include other programs and workers. The caller uses this maximum to estimate the
-    benchmark's fraction of them.
+    The bound is needed because the server's statistics include other clients. For example, if the server counted 1,000
+    executions and the bound is 100, only 10 % of their time is attributed to the benchmark.
     """
     if len(call.grouped_statements) > 1:
         statements = server.phase.summary.calls[call.operation].statements
@@ -132,10 +131,10 @@ def _max_statement_executions(server: ServerMetrics, call: CallProfile, fingerpr
 
 
 def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Update each statement's running and waiting times in ``times_by_call`` from samples of the server's sessions.
+    """Correct each statement's running and waiting times in ``times_by_call``, using samples of the server's sessions.
 
-    ``times_by_call`` may already have times from the server's statement statistics, which count some waits as running
-    time. If the samples show a longer wait, the difference is moved from the running time to that wait.
+    The existing times come from statement statistics, which count some waits as running time. For example, if the
+    samples show 5 s of lock waits and the statistics only 2 s, then 3 s of running time become lock waits.
     """
     sampled: ActivityTimesByCall = {call: defaultdict(float) for call in times_by_call}
     waits = [wait for wait in server.sampled_waits.waits if wait.activity in LATENCY_COMPONENT_BY_ACTIVITY]

@@ -36,8 +36,7 @@ WRITE_REQUEST_TYPES = (
 )
 """TiKV's gRPC request types that write.
 
-Each name is also the key of that request type's latency in a store's metrics. Unlike reads (``kv_get.work``), writes
-have no separate metric for processing time.
+Each name also identifies that request type's latency metric. Only reads have a second metric, for processing time.
 """
 
 SLOW_SYNC_S = 0.004
@@ -55,7 +54,8 @@ class TikvThreadPool(NamedTuple):
     - ``size_setting``: the TiKV setting for its number of threads.
     - ``affected_latency_components``: the sources of latency that grow when the pool is busy.
 
-    The store metric ``cpu.NAME`` is the pool's CPU time, and ``busiest.NAME`` is the CPU time of its busiest thread.
+    Each pool has two CPU time metrics. For example, ``cpu.grpc`` covers all gRPC threads, and ``busiest.grpc`` only the
+    busiest one.
     """
 
     title: str
@@ -219,11 +219,9 @@ class _RocksdbDeltas:
     def extrapolate_to(self, seconds: float) -> dict[str, float]:
         """Estimate how much each RocksDB counter grows in ``seconds``, at the rate observed so far.
 
-        TiKV updates these counters only every ten seconds, so the length of the observed period is not exactly known.
-        The larger of two lower bounds is used:
-
-        - Ten seconds per observed update. This misses updates that changed nothing, or that shared a scrape interval.
-        - The time spent observing, minus ten seconds.
+        TiKV updates these counters every ten seconds, so three observed updates count as 30 s of growth. An update can
+        go unnoticed if it changes nothing, or if scrapes are far apart. The period is therefore never taken to be less
+        than the monitoring time minus ten seconds.
         """
         covered_s = max(self._updates_seen * _ROCKSDB_UPDATE_INTERVAL_S, self._seconds - _ROCKSDB_UPDATE_INTERVAL_S)
         return {name: value * seconds / covered_s for name, value in self._deltas.items()}

@@ -78,11 +78,12 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
     """Detect that TiDB waits too long for transaction timestamps from PD.
 
     PD serves timestamps from memory, so a request should take about one network round trip. Much slower requests are
-    reported in two cases:
+    reported in either of two cases:
 
     - The statement statistics show that timestamp waits are a notable part of the operation's latency.
-    - One timestamp request takes at least half as long as the operation. This covers queries other than point reads,
-      whose timestamp wait TiDB counts as execution time.
+    - One timestamp request takes at least half as long as the operation.
+
+    The second case is needed because TiDB counts a query's timestamp wait as execution time, except for point reads.
     """
     counters, time = server.counters, _latency_component(server, operation, "timestamps")
     waited_s = counters.of("all_timestamps_s") or sum(counters.increase_by_table_or_command("timestamp_s").values())

@@ -55,8 +55,8 @@ def _time_lost_to_wait_type(server: ServerMetrics, operation: Breakdown, part: s
 def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
     """Return a commit's mean wait for the write-ahead log (``part="log"``) or for replicas (``part="replicas"``).
 
-    Return 0 if the machine's CPU is saturated and at least one operation was fast. The long waits may then come from a
-    lack of CPU, rather than from the log or the replicas.
+    A slow disk or replica would delay every commit. So if any operation was fast and the CPU is saturated, the waits
+    are put down to a lack of CPU, and 0 is returned.
     """
     fastest_ns = min(call.fastest_operation_ns for call in server.call_profiles_of(operation))
     if server.is_machine_saturated and fastest_ns < server.slow_sync_threshold_ns:

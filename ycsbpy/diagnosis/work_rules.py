@@ -50,7 +50,7 @@ _MIN_SCANNED_ROWS = 3000
 """The minimum rows read per call for reporting a wasteful scan. A smaller scan costs about as much as the call's
 overhead, and needs no index."""
 _WASTEFUL_READ_RATIO = 10
-"""The ratio of rows read to rows returned or changed from which a statement counts as wasteful."""
+"""A statement counts as wasteful if it reads at least this many rows for each row that it returns or changes."""
 _MIN_SCAN_NS_PER_ROW, _MAX_SCAN_NS_PER_ROW = 15, 20_000
 _MIN_INNODB_NS_PER_ROW, _MIN_NS_PER_LOCKED_ROW = 40, 100
 _SLOW_STATEMENT_NS = 5_000_000
@@ -122,8 +122,8 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Bottle
 def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
     """Return how much a per-table server counter, such as ``scanned_rows``, grew for each table.
 
-    If the statements on numbered tables (``sbtest1``, ``sbtest2``) are reported as one group, the counters of those
-    tables are summed too.
+    Tables such as ``sbtest1`` and ``sbtest2`` are summed under ``sbtest*`` if the benchmark's statement statistics use
+    that wildcard name.
     """
     sums: dict[str, float] = {}
     for table, value in server.counters.increase_by_table_or_command(counter).items():
@@ -222,8 +222,8 @@ def _could_have_caused_mysql_scans(server: ServerMetrics, call: CallProfile, row
     MySQL's scan counters include all sessions, so this check avoids blaming a quick statement for other sessions'
     scans.
 
-    The statement is judged by its fastest execution, ``fastest_ns``, because waits for a CPU inflate the mean. A
-    statement that is already known to be slow is judged by its mean.
+    The check uses the fastest execution time, ``fastest_ns``, because waits for a CPU inflate the mean. It uses the
+    mean only if ``is_slow_statement`` finds the statement expensive in itself.
     """
     if not call.statement and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
         return False  # it uses the primary key of a table without triggers
@@ -244,9 +244,8 @@ def _reads_no_rows(server: ServerMetrics, call: CallProfile) -> bool:
 def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
     """Estimate the total number of rows that a statement read, from the server's counters in ``reads``.
 
-    Normally, the statement is assumed to have read all counted rows. But if the whole server did far more scans than
-    the statement had executions, other statements must have scanned too. The estimate is then the number of executions
-    times the mean rows per scan.
+    Normally, all counted rows are attributed to the statement. But if, for example, the whole server did 10,000 scans
+    and the statement ran only 1,000 times, it gets a tenth of the rows.
     """
     if (
         reads.full_scan_count
@@ -260,8 +259,8 @@ def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
 def _rows_returned_or_changed(server: ServerMetrics, call: CallProfile) -> float:
     """Return an upper bound for the number of rows that a statement returned or changed.
 
-    ycsbpy does not count rows per statement. The bound is therefore the total for the operation type that sends the
-    statement.
+    ycsbpy counts rows per benchmark operation, and an operation can run several statements. So the bound includes the
+    rows of the operation's other statements.
     """
     counts = server.phase.summary.calls.get(call.operation)
     if counts is None:
@@ -368,12 +367,12 @@ def _describe_temp_file_spills(server: ServerMetrics, call: CallProfile) -> str:
 def is_slow_statement(server: ServerMetrics, call: CallProfile, ns: float) -> bool:
     """Return whether a statement is expensive to execute, as opposed to merely queueing behind other clients.
 
-    ``ns`` is the total time of all its executions. The mean must be at least 5 ms. Queueing also raises the mean, so
-    one more sign is required:
+    ``ns`` is the total time of all its executions. The mean must be at least 5 ms. Queueing also raises the mean, so at
+    least one of these conditions must hold too:
 
     - Even the fastest execution is estimated to be slow.
-    - The statement's throughput is low, at most 100 executions per second. A cheap statement would complete more often,
-      however long the queue.
+    - The statement completes at most 100 times per second. A cheap statement would complete more often, however long
+      the queue.
     """
     summary = server.phase.summary
     if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch
