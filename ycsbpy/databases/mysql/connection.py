@@ -19,7 +19,8 @@ __all__ = ["AsyncmyConnection", "MysqlConnection", "int_or_zero", "query_text_ro
 
 
 def _transport_of(library: Connection) -> Any:
-    """Return the library's private asyncio transport, or ``None``. It allows closing without waiting for the server."""
+    """Return the private asyncio transport of an asyncmy connection, or ``None``. It allows closing without waiting for
+    the server."""
     return getattr(library, "_transport", None)
 
 

@@ -242,7 +242,8 @@ class _MysqlDialect(Dialect):
         await set_up_session(status_after, statements)
 
     async def fix_session_defaults(self, connection: SqlConnection) -> None:
-        """Detect and fix unusual session defaults, for this connection and all later ones."""
+        """Override server defaults that would distort the benchmark, such as a ``sql_select_limit`` that cuts results
+        short. This applies to this connection and all later ones."""
         assert isinstance(connection, MysqlConnection)
         for state in await query_text_rows(connection, SESSION_STATE_QUERY):
             needed = session_fix_statements(*state)
@@ -418,11 +419,11 @@ class _MysqlDialect(Dialect):
         return not self._page_bytes or count * (field_bytes + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
 
     async def check_wide_table_privilege(self, connection: SqlConnection, count: int, length: int) -> None:
-        """Raise ``NotSupportedError`` if the user lacks the privilege to create a table with ``count`` fields of
-        ``length`` bytes.
+        """Raise ``NotSupportedError`` if creating the table requires disabling ``innodb_strict_mode``, and the user may
+        not do so.
 
-        ``innodb_strict_mode`` rejects a table whose rows might be too large, counting up to 40 bytes per field.
-        Creating such a wide table requires the privilege to disable that mode.
+        The table has ``count`` fields of ``length`` bytes. Strict mode rejects a table with so many fields that a row
+        might exceed InnoDB's size limit.
         """
         in_row = min(length * self._character_bytes, _INNODB_ALWAYS_INLINE_BYTES) + 1
         if self._is_strict and not self._fits_in_row(count, in_row):
@@ -489,7 +490,11 @@ async def _try_create_table(connection: SqlConnection, definition: str) -> bool:
 
 
 def _parse_column_type(kind: str, *, is_required: bool) -> Column:
-    """Parse a column's SQL type. CHAR does not count as padded, because the server strips its padding."""
+    """Parse a MySQL column type, such as ``varchar(100)``, into a ``Column``.
+
+    Of the fixed-length types, only BINARY returns values padded to the column's length. MySQL strips the trailing
+    spaces of CHAR values.
+    """
     text = _TEXT_TYPE_PATTERN.match(kind)
     if text is None:
         return Column(kind, holds_text=False, max_length=None, is_padded=False, is_required=is_required)

@@ -50,7 +50,8 @@ _TABLE_ID_QUERIES = (
     "SELECT CONCAT(table_schema, '/', table_name), tidb_table_id FROM information_schema.tables WHERE table_schema = ?",
 )
 _CREATION_TIME_SQL = "CAST(UNIX_TIMESTAMP(created) AS CHAR)"
-"""The SQL expression for the creation time. It is cast to text, because the library cannot read fractional numbers."""
+"""The SQL expression for an object's creation time. It is cast to text, because asyncmy cannot read fractional
+numbers."""
 _OBJECT_LIST_QUERIES = {
     "function": f"""SELECT routine_type, routine_name, '', {_CREATION_TIME_SQL}, routine_definition
         FROM information_schema.routines WHERE routine_schema = ?""",
@@ -96,7 +97,8 @@ class _ForeignKey(NamedTuple):
 class MysqlObjects(SchemaObjects):
     listable_object_families = frozenset({"table", *_OBJECT_LIST_QUERIES})
     _table_id_queries: Sequence[str] = _TABLE_ID_QUERIES
-    """The table id queries that the server has not rejected so far."""
+    """The candidate queries for reading the storage engine's table ids, one per server type. A query is removed once
+    the server rejects it."""
     _cached_session_state: SessionState | None = None
 
     async def session_state(self) -> SessionState:
@@ -190,11 +192,11 @@ class MysqlObjects(SchemaObjects):
         return first.lower() == second.lower()
 
     async def table_ids(self) -> set[str]:
-        """Return the storage engine's ids of all tables. An id survives a rename, so a user's renamed table is not
-        mistaken for one that the scenario created.
+        """Return the storage engine's ids of all tables. An id survives a rename, so the caller can distinguish a
+        renamed table from a new one.
 
-        On TiDB the result is empty, because its id query reads only one named schema. The ids are not needed there:
-        TiDB has no stored routines, in which a rename could go unnoticed.
+        On TiDB, the result is empty. This is harmless: only a rename inside a stored routine could go unnoticed, and
+        TiDB has no stored routines.
         """
         return set((await self._fetch_table_ids("%")).values())
 
@@ -260,8 +262,7 @@ class MysqlObjects(SchemaObjects):
         """Append a random tag to each table's comment, so that later commands can recognise the tables that ycsbpy
         created.
 
-        Return whether ``objects`` contains a table. Views have no comment, and tables that the user may not alter are
-        skipped.
+        Views, and tables that the user may not alter, are skipped. Return whether any comment may have changed.
         """
         tables = {each.reference: each for each in objects if each.kind == "table"}
         for schema in {each.schema for each in tables.values()}:

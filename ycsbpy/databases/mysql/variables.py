@@ -55,14 +55,15 @@ _RUN_ONLY_VARIABLE_PATTERN = re.compile(
 """Matches the session variables that are set only on the workload's connections in ``ycsbpy run``. These variables
 would break loads and metadata queries, by causing stale reads or rejecting valid statements.
 
-The variables for read-only mode are deliberately not matched, because a user may rely on them to prevent a load or a
-drop.
+Do not add ``transaction_read_only`` here. It must apply to all connections, because users may set it to protect their
+data.
 """
 _MAX_STALENESS_WAIT_S = 30
-"""The maximum time that a run with ``tidb_read_staleness`` waits for freshly loaded rows to become visible.
+"""The maximum delay before a run with stale reads (``tidb_read_staleness``), so that freshly loaded rows become
+visible.
 
-A larger staleness setting needs no longer wait. A stale read uses the newest timestamp that is safe on all replicas,
-and TiKV advances that timestamp every 20 s.
+This is enough for any staleness setting: TiDB reads the newest snapshot that all replicas have, and that snapshot
+advances every 20 s.
 """
 
 
@@ -97,8 +98,11 @@ class SessionVariable(NamedTuple):
 
 
 def session_variables(config: Config) -> list[SessionVariable]:
-    """Return the job's session variables. A property overrides the same name in ``mysql.db``. Raises
-    ``PropertyError``."""
+    """Return the session variables that the user has configured. Raises ``PropertyError`` if one is invalid.
+
+    A variable can be set as ``mysql.session.NAME=VALUE`` or as ``mysql.db=test?NAME=VALUE``. The first form takes
+    precedence.
+    """
     written = {}
     for name, value in parse_qsl(split_name_and_options(config.text("mysql.db"))[1], keep_blank_values=True):
         if not _GO_DRIVER_OPTION_PATTERN.fullmatch(name):

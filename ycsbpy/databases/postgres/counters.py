@@ -92,7 +92,7 @@ _STATS_LAG_S = 1.0
 async def read_postgres_stats(
     query: Query, address: str, table: str, *, is_postgres: bool, has_pooler: bool
 ) -> ServerStatsSnapshot:
-    """Read the server's settings and counters. ``table`` is quoted."""
+    """Read the server's settings and counters. Pass the benchmark's ``table`` as a quoted SQL identifier."""
     if not is_postgres:
         return ServerStatsSnapshot(
             missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} (only those of PostgreSQL itself are known)"

@@ -97,8 +97,8 @@ _ASCII_TO_LOWER_CASE = str.maketrans(string.ascii_uppercase, string.ascii_lowerc
 class _Connection(SqlConnection):
     """An asyncpg connection with its prepared statement cache.
 
-    A pooler shares one server session among many clients. So a statement is either unnamed and sent with each call, or
-    has a globally unique name.
+    Statements have random names, or are unnamed if preparing is disabled. This avoids name collisions if clients share
+    a server session through a pooler such as PgBouncer.
     """
 
     def __init__(
@@ -188,8 +188,11 @@ class PostgresDialect(Dialect):
         return await self.log_in(self._open_connection)
 
     async def log_in(self, attempt: Callable[[ConnectAttempt], Awaitable[T]]) -> T:
-        """Connect to the first suitable host, for Python or the native engine. Raises ``ClusterError``, or
-        ``NeedsPythonError`` if the engine does not support the login."""
+        """Call the login function ``attempt`` for each configured host until one succeeds, and return its result.
+
+        Raises ``ClusterError`` if all hosts fail, or ``NeedsPythonError`` if the native engine does not support the
+        login method.
+        """
         try:
             connection = await self.hosts.connect(attempt)
         except NeedsPythonError:
@@ -394,11 +397,11 @@ class PostgresAdapter(SqlAdapter):
         self._must_read_leader = must_read_leader()  # the engine's threads and logins run in other contexts
 
     def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
-        """Return the settings or SQL text that the native engine requests.
+        """Supply settings or an SQL text to the native engine, rewriting queries that must run on the primary server.
 
-        Reads that verify data must go to the primary. Pgpool-II routes catalog queries there, so these reads get an
-        unused ``WITH`` clause on a system catalog. They are then wrapped in ``SELECT * FROM (…)``, because the engine
-        requires a read to begin with ``SELECT``.
+        The rewrite adds an unused ``WITH`` clause on a system catalog, because Pgpool-II sends catalog queries to the
+        primary. An outer ``SELECT * FROM (…)`` is added too, because the engine requires a query to begin with
+        ``SELECT``.
         """
         response = super().handle_engine_request(topic, args)
         if self._must_read_leader and topic in ("read", "read_many"):

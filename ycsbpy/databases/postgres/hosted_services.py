@@ -16,9 +16,10 @@ _REMOTE_STORAGE_SETTING_PREFIXES = ("aurora", "apg_", "neon.", "alloydb.", "pola
 """The setting prefixes of Aurora, Neon, AlloyDB and PolarDB, which send the WAL to storage servers regardless of
 ``fsync``."""
 _MIRRORED_DISK_SETTING_PREFIXES = ("rds.", "cloudsql.", "azure.", "citus.")
-"""The setting name prefixes that identify services on which the number of copies of a write is unknown.
+"""The prefixes of the server settings that identify RDS, Cloud SQL, Azure and Citus.
 
-RDS, Cloud SQL and Azure can mirror the disk to another zone. Citus forwards writes to other servers.
+On these services, the replica count is unknown. The first three can mirror the disk to another zone, and Citus forwards
+writes to other servers.
 """
 
 _HOSTED_SETTING_PREFIX_PATTERN = "|".join((*_REMOTE_STORAGE_SETTING_PREFIXES, *_MIRRORED_DISK_SETTING_PREFIXES))

@@ -1,5 +1,5 @@
-"""Chooses the host of each new PostgreSQL connection, and whether to use TLS. Python and the native engine share the
-choice."""
+"""Chooses the host of each new PostgreSQL connection, and whether to use TLS. This applies to both asyncpg connections
+and native engine connections."""
 
 from __future__ import annotations
 

@@ -110,10 +110,10 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
 
 
 def _why_env_var_is_ignored(variable: str, *, is_url: bool, has_host: bool) -> str:
-    """Return why a libpq environment variable is ignored, or an empty string if it is used.
+    """Return the unmet requirement for using a libpq environment variable, or an empty string if the variable can be
+    used.
 
-    Some variables are used only with a certain form of the command's database argument. The result names that form,
-    such as ``a URL without a host`` for ``PGHOST``.
+    For example, ``PGUSER`` applies only if the database is given as a URL. If it is not, the result is ``"a URL"``.
     """
     if variable in _TARGET_ENV_VARIABLES and (has_host or not is_url):
         return "a URL without a host"

@@ -1,7 +1,8 @@
 """The login handshake for PostgreSQL and CockroachDB. The scramp package computes SCRAM.
 
-Native engine connections do the whole handshake here. Python connections do the first step here, and leave the rest to
-asyncpg if it supports the settings. So both share the TLS negotiation and the check of the authentication method.
+All connections use this module to negotiate TLS, send the startup message, and check the server's authentication
+method. Native engine connections also authenticate here. Python connections leave authentication to asyncpg, if it
+supports the settings.
 """
 
 from __future__ import annotations
@@ -114,7 +115,7 @@ class Handshake:
         """The key for cancelling the session's statements. Set by ``wait_until_ready``."""
 
     async def connect(self) -> None:
-        """Connect, with TLS if the attempt has it. Raises ``NoTlsError``."""
+        """Connect to the server, and start TLS if it is configured. Raises ``NoTlsError`` if the server refuses TLS."""
         server, tls = self._attempt.server, self._attempt.tls
         await self._channel.connect(server.connect_address)
         if tls is not None and self._settings.starts_with_tls:
@@ -211,7 +212,8 @@ class Handshake:
         client.set_server_final((await self._receive_auth_request(_AUTH_SASL_FINAL)).data.decode())
 
     async def wait_until_ready(self) -> None:
-        """Wait until the session is ready. Raises ``ServerRoleMismatchError``."""
+        """Wait for the server's ReadyForQuery message. Raises ``ServerRoleMismatchError`` if the server does not match
+        ``target_session_attrs``, such as a standby where a primary is required."""
         reported = {}
         while (message := await self._receive()).type_byte != b"Z":
             if message.type_byte == b"S":

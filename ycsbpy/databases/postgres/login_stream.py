@@ -1,8 +1,11 @@
-"""Opens a connection and hands it to asyncpg in the middle of the login.
+"""Starts a PostgreSQL login, and then hands the connection to asyncpg.
 
-asyncpg has no channel binding, does not check the authentication method, and cannot connect to an address under a
-different host name. Nor does it accept a connected socket. So it gets an event loop proxy whose ``create_connection``
-returns the existing connection and replays the server's last request.
+This adds three features that asyncpg lacks: channel binding, checking the authentication method, and connecting to an
+address under a different host name.
+
+asyncpg does not accept a connected socket. So it is given an event loop proxy whose ``create_connection`` returns the
+open connection. The server's latest authentication message is passed on to asyncpg, which continues the login from
+there.
 """
 
 from __future__ import annotations
@@ -140,8 +143,10 @@ class LoginStream(asyncio.Protocol):
         return transport
 
     def detach_socket(self) -> socket.socket | None:
-        """Detach the socket from asyncpg's connection, which the caller must then terminate. The server sees no
-        disconnect."""
+        """Return a duplicate of the socket, and block further writes by asyncpg.
+
+        The caller must then close the asyncpg connection object. The duplicate keeps the network connection open.
+        """
         assert self.handed_over is not None
         return self.handed_over.detach_socket()
 

@@ -42,7 +42,7 @@ _NAME_COLUMN_BY_CATALOG = {
     "pg_foreign_server": "srvname",
     **dict.fromkeys(("pg_operator", "pg_opclass", "pg_opfamily", "pg_cast", "pg_ts_config", "pg_ts_dict"), "''"),
 }
-"""The name column of each system catalog. Built-in objects have OIDs below 16384."""
+"""Maps each system catalog to the column that holds its objects' names."""
 _CATALOG_UNION_SQL = " ".join(
     f"UNION ALL SELECT tableoid, oid, {name}, '' FROM {catalog} WHERE oid >= 16384"  # noqa: S608  constants
     for catalog, name in _NAME_COLUMN_BY_CATALOG.items()
@@ -62,7 +62,7 @@ SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.identity, li
     WHERE (listed.name IN (SELECT name FROM {UNNEST_NAMES_SQL}) OR '' IN (SELECT name FROM {UNNEST_NAMES_SQL}))
         AND it.type IS NOT NULL AND parent.deptype IS DISTINCT FROM 'i'"""  # noqa: S608  constants
 """The query that finds objects by name. It skips internal objects, such as a table's row type, which cannot be dropped
-separately."""
+separately. The condition ``oid >= 16384`` excludes built-in objects."""
 _DEPENDENTS_QUERY = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM {UNNEST_NAMES_SQL}
         UNION SELECT objid FROM pg_depend JOIN parts ON refobjid = number WHERE deptype <> 'n')
     SELECT DISTINCT regexp_replace(pg_describe_object(classid, objid, objsubid), '^rule _RETURN on ', ''),

@@ -1,4 +1,5 @@
-"""Restricts the timeouts in ``pg.options`` to a run's clients, because they would break loads and metadata queries."""
+"""Disables the user's timeouts in ``pg.options``, such as ``statement_timeout``, for loads and metadata queries. The
+timeouts are meant for the measured workload, and would abort this slower work."""
 
 import re
 

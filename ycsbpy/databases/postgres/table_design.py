@@ -42,7 +42,8 @@ relacl IS NOT NULL OR EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid
 pg_get_userbyid(relowner) <> current_user AS "its owner",
 obj_description(t.oid, 'pg_class') IS NOT NULL AS "comments"
 FROM pg_catalog.pg_class AS t WHERE t.oid = $1::text::regclass) AS facts"""
-"""The query for a table's customisations, as JSON. The alias of each boolean column is shown to the user."""
+"""The query for a table's partitions, indexes and other customisations, as JSON. Boolean columns have readable names,
+such as "row security", because reports print these names."""
 _ADMIN_ATTRIBUTES = ("grants", "its owner", "comments")
 _PARTITION_METHOD_BY_CODE = {"h": "hash", "l": "list", "r": "range"}
 

@@ -72,7 +72,8 @@ _ACTIVITY_BY_WAIT_EVENT = {
     "ipc:parallelfinish": Activity.RUNNING,
     "ipc:bgworkershutdown": Activity.RUNNING,
 }
-"""The activity for each wait event. The keys are in lower case, because the case varies between versions."""
+"""Maps PostgreSQL wait events to the report's wait categories, such as row lock or disk read. The keys are in lower
+case, because the case varies between versions."""
 _ACTIVITY_BY_WAIT_TYPE = {
     "": Activity.RUNNING,
     "lwlock": Activity.LATCH,

@@ -1,1 +1,2 @@
-"""Code shared by the SQL databases. ``driver`` and ``catalog`` do the work, and each database adds a ``dialect``."""
+"""Code shared by the SQL databases. ``driver`` runs the YCSB operations, ``catalog`` manages tables, and ``dialect``
+defines the interface that each database implements."""

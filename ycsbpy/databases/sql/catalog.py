@@ -166,14 +166,14 @@ class SqlCatalog(Catalog):
     # -- for the driver and its checks
 
     def decide_whether_to_truncate(self, table: str, max_key_bytes: int) -> bool:
-        """Decide how ``dropdata`` clears a table before a load: return true to truncate it, or false to recreate it.
+        """Decide how to clear a table before a load. Return true to truncate it, or false to drop and recreate it.
 
-        Truncating is preferred, because it preserves table settings, even those that the user cannot see. The table is
-        recreated if its cached definition shows that it:
+        Truncating is preferred, because it keeps all indexes, grants and options, including any that ycsbpy cannot
+        detect. The table is recreated if:
 
-        - cannot hold the records,
-        - has a ``recreate_reason``, such as the wrong type of primary key, or
-        - has unexpected columns, and no indexes, grants or other customisations to preserve.
+        - the records do not fit its columns;
+        - it contradicts a setting, such as the requested type of primary key; or
+        - it has non-default columns, and no customisations worth keeping.
         """
         layout = self._statements.layout(table)
         reason = self._why_table_is_unusable(layout, writes=True) or self.why_inserts_would_fail(layout, max_key_bytes)

@@ -1,4 +1,5 @@
-"""Opens the native engine connections that carry a scenario's SQL, and converts their errors to exceptions."""
+"""Connections for the ``db.sql`` calls of benchmark scripts. The protocol is implemented in C++; this module handles
+the login and converts errors to exceptions."""
 
 from __future__ import annotations
 
@@ -49,11 +50,8 @@ _SCRIPT_ERROR_SQLSTATES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45",
 _MYSQL_SCRIPT_ERROR_CODES = ("1210/", "1295/", "1364/", "1366/")
 """The MySQL error numbers that mean an invalid statement, but have the generic SQLSTATE."""
 _UNKNOWN_OUTCOME_SQLSTATE = "40003"
-"""The SQLSTATE for a statement that may or may not have committed (``statement_completion_unknown``).
-
-A rejected SELECT normally counts as ``FAILED``. With this SQLSTATE it can count as ``UNKNOWN``, because it may have
-called a function that writes.
-"""
+"""The SQLSTATE for a statement that may or may not have committed (``statement_completion_unknown``). It matters even
+for a SELECT, which can call a function that writes."""
 _BAD_PROCEDURE_CALL_PATTERN = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
 _TYPE_INFERENCE_ERRORS = ("invalid input syntax for type interval", "could not determine data type of parameter")
 _LIST_PARAMETER_ERROR_PATTERN = re.compile(
@@ -63,7 +61,7 @@ _ADVICE_TO_CAST = "; write the value's type after its first placeholder, as in $
 
 
 class SqlChannelConnector(Connector[SqlChannel]):
-    """Opens the native engine connections that carry a scenario's SQL, and converts their errors to exceptions."""
+    """Opens connections for the ``db.sql`` calls of benchmark scripts, and converts their errors to exceptions."""
 
     on_connect: Callable[[SqlChannel], Awaitable[None]] | None = None
     may_have_dirty_sessions = False

@@ -68,10 +68,10 @@ class NotCommittedError(Exception):
 
 
 class SqlConnection(ABC):
-    """A connection through a Python client library.
+    """A connection to an SQL server through a Python client library.
 
-    Statements autocommit, except between ``begin`` and ``end_transaction``. ``fetch_rows`` and ``execute_write`` verify
-    this with ``check_committed``.
+    Statements autocommit, except between ``begin`` and ``end_transaction``. If a statement unexpectedly leaves a
+    transaction open, ``fetch_rows`` and ``execute_write`` raise ``NotCommittedError``.
     """
 
     server_label: str
@@ -252,8 +252,11 @@ class Dialect(Connector[SqlConnection]):
         return connection
 
     async def connect_to(self, host: str, port: int) -> SqlConnection:
-        """Connect to one server, using the current ``socket`` and ``tls``. Raises ``NoTlsError`` or the library's
-        errors."""
+        """Connect to ``host`` and ``port``, or to the Unix socket if one is configured.
+
+        Raises ``NoTlsError`` if ``self.tls`` is set and the server lacks TLS. Other connection errors propagate
+        unchanged.
+        """
         raise NotImplementedError
 
     @abstractmethod
@@ -360,8 +363,11 @@ class Dialect(Connector[SqlConnection]):
         return ""
 
     async def check_wide_table_privilege(self, connection: SqlConnection, count: int, length: int) -> None:
-        """Raise ``NotSupportedError`` if creating a table this wide needs a privilege that the user lacks. Nothing is
-        written."""
+        """Raise ``NotSupportedError`` if the user may not create a table with ``count`` fields of ``length`` bytes.
+        Nothing is written.
+
+        On MySQL, a table with very many fields requires the privilege to disable ``innodb_strict_mode``.
+        """
 
     @abstractmethod
     async def may_create_table(self, connection: SqlConnection, table: TableName) -> bool:

@@ -114,8 +114,11 @@ class SqlDriver(Driver):
             return await self._calls.run_admin_call(self._admin_pool, self.dialect.detect_server)
 
     async def expect_clients(self, count: int) -> None:
-        """Open the clients' connections. The first call opens them all afresh, so that a load balancer spreads them
-        evenly."""
+        """Grow the connection pool to serve ``count`` clients.
+
+        Connections left over from the setup are closed beforehand, so that a load balancer spreads all client
+        connections evenly.
+        """
         if not self._has_clients:
             await self.release_connections()
         connections = self.dialect.connection_count_for(count)
@@ -162,7 +165,7 @@ class SqlDriver(Driver):
         return info
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
-        """Return the session factory for scenarios, which uses native engine connections."""
+        """Return a ``SqlSessionFactory``, through which benchmark scripts send SQL statements and key-value calls."""
         from ycsbpy.databases.sql.channels import SqlChannelConnector
         from ycsbpy.databases.sql.expected_errors import RecoverableTransaction
         from ycsbpy.databases.sql.key_value_api import SqlKeyValueApi

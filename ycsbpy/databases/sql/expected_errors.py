@@ -1,9 +1,10 @@
-"""The transaction of an operation with ``expect=``, which can continue after the server rejects a statement.
+"""SQL transactions that can continue after an error that the user has declared as expected, such as a duplicate key.
 
 PostgreSQL aborts a transaction at its first error, so each statement gets a savepoint. Savepoints are never released:
-that would cost another round trip, and would release the user's savepoints too. MySQL usually rolls back only the
-statement, but sometimes the whole transaction, and the error does not say which. So the state is queried before the
-next statement.
+that would cost another round trip, and would release the user's savepoints too.
+
+MySQL usually rolls back only the statement, but sometimes the whole transaction, and the error does not show which. So
+the transaction's state is queried before the next statement.
 """
 
 from __future__ import annotations

@@ -43,7 +43,10 @@ ResultT = TypeVar("ResultT")
 
 
 class SqlKeyValueApi(AutoCommitKeyValueApi):
-    """The key-value API for one operation. Each call is one SQL statement, or a transaction if it is too large."""
+    """Implements key-value calls, such as ``get`` and ``put``, on an SQL session.
+
+    A call normally sends one SQL statement. A large batch of keys is split into several statements in one transaction.
+    """
 
     def __init__(self, session: SqlSession, table: KeyValueTable, *, atomic: bool) -> None:
         super().__init__(session.sessions.seconds)

@@ -67,7 +67,11 @@ class KeyValueTable:
     # -- the table
 
     async def create(self) -> None:
-        """Create the table unless it exists. Raises ``ClusterError``, and ``UsageError`` if it has other columns."""
+        """Create the key-value table unless it exists.
+
+        Raises ``UsageError`` if an existing table does not have exactly the key, value and version columns. Raises
+        ``ClusterError`` if a statement fails.
+        """
         layout = await self._catalog.refresh_layout(self._name)
         if not layout.exists:
             definition = _COLUMN_DDL_BY_SYNTAX[self._dialect.syntax]

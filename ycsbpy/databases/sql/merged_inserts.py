@@ -1,17 +1,17 @@
-"""The transaction that loads a batch of records, merging single-row inserts into multi-row statements.
+"""Speeds up a load by merging single-row inserts into multi-row statements.
 
-A record is one unit of a scenario's load, such as an order with its items. Rows with the same SQL text are buffered in
-an ``InsertBatch``, and the oldest buffer is sent first. So a row that joins an old buffer overtakes the rows in newer
-buffers. This is allowed only if it cannot change the result:
+Rows are buffered by SQL text, which can reorder them. For example, "order 1, item 1, order 2, item 2" is sent as both
+orders and then both items.
 
-- A row may overtake a row of the same record if their tables differ, neither table has triggers, and no foreign key
-  requires the original order.
-- A row may not overtake a row of another record whose table has triggers, or column defaults that read data.
+A row starts a new buffer if reordering could change the result. The rules depend on whether the rows belong to the same
+record (one unit of the load, such as an order with its items):
 
-A row that may not overtake starts a new buffer.
+- Within a record, two rows keep their order if they go to the same table, a foreign key requires it, or either table
+  has triggers.
+- Between records, two rows keep their order if the earlier row's table has triggers, or column defaults that read data.
 
-If a record also runs a statement that cannot be merged, its buffered inserts are first sent one by one.
-``LAST_INSERT_ID()`` and ``lastval()`` then refer to that record.
+Before a statement that cannot be merged, the current record's buffered rows are sent one by one. This keeps
+``LAST_INSERT_ID()`` and ``lastval()`` correct.
 """
 
 from __future__ import annotations
@@ -81,8 +81,8 @@ class LoadBatchTransaction(SqlTransaction):
 
     @staticmethod
     def merged_result(size: int = 0) -> Rows:
-        """Build the result of an INSERT that is only buffered so far. It reports one changed row and ``size`` bytes
-        written."""
+        """Build a provisional result for an INSERT that has been buffered but not yet sent. It reports one changed row
+        and ``size`` bytes written."""
         rows = Rows()
         rows.changed, rows._bytes_written = 1, size  # noqa: SLF001  hidden from users
         return rows

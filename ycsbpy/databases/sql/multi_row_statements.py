@@ -140,8 +140,8 @@ class MergeableInsert(BufferedInsert):
             self._copy = statement, [(field.parameter_index, field.constant, field.encoders) for field in fields]
 
     def statements_for(self, batch: InsertBatch) -> Iterator[StatementWithValues]:
-        """Yield the statements and parameters that insert the buffered rows. Rows are split only to stay within the
-        server's limits."""
+        """Yield the statements and parameters that insert the buffered rows. There is only one statement, unless it
+        would exceed the server's limits."""
         if self._copy is not None and batch.rows >= _MIN_ROWS_FOR_COPY:
             statement, fields = self._copy
             if (data := encode_copy_data(batch, fields)) is not None:
@@ -156,15 +156,18 @@ class MergeableInsert(BufferedInsert):
             sent += rows
 
     def _merge_with_literals(self, batch: InsertBatch, first: int) -> tuple[StatementWithValues, int] | None:
-        """Build a MySQL multi-row INSERT from row ``first`` on, and return it with its row count. Return ``None`` if
-        that row must be sent alone."""
+        """Build a MySQL multi-row INSERT for the batch's rows, starting at index ``first``. Return the statement and
+        its row count, or ``None`` if the starting row must be sent alone."""
         max_bytes = self._dialect.max_statement_bytes - _PACKET_OVERHEAD_BYTES
         text, rows = build_multirow_insert(batch, first, self.single_row_statement, self.parts.head.encode(), max_bytes)
         return ((self._build_statement(text, id=0, order=()), ()), rows) if rows else None
 
     def _merge_with_parameters(self, batch: InsertBatch, first: int) -> tuple[StatementWithValues, int]:
-        """Build a PostgreSQL multi-row INSERT from row ``first`` on, and return it with its row count. Each row has the
-        parameter types of ``single_row_statement``."""
+        """Build a PostgreSQL multi-row INSERT for the batch's rows, starting at index ``first``. Return the statement
+        and its row count.
+
+        Each row reuses the parameter types of the original single-row INSERT.
+        """
         placeholder_count = self.placeholder_count
         rows = max(1, min(batch.rows - first, self._dialect.max_parameters // max(1, placeholder_count)))
         statement = self._build_statement(

@@ -1,4 +1,4 @@
-"""The engine adapter for SQL servers, which supplies SQL texts and classifies errors."""
+"""Lets the native (C++) engine run YCSB workloads on SQL servers, by supplying SQL texts and classifying errors."""
 
 from __future__ import annotations
 
@@ -21,14 +21,15 @@ if TYPE_CHECKING:
 __all__ = ["SqlAdapter"]
 
 _DEDICATED_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
-"""The threshold for each protocol, in clients per CPU core, up to which each client gets its own engine thread.
+"""The maximum number of clients per CPU core for running one thread per client, by protocol.
 
-Clients share threads above this threshold, or if the server is on another machine (``docs/performance.md``).
+For example, on 2 cores, up to 16 MySQL clients get a thread each. Clients share threads if there are more, or if the
+server is on another machine (``docs/performance.md``).
 """
 
 
 class SqlAdapter(ServerAdapter):
-    """The base class of the MySQL and PostgreSQL adapters. Subclasses implement the login."""
+    """Adapts an SQL driver to the native (C++) engine. The MySQL and PostgreSQL subclasses implement the login."""
 
     def __init__(self, driver: SqlDriver) -> None:
         self._driver, self._dialect = driver, driver.dialect

@@ -1,6 +1,7 @@
-"""The engine adapter for scenario operations that are one SQL statement (``ext/servers/sql/single_statements.hpp``).
+"""Runs a scenario in the native (C++) engine if its operation is a single SQL statement.
 
-Errors and counts have the same meaning as when the scenario runs in Python.
+Errors and counts have the same meaning as when the scenario runs in Python. The C++ side is
+``ext/servers/sql/single_statements.hpp``.
 """
 
 from __future__ import annotations
@@ -32,13 +33,16 @@ if TYPE_CHECKING:
 __all__ = ["StatementAdapter"]
 
 _SAMPLES_PER_STATEMENT = 20
-"""The number of operations to generate per distinct SQL text, when discovering which statements to prepare before a
-run. A statement that is missed is prepared at its first use."""
+"""The sample size for discovering which SQL statements to prepare before a run.
+
+Random statements are generated until each distinct one has appeared this many times on average. A statement that is
+missed is prepared at its first use.
+"""
 
 
 class StatementAdapter(ServerAdapter):
-    """Lets the native engine run a scenario operation that consists of one SQL statement. Logins are delegated to the
-    adapter for YCSB workloads."""
+    """Lets the native engine run a scenario operation that consists of one SQL statement. It reuses the login code of
+    the database's regular adapter, ``record_adapter``."""
 
     ready_timeout_s = 60.0
 

@@ -29,7 +29,8 @@ _NO_RESPONSE_RESULT = Result(Outcome.FAILED, error="unanswered")
 
 
 class BestEffortQueryRunner:
-    """Runs best-effort queries, and remembers which ones got no response."""
+    """Runs optional queries, such as privilege checks, whose failure must not stop the benchmark. A query that got no
+    response is not sent again."""
 
     def __init__(self, dialect: Dialect, calls: CallRunner, pool: Pool[SqlConnection]) -> None:
         self._dialect, self._calls, self._pool = dialect, calls, pool

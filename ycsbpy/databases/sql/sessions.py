@@ -73,7 +73,8 @@ class OnConnectHook:
 
 
 class _SingleUsePool(Pool["SqlChannel"]):
-    """A pool that closes each connection after use, and therefore needs no cleanup."""
+    """A pool that closes each connection after use. It keeps no idle connections, so the caller need not close the
+    pool."""
 
     def give_back(self, connection: SqlChannel) -> None:
         self.discard(connection, is_lost=False)
@@ -253,7 +254,8 @@ class SqlSession(SqlSender, Session):
     _transaction_class: type[SqlTransaction]
 
     def key_value_statement(self, text: str, *, report_label: str) -> SqlStatement:
-        """Parse and cache an SQL statement that ycsbpy has generated for a key-value call, such as ``db.get``."""
+        """Build and cache the executable ``SqlStatement`` for the SQL text that implements a key-value call, such as
+        ``db.get``."""
         return self.sessions.statement(text, report_label=report_label, is_key_value=True)
 
     def _key_value_api(self) -> Access:
@@ -277,7 +279,7 @@ class SqlSession(SqlSender, Session):
         raise UsageError("its transaction was not committed; write transaction=True instead of BEGIN")
 
     def _connect_for(self, request: SqlRequest) -> None:
-        """Send a statement as soon as there is a connection."""
+        """Acquire a connection in the background, and queue ``request`` to be sent on it."""
         if self._is_released:
             raise UsageError("this db belongs to an operation that has ended; await all of its calls before it returns")
         if self._connect_task is None:

@@ -1,6 +1,7 @@
 """Implements ``tidb.cluster_index``, which requests a clustered primary key.
 
-As in go-ycsb, false only leaves the choice to the server, whose default is clustered since TiDB 6.4.
+As in go-ycsb, ``tidb.cluster_index=false`` does not force a non-clustered key. The server's default applies, which is
+clustered since TiDB 6.4.
 """
 
 from __future__ import annotations
@@ -34,11 +35,11 @@ class KeyClustering:
         return _CLUSTERED_CLAUSE if self.wants_clustered else ""
 
     def add_to_table_features(self, design: TableFeatures, definition: str) -> TableFeatures:
-        """Return a copy of the table features ``design``, with information about the primary key added:
+        """Return a copy of ``design`` that records whether the table's primary key is clustered. ``definition`` is the
+        table's ``CREATE TABLE`` statement.
 
-        - ``default_features`` lists a clustered key, if the ``CREATE TABLE`` text ``definition`` declares one.
-        - ``recreate_reason`` is set if the key may not be of the type that the user chose with ``tidb.cluster_index``.
-          A load with ``dropdata`` then recreates the table instead of truncating it.
+        If the user's ``tidb.cluster_index`` setting could produce a different type of key, the copy also marks the
+        table to be recreated by a load with ``dropdata=true``.
         """
         if _CLUSTERED_CLAUSE in definition:
             design = replace(design, default_features=(_CLUSTERED_KEY_LABEL,))

@@ -126,9 +126,9 @@ def _incomplete_summary_warning(phase: Summary, counters: ServerCounters) -> str
 
 
 def _create_lock_wait_sampler(connection: SamplerConnection) -> ActivitySampler:
-    """Create a sampler for lock waits and their blockers, which the statement summary does not show.
+    """Create a sampler for lock waits and the sessions that cause them, which TiDB's statement summary does not show.
 
-    The stores report them only to a user with the ``PROCESS`` privilege. Without it, the samples are empty.
+    The samples are empty unless the user has the ``PROCESS`` privilege.
     """
     ours: set[int] = set()
     next_query_s = pause_s = 0.0

@@ -26,7 +26,8 @@ FROM information_schema.ddl_jobs LIMIT 100"""
 history."""
 _DDL_PATTERN = re.compile(r"(alter|create|drop|rename|truncate) ")
 _MIN_PHASE_OVERLAP_TO_REPORT = 0.1
-"""The minimum fraction of the phase that a DDL job on an unrelated table must run to be reported."""
+"""The threshold for reporting DDL jobs on tables that the benchmark does not use. Such a job is ignored if it overlaps
+less than this fraction of the benchmark phase."""
 
 
 class DdlJobCollector:

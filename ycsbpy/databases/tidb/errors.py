@@ -19,9 +19,10 @@ _NOT_APPLIED_ERROR_NAMES = {
     9004: "resolve_lock_timeout",
     9005: "region_unavailable",
 }
-"""Maps the TiDB error codes that prove a write was not applied to error names.
+"""Error names by TiDB error code. After any of these errors, the write was certainly not applied.
 
-Even the timeouts prove this: if a commit's outcome is unknown, TiDB closes the connection instead of sending an error.
+This holds even for the timeouts: if a commit's outcome is unknown, TiDB closes the connection instead of sending an
+error.
 
 Use this mapping only if the server is known to be TiDB. ProxySQL uses some of the same codes for writes that may have
 been applied.

@@ -22,7 +22,8 @@ class TableLimits(NamedTuple):
 
 
 def parse_table_limits(variables: Mapping[str, str]) -> TableLimits:
-    """Read the limits from the server's variables, assuming the defaults for those that ``enable-sem`` hides."""
+    """Read the maximum column count and row size from TiDB's system variables. Use the defaults if the variables are
+    hidden, as in TiDB's Security Enhanced Mode."""
     settings = {}
     with suppress(ValueError, KeyError, TypeError):
         everything = json.loads(variables["tidb_config"])

@@ -127,7 +127,7 @@ def node_metric_deltas(first: Mapping[str, NodeMetrics], last: Mapping[str, Node
 
 
 def with_tidb_request_times(store: Store, requests: NodeMetrics) -> Store:
-    """Return the store with TiDB's request times for it added to its metrics."""
+    """Return a copy of a TiKV store's statistics that also includes the request latencies measured by TiDB."""
     prefix = f"{store.id}."
     own = {f"tidb.{name.removeprefix(prefix)}": round(n, 6) for name, n in requests.items() if name.startswith(prefix)}
     return replace(store, figures={**store.figures, **own})

@@ -3,8 +3,8 @@
 The YCSB table is split at the same keys as on TiKV. If its primary key is NONCLUSTERED, the index and the rows (ordered
 by a hidden row id) are stored separately, and each gets the requested number of Regions.
 
-A scenario lists the tables to split in its ``key_ranges`` trait. Each of these tables gets the requested number of
-Regions.
+A benchmark script with its own tables, such as ``tpcc``, declares their primary key ranges (``key_ranges``). Each of
+these tables gets the requested number of Regions.
 """
 
 from __future__ import annotations
@@ -46,7 +46,8 @@ _QUERY_TIMEOUT_S = 15.0
 _ROW_ID_RANGE = 2**63
 """The range over which ``SHARD_ROW_ID_BITS`` spreads the hidden row ids."""
 _ESTIMATED_ROW_BYTES = 300
-"""A rough size of a scenario's row, for ``--pre-split auto``."""
+"""The assumed row size of tables other than the YCSB table. ``--pre-split auto`` uses it to estimate how many Regions a
+table needs."""
 
 
 class _Region(NamedTuple):

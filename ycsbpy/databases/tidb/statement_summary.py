@@ -4,8 +4,8 @@ privilege.
 The summary has a row per node, half-hour window, statement and plan. Most columns are means, which are multiplied by
 the execution count to get totals.
 
-For commit times, this total can be too high. TiDB averages them over only the executions that committed a write, and
-does not show how many did. To limit the error, a row's wait times are capped at its total latency.
+This can overestimate commit times. For example, if only 10 of 100 executions committed a write, TiDB reports the mean
+of those 10, but the count 100. To limit the error, a statement's wait times are capped at its total latency.
 """
 
 from __future__ import annotations
@@ -64,8 +64,12 @@ _FROM_RECENT_SUMMARY_SQL = (
     "FROM information_schema.cluster_statements_summary_history "
     "WHERE summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND AND summary_begin_time < NOW() + INTERVAL 1 DAY"
 )
-"""The FROM and WHERE clauses that select the last ``seconds`` of TiDB's statement summary history. The condition on
-``summary_begin_time`` is needed if TiDB keeps the history on disk: it would otherwise return only one hour."""
+"""The FROM and WHERE clauses that select recent rows of TiDB's statement summary history. ``{seconds}`` is how far to
+look back.
+
+The condition on ``summary_begin_time`` is always true, but must stay. Without an upper time bound, TiDB reads only one
+hour of a history that is stored on disk.
+"""
 _TRUNCATION_SUFFIX_PATTERN = re.compile(r"\(len:\d+\)$")
 _PLANS_PER_DIGEST = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
 """Maps SQL patterns to the estimated number of plan cache entries that a matching statement needs. TiDB caches a
@@ -129,10 +133,10 @@ def plans_query(seconds: float, digests: str) -> str:
 
 
 def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:
-    """Parse the rows of TiDB's statement summary into a dictionary.
+    """Parse the rows of TiDB's statement summary into a dictionary, so that two readings can be subtracted row by row.
 
-    A row has the same key before and after a phase, so that its counts can be subtracted. If an eviction or a restart
-    resets the counts, the row gets a new key.
+    Each key combines the node, time window, schema, statement, plan and ``first_seen`` time. So if an eviction or a
+    restart resets a row's counts, the row gets a new key.
     """
     rows: dict[str, SummaryRow] = {}
     for key, digest, plan, text, tables, is_ours, backoffs, *cells, reason in response:
@@ -167,7 +171,8 @@ def reads_many_rows(row: SummaryRow) -> bool:
 
 
 def fully_scanned_table(plan: str, tables: str) -> str:
-    """Return the table that a plan scans in full, or an empty string. A plan may name the table by an alias."""
+    """Return the name or alias of the table that an execution plan scans in full, or an empty string if there is no
+    full scan."""
     names = [name.partition(".")[2] for name in tables.split(",")]
     if (found := _FULL_SCAN_PATTERN.search(plan)) is None:
         return ""
@@ -177,10 +182,10 @@ def fully_scanned_table(plan: str, tables: str) -> str:
 def compute_workload_counters(
     rows: Sequence[SummaryRow], statements: Collection[str], table: str, plans: Mapping[tuple[str, str], str]
 ) -> dict[str, float]:
-    """Convert TiDB's statement summary into counters for the diagnosis, such as executions and wait times.
+    """Sum the benchmark's rows of TiDB's statement summary into counters, such as executions and wait times.
 
-    - ``statements``: the SQL texts that identify a scenario's rows in the summary.
-    - ``table``: the table that identifies a YCSB workload's rows, if there are no ``statements``.
+    - ``statements``: the SQL texts that the benchmark has sent. If empty, YCSB statements on ``table`` are counted
+      instead.
     - ``plans``: the execution plans, keyed by (statement digest, plan digest). They reveal full table scans.
     """
     counters: defaultdict[str, float] = defaultdict(float)
@@ -247,11 +252,11 @@ def _select_workload_rows(
 
 
 def _match_workload_statement(text: str, known: Collection[str], truncated: Collection[str]) -> str:
-    """Normalise an SQL text from TiDB's statement summary, so that it equals the matching workload statement, if any.
+    """Return the benchmark statement in ``known`` that matches an SQL text from TiDB's statement summary. Without a
+    unique match, return the normalised ``text``.
 
-    ``known`` has the workload's normalised statements, and ``truncated`` has those that were cut short. TiDB may have
-    cut ``text`` short too, even within a word. Truncated texts are matched by prefix, but only if exactly one statement
-    fits.
+    Both TiDB and ycsbpy truncate long SQL texts, so these are compared by prefix. ``truncated`` is the subset of
+    ``known`` that ycsbpy has truncated.
     """
     words = normalize_statement(_TRUNCATION_SUFFIX_PATTERN.sub("", text))
     fitting = {ours for ours in truncated if " " in ours and words.startswith(ours.rpartition(" ")[0])}

@@ -1,4 +1,5 @@
-"""Builds a native ``SqlStatement`` from a scenario's SQL text, with its parameter typing and placeholder rewriting."""
+"""Turns a scenario's SQL text into a ``SqlStatement`` that the native engine can execute. The statement gets helpers
+that choose its parameter types and expand list parameters."""
 
 from __future__ import annotations
 

@@ -21,8 +21,11 @@ _POSTGRES_TABLE_QUERY = """SELECT oid::text FROM pg_class
             SELECT FROM pg_depend JOIN pg_proc ON pg_proc.oid = refobjid AND refclassid = 'pg_proc'::regclass
             WHERE classid = 'pg_attrdef'::regclass AND objid = pg_attrdef.oid AND provolatile <> 'i' AND probin IS NULL
         )))"""
-"""The query that returns a table's OID only if inserts into the table have no side effects and read no data. A column
-default is assumed to read data if it calls a user-defined function that is neither immutable nor written in C."""
+"""The query that returns a table's OID if inserts into the table can safely be reordered.
+
+It returns no row if the table has triggers, rules or row security, or if a column default may read data. Such a default
+calls ``currval``, ``lastval``, or a user-defined function (unless immutable or written in C).
+"""
 _POSTGRES_PARENTS_QUERY = "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
 _POSTGRES_COLUMNS_QUERY = """SELECT attname, format_type(atttypid, NULL), attidentity = 'a' FROM pg_attribute
     WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""
@@ -75,11 +78,13 @@ async def inspect_postgres_table(query: Query, name: str) -> InsertTarget | None
 
 
 async def inspect_mysql_table(query: Query, name: str) -> InsertTarget | None:
-    """Fetch a MySQL table's foreign keys, which a load needs to reorder inserts. Return ``None`` if inserts may have
-    side effects, such as triggers.
+    """Fetch the tables that a MySQL table's foreign keys reference. Return ``None`` if inserts may have side effects,
+    such as triggers.
 
-    Table names in the result are in lower case and have no database prefix. Two tables may therefore be mistaken for
-    one, which at worst prevents a reordering.
+    A load groups its inserts by table, and uses this result to keep parent rows ahead of child rows.
+
+    The names are in lower case and have no database prefix. Two tables may therefore be mistaken for one, which at
+    worst makes the groups smaller.
     """
     *given_schema, table = (part.strip('"`') for part in name.split("."))
     [(usual_schema,)] = await query("SELECT DATABASE()")

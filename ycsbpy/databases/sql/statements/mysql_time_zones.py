@@ -57,7 +57,10 @@ def find_utc_placeholders(text: str) -> Generator[TypeLookupRequest, Sequence[tu
 
 
 def _inserted_columns(words: Sequence[str], columns: Sequence[_Column]) -> Iterator[tuple[int, _Column]]:
-    """Yield the index and target column of each token in the rows of ``INSERT … VALUES``."""
+    """Find the column that each value of an ``INSERT … VALUES`` statement goes into.
+
+    ``words`` is the tokenised statement. Yield ``(i, column)`` if ``words[i]`` is part of a value for ``column``.
+    """
     if words[0] not in ("insert", "replace") or "values" not in words or "select" in words[: words.index("values")]:
         return
     head = words[: words.index("values")]

@@ -40,15 +40,18 @@ class StatementEffect(IntEnum):
     READS = 0
     WRITES = 1
     CONTROLS_TRANSACTION = 2
-    """The statement begins or rolls back a transaction, or changes a session setting."""
+    """A statement that neither accesses nor commits data, such as ``BEGIN``, ``ROLLBACK``, ``SAVEPOINT`` or ``SET``."""
     COMMITS = 3
     UNKNOWN = 4
     """The statement may write and commit, like a procedure call or DDL."""
 
 
 class Syntax(NamedTuple):
-    """The lexical rules and value conversion of an SQL dialect. ``token_pattern`` matches placeholders, words, quoted
-    strings and comments."""
+    """The rules for tokenising an SQL dialect and for encoding its parameters.
+
+    - ``token_pattern``: matches placeholders, words, quoted strings and comments.
+    - ``plain_value``: converts a Python parameter, such as a ``datetime``, to a form that can be sent to the server.
+    """
 
     token_pattern: re.Pattern[str]
     quote_and_comment_patterns: tuple[str, ...]
@@ -132,15 +135,17 @@ _statement_ids = itertools.count(1)
 
 
 def parse_cache_capacity(text: str) -> int:
-    """Return the capacity of the statement cache for SQL texts of this length.
+    """Return the maximum number of entries in the parsed-statement cache that ``text`` belongs in.
 
-    Long texts get fewer entries. The capacity is enough for the ``oltp`` scenario with all its tables.
+    There are two caches. The one for short SQL texts is large enough for the ``oltp`` scenario with all its tables. The
+    one for long texts has fewer entries, to limit memory use.
     """
     return _SHORT_SQL_CACHE_SIZE if len(text) <= _MAX_SHORT_SQL_LENGTH else _LONG_SQL_CACHE_SIZE
 
 
 def parse(text: str, syntax: Syntax) -> ParsedStatement:
-    """Find a statement's placeholders and effect. Raises ``UsageError`` if the text cannot be sent."""
+    """Parse an SQL statement to find its placeholders, and whether it reads, writes or commits. Raises ``UsageError``
+    if the text cannot be sent."""
     return _CACHED_PARSERS[parse_cache_capacity(text)](text, syntax)
 
 
@@ -244,7 +249,8 @@ def _placeholder_context(names: Sequence[str], index: int) -> PlaceholderContext
 
 
 def _find_opening_paren(names: Sequence[str], inside: int) -> int:
-    """Return the index of the opening parenthesis that encloses a token, or 0 if there is none nearby."""
+    """Search backwards from the token ``names[inside]`` for the enclosing opening parenthesis, and return its index.
+    Return 0 if there is none within ``_MAX_PAREN_SEARCH_TOKENS`` tokens."""
     depth = 0
     for index in range(inside, max(-1, inside - _MAX_PAREN_SEARCH_TOKENS), -1):
         depth += (names[index] == ")") - (names[index] == "(")

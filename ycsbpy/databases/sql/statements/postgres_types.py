@@ -1,10 +1,13 @@
 """Chooses PostgreSQL parameter types so that a Python value behaves as it does in MySQL.
 
-Neither simple rule is enough. If each value keeps its natural type, a ``float`` defeats the index of a ``numeric``
-column, and an ``int`` matches no procedure that takes a ``smallint``. If the server infers all types, as with pgbench,
-``SELECT $1`` returns text, and ``quantity * $1`` rejects 1.5. So a value keeps its natural type unless the server
-infers a better one. For this, the server describes the statement without running it, once per parameter and kind of
-value.
+There are two obvious approaches, and each has problems:
+
+- Derive the type from the Python value. A ``float`` then defeats the index of a ``numeric`` column, and an ``int``
+  matches no procedure that takes a ``smallint``.
+- Let the server infer all types, as pgbench does. ``SELECT $1`` then returns text, and ``quantity * $1`` rejects 1.5.
+
+So the type comes from the Python value, unless the server infers a better one. To find out, the server describes the
+statement without running it, once per parameter and kind of value.
 
 This module does no I/O. Its generators yield a ``TypeLookupRequest``, and the connection sends back the response.
 """
@@ -147,11 +150,11 @@ class ParameterTypes:
         return None
 
     def _next_untyped_value_kinds(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
-        """Select the kinds of Python value (integer, text, …) whose PostgreSQL types are looked up next, one kind per
-        parameter. Return ``None`` if no lookup is needed.
+        """Return the next combination of Python value types that needs PostgreSQL types, or ``None`` if all are cached.
 
-        ``values`` are pairs of parameter index and ``ValueKind``. In an IN list or a multi-row insert, a parameter can
-        have several kinds, as with ``[1, 2.5]``. Each kind then needs its own lookup.
+        ``values`` are pairs of parameter index and ``ValueKind``. The result has one ``ValueKind`` per parameter.
+
+        For example, ``IN ($1)`` with ``[1, 2.5]`` needs two lookups: one for ``[FLOAT]``, and one for ``[INTEGER]``.
         """
         kinds = [ValueKind.NULL] * self.parameter_count
         is_missing = False
@@ -165,8 +168,8 @@ class ParameterTypes:
     def _store_types(self, kinds: Sequence[ValueKind], types: Sequence[int]) -> None:
         """Cache the PostgreSQL type that was chosen for each parameter and ``ValueKind``.
 
-        The first type of a parameter is also used for its NULL values, so that NULL needs no separate prepared
-        statement.
+        NULL reuses the type of the first non-NULL value passed for the same parameter, so that it needs no separate
+        prepared statement.
         """
         for index, (kind, chosen_type) in enumerate(zip(kinds, types, strict=True)):
             first = index * len(ValueKind)
@@ -209,7 +212,8 @@ class _TypeResolver:
         return types
 
     def _find_accepted_types(self) -> LookupGenerator[_DescribeResult | None]:
-        """Find parameter types that the server accepts, keeping as many preferred types as possible."""
+        """Find parameter types that the server accepts. As many parameters as possible keep the natural type of their
+        Python value, such as ``float8`` for a ``float``."""
         first_choices = [_PREFERRED_TYPES.get(kind, _UNSPECIFIED_OID) for kind in self._kinds]
         accepted = yield from self._describe_statement(first_choices)
         if accepted is not None or self._last_error not in _TYPE_ERROR_CODES:

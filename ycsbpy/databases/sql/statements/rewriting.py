@@ -2,8 +2,8 @@
 
 - A list in ``IN ($1)`` gets a placeholder for each item.
 - MySQL has no interval type, so ``now() - $1`` gets ``INTERVAL $1 MICROSECOND``.
-- MySQL reads each time in the session's zone, so an aware ``datetime`` gets a conversion from UTC, unless its column
-  has no time zone.
+- MySQL interprets timestamps in the session's time zone. So a timezone-aware ``datetime`` is sent in UTC and wrapped in
+  ``CONVERT_TZ``, unless its column has no time zone.
 """
 
 from __future__ import annotations
@@ -35,7 +35,8 @@ _PLAIN_PLACEHOLDER_TEMPLATE, _CONVERT_TZ_TEMPLATE, _INTERVAL_TEMPLATE = (
     "CONVERT_TZ({}, '+00:00', @@session.time_zone)",
     "INTERVAL {} MICROSECOND",
 )
-"""The placeholder templates for an ordinary value, an aware datetime and an interval."""
+"""The SQL that wraps an ordinary parameter, a timezone-aware ``datetime`` and a ``timedelta``. ``{}`` stands for the
+placeholder, such as ``$1``."""
 _NOT_OPERATOR_PATTERN = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
 _CONDITION_CLAUSE_PATTERN = re.compile(r"\b(where|having|on)\b.*?(\bset\b|\bupdate\b|\Z)", re.IGNORECASE | re.DOTALL)
 _MAX_UNPADDED_LIST_LENGTH = 16
@@ -60,14 +61,8 @@ class _RewrittenStatement(NamedTuple):
 
 class StatementRewriter:
     """Rewrites one SQL statement to fit its parameter values, such as ``IN ($1)`` to ``IN ($1, $2)`` for a list of two.
-    The rewritten statements are cached.
 
-    The callback ``make(text, short, origins)`` builds a statement from the rewritten SQL ``text``. Its other arguments
-    let lists of all lengths share one lookup of parameter types:
-
-    - ``short``: the statement for one-item lists, whose types are reused; ``None`` when building that statement.
-    - ``origins``: for each placeholder in ``text``, the index of the placeholder in ``short`` that supplies its type.
-      In the example above, this is ``[0, 0]``.
+    The callback ``make`` builds an executable statement from the rewritten SQL. These statements are cached.
     """
 
     def __init__(self, text: str, placeholders: Sequence[Placeholder], syntax: Syntax, make: MakeStatement) -> None:
@@ -146,6 +141,11 @@ class StatementRewriter:
         return self._variants[shapes]
 
     def _build_rewrite(self, shapes: tuple[ParameterShape, ...]) -> _RewrittenStatement:
+        """Build the rewritten statement for parameters with the given list lengths and SQL conversions.
+
+        To save lookups on the server, longer lists reuse the parameter types of the statement for one-item lists. For
+        example, both placeholders of ``IN ($1, $2)`` get the type of the placeholder in ``IN ($1)``.
+        """
         text, first_placeholders = self._render_sql(shapes)
         short_shapes = tuple(
             shape if isinstance(shape, str) else shape[: self._widths[number]] for number, shape in enumerate(shapes)
@@ -196,8 +196,11 @@ class StatementRewriter:
         return f"{', '.join(items)})" if placeholders else self._render_empty_in_list(items[0], placeholder)
 
     def _render_empty_in_list(self, nulls: str, placeholder: Placeholder) -> str:
-        """Build the SQL after ``IN (`` for an empty list. ``IN ()`` is invalid, so an equivalent constant condition is
-        used, which the server evaluates without reading the table."""
+        """Return the SQL that completes ``x IN (`` for an empty list, because ``IN ()`` is invalid.
+
+        For example, PostgreSQL gets ``x IN (NULL) IS TRUE``. This is always false, so the server need not read the
+        table.
+        """
         if placeholder.context is PlaceholderContext.NOT_IN_LIST:
             return f"{nulls}) IS NOT FALSE"
         if not self._is_mysql:

@@ -79,8 +79,8 @@ def split_sql(text: str, dialect: str) -> list[str]:
 
 
 def split_script(text: str, syntax: Syntax) -> list[ScriptStatement] | None:
-    """Split a script into statements, or return ``None`` if the text is a single plain statement. Raises
-    ``UsageError``."""
+    """Split an SQL script into statements. Return ``None`` if the text is one statement that can be sent unchanged.
+    Raises ``UsageError`` if the text cannot be split."""
     commands: list[str] = []
     steps = _join_segments(text, list(_split_at_delimiters(text, syntax, commands, caller="db.sql")), syntax)
     is_from_file = text.startswith(_BYTE_ORDER_MARK) or any(step.text.startswith("/*") for step in steps)

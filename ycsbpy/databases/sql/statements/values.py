@@ -120,8 +120,8 @@ def _to_builtin_type(value: object) -> object:
 
 
 def _interval_text(interval: dt.timedelta) -> str:
-    """Format a ``timedelta`` as HH:MM:SS. Days are written as 24 hours, so that MySQL and PostgreSQL agree even across
-    a daylight saving change."""
+    """Format a ``timedelta`` as HH:MM:SS, such as ``48:00:00`` for two days. Using hours makes MySQL and PostgreSQL
+    agree even across a daylight saving change."""
     seconds, microseconds = divmod(abs(interval) // MICROSECOND, 1_000_000)
     sign = "-" if interval.days < 0 else ""
     fraction = f".{microseconds:06}" if microseconds else ""
