@@ -1,6 +1,7 @@
-"""The closed economy of YCSB+T: transfers between accounts must not change the total.
+"""YCSB+T's closed economy benchmark: clients transfer money between accounts, and a consistency check verifies that the
+total is unchanged.
 
-With -p tikv.type=raw there are no transactions, and the check finds that money was lost or created.
+With -p tikv.type=raw there are no transactions, so the check finds that money was lost or created.
 """
 
 from ycsbpy import Db, Draw, Scenario
@@ -19,6 +20,7 @@ async def open_account(db: Db, draw: Draw, balance: int) -> None:
 
 @economy.operation(weight=50)
 async def show(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
+    """Read the balance of one account."""
     await db.get(ACCOUNT_KEY % draw.zipfian(recordcount, skew))
 
 

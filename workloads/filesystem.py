@@ -1,11 +1,14 @@
-"""The metadata of a file system, in the pattern of JuiceFS.
+"""A benchmark of file system metadata in a key-value store, modelled on JuiceFS.
 
-Inodes begin with their lowest byte, so files scatter, while the keys of a directory are neighbours. Lone reads take no
-timestamp. Two rules keep conflicts rare: a process makes its changes of a directory one after another, and writes the
-directory's time only if that is 100 ms old.
+- Keys start with the little-endian inode number. This scatters files over the key space, but keeps a directory's
+  entries together.
+- Reads outside a transaction do not fetch a timestamp first.
+- To keep conflicts rare, each process serialises its changes to a directory, and updates the directory's modification
+  time at most every 100 ms.
 
-Each record is two files: one that stays, and a temporary one. Temporary files are created, renamed and unlinked; a scan
-of one key picks them, where JuiceFS gets a known name. The weights are examples.
+The load creates recordcount permanent files and as many temporary ones. Only temporary files are created, renamed and
+unlinked in a run. They are picked with a one-key scan, whereas JuiceFS is given their names. The operation mix is only
+an example.
 """
 
 import asyncio
@@ -45,7 +48,11 @@ def new_inode_prefix(draw: Draw) -> bytes:
 
 
 async def find_temporary_file(db: Db, near: bytes) -> tuple[bytes, bytes]:
-    """Find a temporary file in the directory of the key ``near``. Return its key and inode prefix, or empty bytes."""
+    """Find a temporary file in a directory, starting the search at the directory entry key ``near``.
+
+    Return the key of the file's directory entry, and the key prefix under which the file itself is stored. Both are
+    empty if the directory has no temporary file.
+    """
     found = await db.scan(near, prefix=near[:-12], limit=1) or await db.scan(prefix=near[:-12], limit=1)
     return found[0] if found else (b"", b"")
 
@@ -99,6 +106,7 @@ async def write(db: Db, draw: Draw, recordcount: int, directories: int) -> None:
 
 @files.operation(weight=8)
 async def create(db: Db, draw: Draw, directories: int) -> None:
+    """Create a temporary file in a random directory."""
     parent, file = inode_prefix(draw.zipfian(directories)), new_inode_prefix(draw)
     entry = new_entry_key(parent, draw)
 
@@ -148,6 +156,7 @@ async def unlink(db: Db, draw: Draw, directories: int) -> None:
 
 @files.check
 async def no_orphans(db: Db, recordcount: int) -> str:
+    """Check that files and directory entries match one to one, and return a success message."""
     named, existing = set(), set()
     async for key, value in db.iterate():
         if key[9:10] == b"D":

@@ -1,7 +1,8 @@
-"""Rows with a secondary index under pessimistic locks, in the pattern of TiDB under sysbench.
+"""A key-value benchmark that imitates how TiDB runs sysbench: rows with a secondary index, updated under pessimistic
+locks.
 
-A row has the indexed number k and 178 characters. TiDB sends ranges to the coprocessor, which a scan cannot stand in
-for. The weights are examples.
+Each row has an indexed integer column k and 178 bytes of text. sysbench's range queries are not modelled: TiDB
+evaluates them inside TiKV, which a plain scan cannot imitate. The operation mix is only an example.
 """
 
 import random
@@ -61,6 +62,7 @@ async def select(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
 
 @indexed.operation(weight=10, transaction="optimistic")
 async def select_by_k(db: Db, draw: Draw, recordcount: int) -> None:
+    """Read up to ten rows through the secondary index on column k."""
     entries = await db.scan(INDEX_PREFIX % draw.uniform(recordcount), prefix=b"i", limit=10, keys_only=True)
     await db.get_many([entry.partition(b"/")[2] for entry, _ in entries])
 

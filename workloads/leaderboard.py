@@ -1,7 +1,7 @@
-"""The leaderboards of a game on Redis, with a rate limiter in front of them.
+"""A Redis benchmark of a game's leaderboards, with rate-limited score updates.
 
-recordcount is the number of players. Each 1,000 of them are a league, whose keys have the same tag in braces. So a
-cluster keeps them on one node, where MULTI can change a player and the league's ranking together.
+recordcount is the number of players, who are grouped into leagues of 1,000. A league's keys share a hash tag, so Redis
+Cluster keeps them on one node. One MULTI can then update both a player and the league's ranking.
 """
 
 from ycsbpy import Db, Draw, Scenario
@@ -45,6 +45,7 @@ async def report_game(db: Db, draw: Draw, recordcount: int, skew: float, games: 
 
 @leaderboard.operation(weight=50)
 async def own_rank(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
+    """Look up one player's position in the leaderboard."""
     player = draw.zipfian(recordcount, skew, scattered=True)
     rank = await db.command("ZREVRANK", ranking_key(player), player)
     assert rank is not None, "a player is missing"
@@ -58,7 +59,10 @@ async def top_ten(db: Db, draw: Draw, recordcount: int) -> None:
 
 @leaderboard.check
 async def rankings_match_profiles(db: Db, recordcount: int) -> str:
-    """Check each player's points against the ranking. A league is read atomically, so this works during a run too."""
+    """Check that the points in each player's profile match the leaderboard.
+
+    Each leaderboard is read atomically with its players' profiles, so this works during a run too.
+    """
     for first in range(0, recordcount, LEAGUE_SIZE):
         players = range(first, min(first + LEAGUE_SIZE, recordcount))
         reads = [("ZRANGE", ranking_key(first), 0, -1, "WITHSCORES")]

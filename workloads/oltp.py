@@ -57,7 +57,10 @@ oltp.parameter("rand_zipfian_exp", 0.8, "zipfian: the exponent.", minimum=0, max
 
 @dataclass
 class Keys:
-    """Generates values for the columns id and k with one of sysbench's distributions."""
+    """Generates values for the columns id and k with one of sysbench's distributions.
+
+    The rand_ fields are named after sysbench's options, and are explained in the parameter declarations above.
+    """
 
     recordcount: int
     rand_type: str
@@ -91,7 +94,8 @@ class Keys:
         return int(count * sum(draw.random() for _ in range(self.rand_spec_iter)) / self.rand_spec_iter)
 
     def sample_hot_band(self, draw: Draw, count: int) -> int:
-        """Sample sysbench's "special" distribution: most keys fall in the upper part of a narrow central band."""
+        """Sample sysbench's "special" distribution. By default, 75% of the samples fall in a hotspot near the middle of
+        the key range, and the rest are Gaussian."""
         position, last = draw.random(), count - 1
         if position < 1 - self.rand_spec_res / 100:
             return self.sample_gaussian(draw, last)
@@ -111,9 +115,10 @@ BYTE_TO_DIGIT_TABLE = (b"0123456789" * 26)[:256]
 
 
 def shuffled_digits(valueseed: int | None) -> bytes:
-    """Return a random mapping from bytes to digits, with which each run writes different values.
+    """Return a randomly shuffled ``bytes.translate`` table that maps bytes to ASCII digits.
 
-    MySQL skips updates that change nothing, so repeated values would make a run look faster.
+    Each run gets a new table, so runs that generate the same bytes still write different text. This matters because
+    MySQL skips updates that change nothing, which would make a repeated run look faster.
     """
     return BYTE_TO_DIGIT_TABLE if valueseed == 0 else bytes(random.Random(valueseed).sample(BYTE_TO_DIGIT_TABLE, 256))  # noqa: S311
 
@@ -168,7 +173,10 @@ async def create_tables(db: Db, names: list[str], recordcount: int, *, auto_inc:
 
 @oltp.load(count=lambda recordcount, tables: recordcount * tables)
 async def add_row(db: Db, draw: Draw, names: list[str], recordcount: int, turn: int, load_keys: Keys) -> None:
-    """Insert one row. Tables are filled round-robin, so that concurrent clients write to different tables."""
+    """Insert one row.
+
+    Tables are filled round-robin, ``turn`` rows at a time, so that concurrent clients write to different tables.
+    """
     number, round_size = draw.number, turn * len(names)
     earlier_rows, index = number // round_size * turn, number % round_size
     if earlier_rows + turn > recordcount:  # the last round is shorter
@@ -251,7 +259,11 @@ MISSING_ROWS_COUNTER = "missing rows"
 
 @dataclass
 class Reads:
-    """The point and range SELECTs of a sysbench transaction. Each type of query picks its own random table."""
+    """The point and range SELECTs of a sysbench transaction.
+
+    Each type of query picks its own random table from ``names``. The fields that end in _ranges are sysbench's options
+    for the number of range queries of each type.
+    """
 
     names: list[str]
     keys: Keys
@@ -292,7 +304,10 @@ class Reads:
 class Writes:
     """The UPDATE, DELETE and INSERT statements of a sysbench transaction.
 
-    ``to_digits`` is a ``bytes.translate`` table that turns random bytes into digits.
+    - ``names``: the names of the tables.
+    - ``delete_inserts``: how many rows are deleted and inserted again.
+    - ``to_digits``: a ``bytes.translate`` table for generating the digit strings that sysbench writes to its text
+      column.
     """
 
     names: list[str]
@@ -351,6 +366,7 @@ async def write_only(db: Db, draw: Draw, writes: Writes, dialect: str) -> None:
 
 @oltp.operation(weight=if_test_is("update_index"))
 async def update_index(db: Db, draw: Draw, names: list[str], keys: Keys, index_updates: int) -> None:
+    """Increment the indexed column k in random rows."""
     table = draw.choice(names)
     for _ in range(index_updates):
         updated = await db.sql(f"UPDATE {table} SET k = k + 1 WHERE id = $1", keys.next_key(draw))

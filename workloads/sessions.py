@@ -1,6 +1,6 @@
-"""A session store: raw keys that expire unless they are used, and are changed by compare-and-swap.
+"""A benchmark of a web session store. Sessions are keys with a TTL, which is renewed by compare-and-swap.
 
-TiKV needs storage.enable-ttl = true or API V2 for this. The weights are examples.
+TiKV needs storage.enable-ttl = true or API V2 for this. The operation mix is only an example.
 """
 
 import struct
@@ -35,11 +35,13 @@ async def login(db: Db, draw: Draw, recordcount: int, skew: float, lifetime: int
 
 @sessions.operation(weight=84)
 async def visit(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
+    """Read a user's session, as a page view does."""
     await db.get(SESSION_KEY % draw.zipfian(recordcount, skew))
 
 
 @sessions.operation(weight=10)
 async def renew(db: Db, draw: Draw, recordcount: int, skew: float, lifetime: int) -> None:
+    """Extend the lifetime of a user's session."""
     user = draw.zipfian(recordcount, skew)
     if old := await db.get(SESSION_KEY % user):  # a put could undo a logout that comes in between
         await db.compare_and_swap(
@@ -54,6 +56,7 @@ async def logout(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
 
 @sessions.check
 async def sessions_are_valid(db: Db) -> str:
+    """Check each session's user and expiry time, and return a success message."""
     count = 0
     async for key, value in db.iterate():
         user, expires = SESSION_HEADER_STRUCT.unpack_from(value)

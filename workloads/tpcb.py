@@ -1,7 +1,8 @@
-"""A bank in the style of TPC-B, with the tables and statements of pgbench's default test. For PostgreSQL and MySQL.
+"""A TPC-B-like banking benchmark for PostgreSQL and MySQL, with the tables and statements of pgbench's default test.
 
-recordcount is the number of accounts. Each 100,000 of them have a branch with 10 tellers, so pgbench's -s 10 is
--p recordcount=1000000. Every payment updates a branch: with fewer branches than clients, they wait for each other.
+recordcount is the number of accounts. There is one branch with 10 tellers per 100,000 accounts, so pgbench's -s 10 is
+-p recordcount=1000000. Every payment updates a branch row, so clients wait for locks if there are fewer branches than
+clients.
 """
 # ruff: noqa: S608  only constants are pasted into statements
 
@@ -32,8 +33,9 @@ TELLERS_PER_BRANCH = 10
 async def create_tables(db: Db, prefix: str, *, index_first: bool) -> None:
     """Create the four pgbench tables.
 
-    On MySQL and TiDB, accounts always gets its primary key before the load, because they store rows in key order.
-    PostgreSQL skips /*! PRIMARY KEY */ as a comment.
+    By default, PostgreSQL gets the primary key of accounts after the load. MySQL and TiDB store rows in key order, and
+    so need the key from the start. One statement serves all three, because only MySQL and TiDB execute the SQL inside a
+    /*! … */ comment.
     """
     key = "PRIMARY KEY" if index_first else "NOT NULL /*! PRIMARY KEY */"
     await db.sql(f"""
@@ -98,7 +100,10 @@ async def select_only(db: Db, draw: Draw, prefix: str, recordcount: int) -> None
 
 @tpcb.check
 async def books_agree(db: Db, prefix: str, recordcount: int, prepared_by: str) -> str:
-    """Check that all balances add up. One statement reads one snapshot, so this works during a run too."""
+    """Check that the total balances of accounts, tellers and branches agree.
+
+    A single SELECT reads all totals from a consistent snapshot, so the check works while a benchmark is running.
+    """
     [(accounts, payments, paid, in_accounts, at_tellers, in_branches)] = await db.sql(
         f"""SELECT (SELECT COUNT(*) FROM {prefix}accounts WHERE aid <= $1), (SELECT COUNT(*) FROM {prefix}history),
             (SELECT COALESCE(SUM(delta), 0) FROM {prefix}history), (SELECT SUM(abalance) FROM {prefix}accounts),

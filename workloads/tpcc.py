@@ -1,17 +1,17 @@
-"""A wholesaler after the definition of TPC-C, for PostgreSQL and MySQL. Its figures are no TPC results.
+"""An order-processing benchmark derived from TPC-C, for PostgreSQL and MySQL. Its results are not official TPC results.
 
--p warehouses=N sets the size; a warehouse has about 500,000 rows. Each payment updates its warehouse, so with many
-clients for each warehouse, they wait for each other. The new orders per minute are an unofficial tpmC.
+-p warehouses=N sets the size; a warehouse has about 500,000 rows. Each payment updates its warehouse's row, so many
+clients per warehouse cause lock waits. The new orders per minute are an unofficial tpmC.
 
-The definition leaves open how a transaction is divided into statements. This model divides it as go-tpc does, so that
-results are comparable. TiDB can keep the plan of each statement in its plan cache.
+Transactions are divided into statements as in go-tpc, so that results are comparable. TiDB can cache the plan of each
+statement.
 
-It departs from the definition in these ways:
-- There are no terminals, no keying and think times, and no limit of ten clients for each warehouse.
-- Transactions are drawn by their weights, and have the server's default isolation. Deliveries are not queued.
-- The constants of NURand are fixed, and so is the permutation that gives each loaded order its customer.
+Differences from the TPC-C specification:
+- There are no terminals, no keying and think times, and no limit of ten clients per warehouse.
+- Transactions are chosen at random by weight, and use the server's default isolation. Deliveries are not queued.
+- The constants of the random function NURand are fixed, as is the assignment of loaded orders to customers.
 - The server enforces no foreign keys.
-- Condition 11 holds only before the first delivery, so its check adds the deliveries.
+- Consistency condition 11 expects a fixed number of delivered orders. Here, it also allows for later deliveries.
 """
 # ruff: noqa: S608, DTZ005  only constants are pasted into statements, and the tables have local times
 
@@ -538,6 +538,7 @@ async def count_rows(db: Db, prefix: str, rows: str, condition: str, warehouse: 
 
 @tpcc.check
 async def tables_are_whole(db: Db, prefix: str, warehouses: int, items: int, customers: int) -> None:
+    """Check that the fixed-size tables have the expected number of rows."""
     [(rows,)] = await db.sql(f"SELECT COUNT(*) FROM {prefix}item")
     assert rows == items, f"{prefix}item has {rows:,} rows instead of {items:,}"
     sizes = {"warehouse": 1, "stock": items, "district": DISTRICTS, "customer": DISTRICTS * customers}
