@@ -233,7 +233,8 @@ cdef class EngineCallSender:
         return pending
 
     cdef _PendingCall complete_without_sending(self, _PendingCall pending, error):
-        """Complete a call without sending it."""
+        """Finish a call that need not or cannot go to TiKV. Its future raises `error`, or succeeds if `error` is
+        None."""
         self.queue.get().release(pending.call)
         pending.end(error)
         return pending

@@ -174,7 +174,10 @@ cdef class Channel:
 
     @cython.final
     cdef set_deadline(self, int64_t sent_ns, int64_t timeout_ns):
-        """Set the timeout of the oldest pending request. The timer is replaced only if it would fire too late."""
+        """Set the time at which the oldest pending request times out.
+
+        To save work, an event loop timer that fires before this deadline is kept; it then reschedules itself.
+        """
         self.deadline_ns = sent_ns + timeout_ns
         self.timeout_ns = timeout_ns
         if self.timer is None or self.deadline_ns < self.timer_ns:

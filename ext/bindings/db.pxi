@@ -280,8 +280,8 @@ cdef class DbCalls:
 cdef class _CountedCall(_DelegatingCoroutine):
     """Wraps one database call of a scenario, and updates the call statistics when it completes.
 
-    The field `subject` is the input for these statistics. It holds the keys of a read, the byte size of a write, or the
-    text of an SQL statement.
+    The field `subject` describes the request: the keys of a read, the byte size of a write, or the text of an SQL
+    statement.
     """
 
     cdef DbCalls db

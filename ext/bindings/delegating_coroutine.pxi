@@ -17,11 +17,11 @@ cdef class _DelegatingCoroutine:
 
     A subclass implements three methods:
 
-    - `begin` returns the first thing to await.
+    - `first_awaitable` returns the first thing to await.
     - `on_result` receives the awaited result.
-    - `failed` receives any exception, including one from `begin` or `on_result`.
+    - `on_error` receives any exception, including one from the other two methods.
 
-    `on_result` and `failed` end the coroutine by returning or raising. To await something else instead, they call
+    `on_result` and `on_error` end the coroutine by returning or raising. To await something else instead, they call
     `delegate_to`.
     """
 

@@ -81,9 +81,9 @@ cdef class DirectResumeCoroutine:
         self.call._resume_with(self.on_result, context)
 
     def result(self):
-        """Implement ``Future.result`` for the asyncio task, by returning None.
+        """Do nothing. An asyncio task waits on this object as if it were a future, and calls this method on waking.
 
-        The wrapped coroutine gets the real results and errors from the database calls that it awaits.
+        The task ignores the return value. Database results and errors go directly to the coroutine that awaits them.
         """
 
     def cancel(self, msg=None):

@@ -73,7 +73,7 @@ cdef class OperationQueue:
         self.unsupported_reason = ""
 
     def _capsule(self):
-        """Return a PyCapsule with the C++ ``OperationSource`` that encodes the queued keys and values."""
+        """Return a PyCapsule with the C++ object that the engine uses to serialise this queue's keys and values."""
         return PyCapsule_New(<void*> &dereference(self._queue).source(), "ycsbpy.OperationSource", NULL)
 
     def generate_operations(self, draw, phase, numbers, bint are_batches):

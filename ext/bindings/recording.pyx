@@ -52,7 +52,7 @@ SIGNIFICANT_DIGITS = kSignificantDigits
 BUCKET_COUNT = kBucketCount
 
 cdef char* COUNTER_FORMAT = b"Q"
-cdef int INDEX_BITS = 16  # bucket index bits in an entry of `LatencyCounts.sparse_bytes`; the rest is the count
+cdef int INDEX_BITS = 16  # bucket index bits in an entry of a serialised histogram; the rest is the count
 
 
 cdef uint64_t require_non_negative(int64_t value_ns) except? 0xFFFFFFFFFFFFFFFF:

@@ -137,7 +137,10 @@ cdef class RedisChannel(Channel):
         return arrived.size() - left.size()
 
     cdef int append_parsed_reply(self, RedisRequest request) except -1:
-        """Append the parsed value to its enclosing array, or to the replies if it is not nested."""
+        """Convert the RESP value that was just parsed to a Python object, and store it in the request's results.
+
+        An element of a Redis array is appended to that array's list.
+        """
         cdef ReplyKind kind = self.parser.kind
         cdef size_t depth = self.parser.depth
         if kind == ReplyKind.integer:

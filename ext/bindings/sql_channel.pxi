@@ -171,7 +171,7 @@ cdef class SqlChannel(Channel):
             self.wait_for_type_lookup(statement.types)
 
     cdef wait_for_type_lookup(self, types):
-        """Wait for another connection that is already looking up the same parameter types."""
+        """Delay the current statement while another connection asks the server for the SQL types of its parameters."""
         seconds = min(types.max_wait_s, self.timeout_ns / 1e9 / 4)
         resume = _partial(self._resume_after_type_lookup, self.current)
         self.lookup_timer = self.loop.call_later(seconds, resume, None)

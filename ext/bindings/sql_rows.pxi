@@ -125,7 +125,10 @@ cdef class InsertBuffer:
         self.take_batches()
 
     cdef bint can_append_to_batch(self, InsertBatch batch) except -1:
-        """Whether a new row can safely be added to `batch`, although that inserts it ahead of newer batches."""
+        """Whether a new row can join an existing bulk insert without breaking a dependency, such as a foreign key.
+
+        Batches are sent oldest first, so the row would reach the server before the rows of all newer batches.
+        """
         cdef InsertBatch later
         cdef Py_ssize_t position
         for position in range(batch.position + 1, len(self.batches)):

@@ -2,8 +2,8 @@
 # cython: binding=True, auto_pickle=False
 """Python bindings for generating operations, scheduling them and verifying data. See ``workload.pyi`` for the API.
 
-The module wraps ``generators``, ``pacing`` and ``integrity`` in ``ext/common``, and also has the fast path of coroutine
-clients. These four parts share one module to save compile time.
+The module wraps ``generators``, ``pacing`` and ``integrity`` in ``ext/common``. It also has the performance-critical
+code of the benchmark clients that run on asyncio. All of this is one module to save compile time.
 
 For speed, keys and values are written directly into the returned ``bytes`` objects, and all operations share the same
 ``str`` objects for field names.
@@ -217,7 +217,8 @@ cdef class OperationSource:
     def _capsule(self):
         """Return a PyCapsule that passes the C++ operation generator to the engine.
 
-        The engine makes copies, which share this generator's insert and delete counters.
+        Each engine thread copies the generator. All copies share the counters that choose the keys to insert and
+        delete.
         """
         return PyCapsule_New(self.require_native(), SOURCE_CAPSULE, NULL)
 
@@ -489,7 +490,7 @@ cdef class ReadResultDecoder:
         return self.make_successful_read_result(row)
 
     cdef object make_successful_read_result(self, dict row):
-        """Return a successful read result that holds `row`. This is a faster ``NamedTuple._replace``."""
+        """Return the named tuple that reports a successful read of `row`. It is built with the C API for speed."""
         cdef Py_ssize_t position, size = len(self._found)
         result = PyType_GenericAlloc(<PyTypeObject*> self._result_type, size)
         for position in range(size):

@@ -11,11 +11,11 @@ from typing import Self, final
 
 @final
 class EngineCallSender:
-    """Passes key-value calls from an asyncio event loop to the native TiKV engine.
+    """Passes key-value calls from an asyncio event loop to the C++ TiKV client.
 
-    To connect the two, pass this object to ``Engine`` as ``source``. The constructor takes:
+    Use this object as the ``source`` argument of ``Engine``. The constructor takes:
 
-    - ``contract``: the module ``ycsbpy.drivers.access``, which defines the exceptions to raise.
+    - ``contract``: the module with the exception classes to raise, ``ycsbpy.drivers.access``.
     - ``timeout_ns``: how long a transaction may last before it fails.
     """
 

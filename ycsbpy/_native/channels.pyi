@@ -21,10 +21,10 @@ class StatementCounter:
     keys_absent: int
     bytes_read: int
     bytes_written: int
-    """The total bytes written by all executions of this Redis command.
+    """The total bytes of data that this Redis command has stored, over all its executions.
 
-    The Redis session updates this counter, because counting requires interpreting Redis replies. The value is later
-    added to the statistics of the scenario operation that sent the command.
+    The Python Redis session updates this counter. It is later added to the statistics of the scenario operation that
+    sent the command.
     """
     def record_call(self, ns: int, has_failed: bool) -> None: ...
 
@@ -77,8 +77,8 @@ class SqlStatement:
 
     Only for PostgreSQL:
 
-    - ``types``: the ``ParameterTypes`` that looks up each placeholder's type on the server.
-    - ``origins``: for each parameter sent, the index under which ``types`` has its type.
+    - ``types``: a cache of the placeholders' SQL types, which are fetched from the server.
+    - ``origins``: each parameter's index in that cache.
     - ``is_uncached``: whether the server should not keep the prepared statement.
     """
 
@@ -121,7 +121,8 @@ class SqlRequest:
 class SqlChannel(Channel):
     """A connection to an SQL server that executes one statement at a time, in the order of ``submit``.
 
-    ``errors`` creates the exceptions; see ``databases/sql/channels.py``.
+    The argument ``errors`` is a factory that turns server errors and disconnects into Python exceptions; see
+    ``databases/sql/channels.py``.
     """
 
     has_committed: bool
@@ -150,7 +151,7 @@ class SqlChannel(Channel):
     def prepare(self, statement: SqlStatement, values: tuple[object, ...], seconds: float) -> Awaitable[object]:
         """Prepare a statement without executing it, unless the statement cache is full.
 
-        The parameter types are looked up for the example ``values``.
+        ``values`` are sample arguments. They are used only to choose the SQL types of the parameters.
         """
 
     def leave(self) -> None:
@@ -239,13 +240,13 @@ class BufferedInsert:
     on their order.
     """
     prerequisite_tables: frozenset[str] | None
-    """The tables that this ``INSERT`` may depend on: its own table, and those that its foreign keys reference.
+    """The table of this ``INSERT``, and the tables that its foreign keys reference.
 
-    A bulk load reorders inserts to group them by statement. It never moves this insert ahead of an insert into one of
-    these tables, if both come from the same call of the scenario's load function.
+    A bulk load uses this set when it reorders inserts. If one call of the load function inserts a parent row and then a
+    child row, the parent is still sent first.
     """
     has_table_info: bool
-    """Whether the table's definition was fetched from the server. Until then, ``try_add`` accepts no row."""
+    """Whether the table's definition was fetched from the server. The native code buffers no rows until then."""
 
 @final
 class InsertBatch:
@@ -285,7 +286,7 @@ class InsertBuffer:
     def end_record(self) -> None:
         """Group the newly buffered rows into batches by ``INSERT`` statement.
 
-        Called each time the scenario's load function has finished one record, which may consist of several rows.
+        Call this each time the scenario's load function returns.
         """
 
     def take_batches(self) -> list[InsertBatch]:

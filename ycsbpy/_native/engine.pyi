@@ -1,7 +1,7 @@
-"""The native engines, which run one phase of a workload on threads that do not need the GIL.
+"""The C++ load generators, which run one phase of a workload on threads that do not need the GIL.
 
-Both engines need help from Python throughout the phase. For TiKV, Python polls the engine for routing lookups and sends
-them to PD. For other databases, Python opens the connections and hands them to the engine.
+``Engine`` is for TiKV, and relies on Python to send its routing lookups to PD. ``ServerEngine`` is for all other
+databases, and relies on Python to open its connections.
 """
 
 from collections.abc import Callable, Sequence
@@ -36,7 +36,7 @@ class OperationQueue:
         - ``form``, ``limits``: which keys, values and operations the database supports.
         - ``blind_updates``: whether an update writes its record without reading it first.
         - ``keeps_key_order``: whether operations on the same key must run in the order of the queue.
-        - ``has_ttls``: whether inserts have a time to live. The field ``Operation.key_number`` is then reused for it.
+        - ``has_ttls``: if true, each insert's ``key_number`` field holds a TTL in seconds instead of a record number.
         - ``due_ns``: returns an operation's scheduled start, given its number. ``None`` uses the engine's schedule.
         """
 
@@ -68,8 +68,8 @@ class OperationQueue:
     def submit_buffered_operations(self) -> int:
         """Pass the buffered operations to the engine.
 
-        Return the time since which a client has been waiting on the empty queue, or 0 if none was waiting. Such a wait
-        shows that Python generates operations too slowly.
+        If a client was waiting on the empty queue, return the timestamp at which its wait began; otherwise 0. Such a
+        wait shows that Python generates operations too slowly.
         """
 
     def close(self) -> None:
@@ -83,7 +83,7 @@ class OperationQueue:
 
     def free_space_fd(self) -> int: ...
     def is_exhausted(self) -> bool:
-        """Return whether the queue is exhausted: a client has requested an operation beyond the last one."""
+        """Return whether a client has reached the end of the queue, after which no more operations will come."""
 
     def same_key_wait_count(self) -> int:
         """Return how many operations were delayed by an earlier operation on the same key."""
@@ -92,12 +92,12 @@ class PhaseEngine:
     """The base class of the native engines, which run one phase of a workload.
 
     Times are nanoseconds of ``time.monotonic_ns()``. The methods about TiKV stores return empty results for other
-    databases. All subclasses accept the following keyword arguments, as ``**general``.
+    databases. The constructor of each subclass accepts the following keyword arguments.
 
     What to run:
 
     - ``threads``, ``clients``: the numbers of engine threads and of simulated clients.
-    - ``domain``: load, run or warm-up, as a ``DOMAIN_...`` constant of ``ycsbpy._native.workload``.
+    - ``domain``: the phase, which is ``DOMAIN_LOAD``, ``DOMAIN_RUN`` or ``DOMAIN_WARMUP``.
     - ``count``: the number of operations, or of rows if they are batched. ``None`` means unlimited.
     - ``batch_size``: the rows per batch; the last batch may have fewer. A batch is measured as one operation, and all
       its rows get the operation type of the first.
@@ -106,7 +106,7 @@ class PhaseEngine:
     Timing and retries:
 
     - ``schedule``: when operations are due. ``None`` means as fast as possible.
-    - ``catch_up``: the policy for operations more than ``LATE_THRESHOLD_NS`` late, as a ``CATCH_UP_...`` constant.
+    - ``catch_up``: the policy for operations more than ``LATE_THRESHOLD_NS`` late, such as ``CATCH_UP_NONE``.
     - ``timeout_ns``: the timeout of an operation.
     - ``backoff_ns``: the delay before each retry; the last delay repeats. An empty list disables retries.
     - ``transient_from_start``: the errors to retry before a thread's first successful operation.
@@ -115,7 +115,7 @@ class PhaseEngine:
     Measurement:
 
     - ``recorded_as``: for each operation type, the index of its histograms in the ``Recorder``.
-    - ``absent_as``: the histogram index for unbatched reads that miss on purpose.
+    - ``absent_as``: the histogram index for unbatched reads that deliberately request a nonexistent key.
     - ``samples``: a queue that receives each operation's timing. Threads wait while it is full.
     - ``samples_inner``: whether ``samples`` also receives the read and the update inside a read-modify-write.
     """
@@ -176,29 +176,35 @@ class PhaseEngine:
 
 @final
 class Engine(PhaseEngine):
-    """Runs one phase on TiKV with operations from ``source``.
+    """The C++ load generator for TiKV. It runs one load, warm-up or run with the operations from ``source``.
+
+    Threads and connections:
 
     - ``threads``: the maximum number of threads.
-    - ``clients_per_store``: the minimum clients per thread and store. Fewer threads are used to reach this minimum.
+    - ``clients_per_store``: limits the threads, so that each has this many clients for every store. For example, with
+      the value 8 and 3 stores, 48 clients get at most 2 threads.
     - ``clients``, ``connections``: the number of clients, and of connections to each store. Both are divided among the
       threads; each thread has at least one connection.
     - ``batch_limit``: the maximum number of commands in one gRPC message.
+    - ``tls``: the PEM contents of (CA, client certificate, key). An empty CA disables TLS. The client certificate is
+      optional.
+
+    Requests:
+
     - ``retries_inserts``: whether an insert without a response may be sent again.
     - ``key_prefix``, ``key_end``: the table's key range. With API V2, both include the keyspace prefix.
     - ``column_family``: empty for the default column family.
     - ``api_version``: a ``kvrpcpb.APIVersion``.
     - ``ttl``: the time to live of written values in seconds, or 0 for no expiry.
     - ``strict``: the checker that detects lost and corrupted writes, for ``dataintegrity=strict``.
-    - ``tls``: the PEM contents of (CA, client certificate, key). An empty CA disables TLS. The client certificate is
-      optional.
     - ``transactions``: (allow one-phase commit, allow async commit, maximum retries after write conflicts), or ``None``
       for RawKV.
 
     With ``transactions``, each operation or batch is one transaction. The caller must call ``set_pd_leader`` and poll
     ``take_lock_query``.
 
-    With an ``EngineCallSender`` as ``source``, the clients run in Python, and one thread serves their calls until
-    ``stop``. Leave the key range empty, because these calls have complete keys.
+    If ``source`` is a ``EngineCallSender``, the clients run in Python, and one thread serves their calls until
+    ``stop``. Leave the key range empty, because their keys already include the table's prefix.
 
     Raises ``ValueError`` if ``batch_size`` is more than 1 and the workload has scans. Raises ``RuntimeError`` if a
     certificate is invalid, or if TLS is needed and ``HAS_TLS`` is false.
@@ -262,11 +268,12 @@ class Engine(PhaseEngine):
     def take_lock_query(
         self, wait_ns: int
     ) -> tuple[tuple[int, int, int, int], int, bytes, bool, bytes, list[bytes], int] | None:
-        """Return the engine's next request for Python's lock resolver, or ``None`` after ``wait_ns`` or the phase.
+        """Wait for the engine's next request to the Python lock resolver.
 
-        The tuple is (ticket, start_ts, lock, is_write, primary, keys, deadline_ns). Pass the ticket to
-        ``complete_lock_query`` with the result. ``start_ts`` identifies the requesting transaction, and the deadline is
-        in ``time.monotonic_ns()``. There are two kinds of request:
+        Returns ``None`` if no request arrives within ``wait_ns``, or if the phase has ended. Otherwise returns (ticket,
+        start_ts, lock, is_write, primary, keys, deadline_ns). Pass the ticket to ``complete_lock_query`` with the
+        result. ``start_ts`` identifies the requesting transaction, and the deadline is in ``time.monotonic_ns()``.
+        There are two kinds of request:
 
         - Resolve a lock that blocks the transaction. ``lock`` is the encoded ``LockInfo``, and ``is_write`` is whether
           a write is blocked.

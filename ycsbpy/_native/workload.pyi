@@ -23,7 +23,11 @@ _Item = TypeVar("_Item")
 
 @final
 class Operation:
-    """One operation. Custom workloads may create operations themselves; `values` must be in field order."""
+    """A read, update, insert, scan, read-modify-write or delete to execute, with its key and data.
+
+    Custom workloads may create operations themselves. `values` must list the fields in the order of the table's
+    columns.
+    """
 
     def __init__(
         self,
@@ -93,21 +97,23 @@ class OperationSource:
         keylengthdistribution: str = "uniform",
         **numbers: float,
     ) -> None:
-        """Create a generator. The arguments are the workload properties of the same names, with these differences:
+        """Create a generator of YCSB operations. Most arguments are the workload properties of the same names.
 
         - `proportions` has one number for each `OpKind`, in the same order.
         - `fieldlengthhistogram` has the counts of the buckets. It is empty unless the distribution is ``histogram``.
         - `insertorder` may also be ``hashed-big-endian``, which is the same as ``hashed`` in go-ycsb.
         - `firstinsert` is the first record that the run inserts. It is raised to `recordcount` if it is lower.
-        - `gaps` are sorted record ranges from `insertstart` on that a run skips. They do not count in `insertcount`.
+        - `gaps` are ranges of missing records, which a run never accesses. They must be sorted, and not start before
+          `insertstart`. `insertcount` excludes them.
         - `shard` of `shards` is the part of the run to generate. It determines the keys of inserts.
         - `go_ycsb_values` selects go-ycsb's values for `dataintegrity`, which differ from Java YCSB's.
-        - `numbers` has all fields of `NumericProperties` (`ext/common/generators/workload_spec.hpp`).
+        - The remaining keywords are numeric and boolean properties, such as `recordcount`. All that `NumericProperties`
+          in `workload_spec.hpp` lists are required.
         """
 
     def clone(self) -> OperationSource: ...
     def set_value_seed(self, seed: int) -> None:
-        """Set a separate seed that affects only the bytes of values. The default is 0, and clones inherit it."""
+        """Set a separate seed for the contents of field values (default 0). Copies made later by `clone` inherit it."""
 
     def draw(self, domain: int, number: int) -> Operation:
         """Generate operation `number` of the phase `domain` (load, run or warm-up).
@@ -126,8 +132,8 @@ class OperationSource:
     def acknowledge(self, key_number: int, ok: bool) -> None:
         """Report whether the insert of record `key_number` in the run or the warm-up has succeeded.
 
-        Later operations choose a new record only once its insert and all earlier inserts have been reported. Ignores
-        records that this generator did not insert.
+        Reads and updates can target an inserted record only after its insert and all earlier ones have been reported.
+        Ignores records that this generator did not insert.
         """
 
     def acknowledge_load_insert(self, number: int, ok: bool) -> None:
@@ -173,7 +179,7 @@ class OperationSource:
     def failed_insert_hits(self) -> int:
         """The number of operations that accessed a record whose insert had failed.
 
-        This happens only if repeated sampling finds no existing record.
+        Key selection normally avoids such records, but gives up after a limited number of random tries.
         """
 
     @property
@@ -215,7 +221,8 @@ class OperationSource:
 class DrawSource:
     """Creates the random generator (`Draw`) for each operation in a phase of a scenario.
 
-    `weights` has one number for each named operation. Raises ``ValueError`` if one is negative or all are 0.
+    `weights` are the relative frequencies with which the scenario's functions are chosen to run. Raises ``ValueError``
+    if one is negative or all are 0.
     """
 
     def __new__(cls, seed: int, domain: int, weights: Iterable[float] = (1,)) -> DrawSource: ...
@@ -236,7 +243,7 @@ class Draw:
 
     @property
     def operation(self) -> int:
-        """The index of the scenario operation that was chosen by weight."""
+        """Which of the scenario's operation functions was randomly chosen to run, as an index from 0."""
 
     def restart(self) -> None:
         """Restart the random sequence, so that a retried transaction makes the same choices."""
@@ -377,18 +384,16 @@ class IntegrityChecker:
 
     @property
     def logged_records_end(self) -> int:
-        """One more than the highest record number in the loaded write logs."""
+        """One more than the highest record number that earlier runs wrote, according to their log files."""
 
     def allow_missing_from(self, record: int) -> None:
-        """Make verification accept missing records from this number on, unless a write log shows a write to them."""
+        """Treat records from this number on as optional: a missing one is an error only if a run logged writing it."""
 
     def findings(self) -> list[tuple[bytes, int, int, str, str]]:
-        """Return the records that the integrity check flagged, as (key, Region id, store id, expected, found).
+        """Return the records that are wrong or could not be verified exactly.
 
-        A record is flagged for one of two reasons:
-
-        - Its value is wrong. ``expected`` and ``found`` describe the mismatch.
-        - Its value is one of several valid ones, for example after concurrent writes. Both strings are then empty.
+        Each is (key, Region id, store id, expected, found). The last two describe the mismatch. They are empty if the
+        check was inconclusive because several writes, such as concurrent ones, could each have been the last.
         """
 
 @final
@@ -452,9 +457,9 @@ def bind_driver_methods(
 
 @final
 class DirectResumeCoroutine(Coroutine[Any, Any, None]):
-    """Wraps a task's coroutine so that native responses resume it directly, without the overhead of an asyncio step.
+    """Wraps a coroutine so that a database response resumes it directly, bypassing asyncio's task scheduling.
 
-    The coroutine behaves as it would without the wrapper.
+    This only saves CPU time; the coroutine behaves as it would without the wrapper.
     """
 
     def __init__(self, coroutine: Coroutine[Any, Any, None]) -> None: ...
@@ -496,14 +501,14 @@ class ClientLoop:
         ``key_order_slot`` keeps operations on the same key in order: the client waits on it until the earlier ones have
         finished. Pass ``None`` if the order does not matter.
 
-        A client that has run alone for a millisecond yields to the event loop. This keeps the progress display and
-        Ctrl-C working with a driver that never waits for I/O, such as ``memory``.
+        The client yields after occupying the event loop for a millisecond. This keeps the progress display and Ctrl-C
+        working with a driver that never waits for I/O, such as ``memory``.
         """
 
 class OperationChooser:
-    """Chooses which of a scenario's functions each operation runs, at random by ``weights``.
+    """Randomly chooses which of a scenario's functions to run next. ``weights`` are their relative frequencies.
 
-    The choice is returned in ``Operation.kind``, which numbers the functions consecutively from ``first_kind``.
+    If function ``i`` is chosen, the returned operation has ``kind == first_kind + i``.
     """
 
     def __init__(self, seed: int, weights: Iterable[float], first_kind: int) -> None: ...
@@ -533,9 +538,9 @@ class ScenarioFunctionCaller:
     """Calls a scenario's operation function, each time with a new database handle (``db``) and random generator.
 
     - ``db_type``: the class of the database handle.
-    - ``mode``: the options of the transaction in which the function runs, or ``None`` for no transaction.
-    - ``client``: a context variable that gives access to the current handle while the function runs.
-    - ``done``: the result to report if the function returns normally.
+    - ``mode``: transaction options, such as the isolation level. With ``None``, no transaction is begun.
+    - ``client``: a ``ContextVar`` through which other code can find the running function's database handle.
+    - ``done``: the value that ``execute`` returns on success.
 
     If the function raises, the subclass's ``_result_of_error`` converts the exception to a result.
     """
@@ -557,10 +562,10 @@ class ScenarioFunctionCaller:
 
 @final
 class RecordLoadLoop:
-    """An awaitable that calls a scenario's load function for each of the ``records``, all in one transaction.
+    """Loads a range of records in one transaction, by calling the scenario's load function for each.
 
-    ``records`` must not be empty. ``blocks`` supplies the transaction size limit, in its attribute
-    ``max_transaction_records``. The loop stops early at this limit, and returns the number of records loaded.
+    Awaiting it returns the number of records loaded. It stops early at the maximum transaction size,
+    ``blocks.max_transaction_records``. ``records`` must not be empty.
     """
 
     def __init__(self, db: DbCalls, function: object, source: DrawSource, records: range, blocks: object) -> None: ...
@@ -592,19 +597,22 @@ class DbCalls:
         """Write a key. On TiKV's raw API, the key expires after ``ttl`` seconds; the default is ``tikv.ttl``."""
 
     def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
-        """Write several keys. With raw data, this is not atomic."""
+        """Write several keys. With TiKV's non-transactional API (RawKV), this is not atomic."""
 
     def delete(self, key: bytes) -> Coroutine[Any, Any, None]:
         """Delete a key, if it exists."""
 
     def delete_many(self, keys: Iterable[bytes]) -> Coroutine[Any, Any, None]:
-        """Delete several keys. With raw data, this is not atomic."""
+        """Delete several keys. With TiKV's non-transactional API (RawKV), this is not atomic."""
 
     def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> Coroutine[Any, Any, bool]:
-        """Write a key only if it has the ``expected`` value, and return whether it was written. ``None`` expects a
-        missing key. This needs raw data and ``Scenario(atomic=True)``."""
+        """Write a key only if it has the ``expected`` value, and return whether it was written.
+
+        ``None`` expects a missing key. On TiKV, this needs the non-transactional API (RawKV) and
+        ``Scenario(atomic=True)``.
+        """
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
         """Execute a statement on PostgreSQL or MySQL, with ``values`` as the parameters ``$1``, ``$2`` and so on.
@@ -614,10 +622,10 @@ class DbCalls:
     def _track_command(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _track_scan(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _track_multi_call_helper(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
-        """Wrap a ``db`` method that consists of several database calls, to detect its failure or a missing ``await``.
+        """Wrap a coroutine, so that the operation reports an error if the coroutine fails or is never awaited.
 
-        The method is not counted in the call statistics, because each of its database calls already is. ``writes`` is
-        the number of writes to record as possibly applied.
+        Use this for helpers that make several database calls. It records no statistics, because each inner call already
+        does. ``writes`` is the number of writes that the helper attempts.
         """
 
     async def _run_transaction(

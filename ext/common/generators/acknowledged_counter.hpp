@@ -182,7 +182,7 @@ class BasicAcknowledgedCounter {
     std::map<std::uint64_t, std::uint64_t> _failed;  // word → its bits
 };
 
-/// The insert counter with its default capacity. It needs no mutex for up to 65,536 inserts in flight.
+/// Tracks which concurrent inserts have completed. Sized to need no mutex for up to 65,536 inserts in flight.
 using AcknowledgedCounter = BasicAcknowledgedCounter<1024>;
 
 }  // namespace ycsbpy

@@ -123,11 +123,11 @@ class KeyChooser {
         });
     }
 
-    /// The size of the permutation that maps Zipf popularity ranks to records.
+    /// The number of records over which the hot keys of the Zipf distribution are scattered.
     ///
-    /// - With YCSB's default exponent, it covers the loaded records and those that the run will insert.
-    /// - With a custom exponent, it covers only the loaded records. A steep distribution would be distorted if its
-    ///   hottest record had not been inserted yet.
+    /// With YCSB's default exponent, this includes the records that the run will insert. With any other exponent, only
+    /// loaded records count: a large exponent sends most requests to one record, which must therefore exist from the
+    /// start.
     [[nodiscard]] std::uint64_t permutation_size() const noexcept {
         return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.count() : std::max<std::uint64_t>(1, _loaded_count);
     }

@@ -80,7 +80,8 @@ class DecimalDigits {
     /// Number of digits without leading zeros, at least 1.
     [[nodiscard]] constexpr std::size_t count() const noexcept { return _count; }
 
-    /// Write the digits without leading zeros and return their end. May overwrite `kBufferBytes` bytes.
+    /// Write the number in decimal to `out`, and return a pointer past its last digit. `out` must hold `kBufferBytes`
+    /// bytes even for a short number, because digits are stored eight at a time.
     char* write(char* out) const noexcept {
         const unsigned lead = static_cast<unsigned>(8 * (0 - _count) % 64);  // bits of leading zeros in the first word
         if (_count > 16) {

@@ -62,8 +62,8 @@ class LiveKeys {
         return position >= _loaded && _inserts.failed(position - _loaded);
     }
 
-    /// Count an operation that accesses a record whose insert failed. This happens only if repeated sampling found no
-    /// existing record.
+    /// Count an operation that accesses a record whose insert failed. Key selection normally avoids such records, but
+    /// gives up after a limited number of random tries.
     void count_failed_insert_hit() noexcept { _failed_insert_hits.fetch_add(1, std::memory_order_relaxed); }
     [[nodiscard]] std::uint64_t failed_insert_hits() const noexcept {
         return _failed_insert_hits.load(std::memory_order_relaxed);

@@ -1,8 +1,8 @@
-// Draws operations and writes their keys and values. Definition: drawing.md.
+// Generates operations and writes their keys and values. Definition: drawing.md.
 //
-// `draw` determines an operation. It allocates no memory if the `Operation` object is reused. `write_key` and
+// `generate` determines an operation. It allocates no memory if the `Operation` object is reused. `write_key` and
 // `write_row` (or `write_value` for single values) then generate the bytes in the caller's memory. This works because a
-// SplitMix64 generator can skip the draws for a value's bytes.
+// SplitMix64 generator can skip the random numbers for a value's bytes.
 //
 // Each thread needs its own copy. Copies share the state of inserts and deletes (`LiveKeys`).
 #pragma once
@@ -32,7 +32,8 @@
 
 namespace ycsbpy {
 
-/// The field names and example operations of a workload that is generated in Python.
+/// Describes a workload written in Python: its field names, and a sample of its first operations. The sample shows the
+/// engine which types of request to expect.
 struct PythonWorkloadInfo {
     std::vector<std::string> field_names;  ///< the configured ones come first
     std::vector<Operation> examples;       ///< one early operation for each kind and set of fields
@@ -56,7 +57,8 @@ class OperationSource {
           _names(spec.keyprefix, spec.zeropadding, spec.key_order),
           _suffixes(spec) {}
 
-    /// Create a source that only serialises the keys and values of operations generated in Python.
+    /// Create an instance for a workload written in Python. Python generates the operations, so the engine uses this
+    /// instance only to copy their keys and values into requests.
     [[nodiscard]] static OperationSource for_python_workload(
         std::vector<std::string> fields, bool blind_updates,
         std::shared_ptr<const PythonWorkloadInfo> python_workload_info) {
@@ -70,7 +72,7 @@ class OperationSource {
         return source;
     }
 
-    /// The field names and example operations of a Python workload; null if operations are generated in C++.
+    /// The fields and request types that a workload written in Python uses; null for the C++ workload.
     [[nodiscard]] const PythonWorkloadInfo* python_workload_info() const noexcept { return _external_info.get(); }
 
     /// The name of each field by its number. Operations from Python may use more fields than are configured.
@@ -153,7 +155,7 @@ class OperationSource {
         return size;
     }
 
-    /// Encode the operation's values as a row of exactly `row_size(op)` bytes, and return its end.
+    /// Encode the operation's values as one row of `row_size(op)` bytes at `out`. Returns a pointer past the row.
     char* write_row(const Operation& op, std::string_view key, char* out) const noexcept {
         if (op.values.empty()) {
             *out++ = row::kEmptyRow;
@@ -164,7 +166,8 @@ class OperationSource {
         return out;
     }
 
-    /// Report the result of an insert. This advances a load's progress, or makes the record readable in a run.
+    /// Report whether an insert succeeded. A load uses this to track its progress. A run uses it to decide when later
+    /// operations may choose the new key.
     void acknowledge(Domain domain, const Operation& op, bool ok) {
         if (domain == Domain::load) {
             _loaded->acknowledge(op.number, ok);

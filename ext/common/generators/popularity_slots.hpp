@@ -37,11 +37,11 @@ class ZipfianKeySpace {
         return true;
     }
 
-    /// Convert `slot`, an index sampled from the Zipfian distribution, to the index of a record that was not deleted.
+    /// Map a Zipfian sample to the index of a record that has not been deleted.
     ///
-    /// Records are deleted oldest first, and `front` is the oldest remaining one. The result is the first of `slot`,
-    /// `slot + count()`, `slot + 2 * count()`, … that is at least `front`. A newer record thus inherits the popularity
-    /// of a deleted one.
+    /// Records are deleted oldest first, and a newer record inherits each deleted one's popularity. For example, if
+    /// samples range over 100 values and records 0 to 9 are deleted, sample 3 gives record 103, and sample 50 gives
+    /// record 50.
     [[nodiscard]] std::uint64_t record_position_for_slot(std::uint64_t front, std::uint64_t slot) const noexcept {
         if (slot >= front) [[likely]] {
             return slot;

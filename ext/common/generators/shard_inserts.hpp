@@ -48,10 +48,11 @@ class ShardInsertNumbering {
         return block.global_number + (local - block.local);
     }
 
-    /// Count how many inserts in a row write consecutive records, starting at this shard's insert number `local`. For
-    /// example, the count is 2 if the inserts write records 7, 8 and 12.
+    /// Count this process's inserts that write consecutive records, starting at its insert number `local`. For example,
+    /// the count is 2 if the inserts write records 7, 8 and 12.
     ///
-    /// Records are assigned to inserts lazily, and only assigned ones count. Call `global_number(local)` first.
+    /// Call `to_global_insert_number(local)` first, because only inserts that already have a record assigned are
+    /// counted.
     [[nodiscard]] std::uint64_t count_consecutive_inserts(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};
@@ -61,8 +62,8 @@ class ShardInsertNumbering {
         return (next == _blocks.load() ? _counted.load() : at(next).local) - local;
     }
 
-    /// Convert a global insert number to this shard's own numbering. Returns `kOtherShard` if the insert belongs to
-    /// another shard, or lies beyond the mapping computed so far.
+    /// Convert an insert's number among all processes to its number within this process. Returns `kOtherShard` if that
+    /// number has not been assigned to this process.
     [[nodiscard]] std::uint64_t local(std::uint64_t global_number) const noexcept {
         if (_shards == 1) [[likely]] {
             return global_number;
@@ -79,8 +80,8 @@ class ShardInsertNumbering {
     }
 
   private:
-    /// A lookup table entry that converts this process's insert numbers to run-wide ones. Insert `local + i` has the
-    /// run-wide number `global_number + i`, until the next entry begins.
+    /// The start of a range of consecutive insert numbers that belongs to this process. For example, {10, 40} means
+    /// that this process's inserts 10, 11, … are inserts 40, 41, … among all processes.
     struct Block {
         std::uint64_t local;
         std::uint64_t global_number;
@@ -90,7 +91,8 @@ class ShardInsertNumbering {
     /// The number of entries in the lookup table's first memory allocation. Each further allocation is twice as large.
     static constexpr std::size_t kFirstAllocationEntries = 64;
 
-    /// Assign run-wide numbers to this process's inserts, at least up to its insert number `local`.
+    /// Give each of this process's inserts a number that no other process uses. Covers at least its first `local + 1`
+    /// inserts.
     void extend_insert_mapping_to(std::uint64_t local) {
         const std::lock_guard lock(_mutex);
         while (_counted.load(std::memory_order_relaxed) <= local) {
@@ -147,8 +149,9 @@ class ShardInsertNumbering {
         _blocks.store(index + 1, std::memory_order_release);
     }
 
-    /// Return the index of the last lookup table entry that satisfies `is_before`; entry 0 must satisfy it. The binary
-    /// search starts at the end, because new records are requested most often.
+    /// Binary-search this process's ranges of insert numbers, and return the index of the last one that satisfies
+    /// `is_before`. The first range must satisfy it. The search starts at the end, because new records are requested
+    /// most often.
     template <class IsBefore>
     [[nodiscard]] std::size_t find_last_entry_where(IsBefore&& is_before) const noexcept {
         std::size_t high = _blocks.load(std::memory_order_acquire);

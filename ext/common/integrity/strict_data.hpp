@@ -18,10 +18,10 @@
 
 namespace ycsbpy::integrity {
 
-/// A record that the data integrity check flagged, for one of two reasons:
+/// A record that the data integrity check found to be wrong, or could not verify exactly.
 ///
-/// - Its value is wrong. `expected` and `found` describe the mismatch.
-/// - Its value is one of several valid ones, for example after concurrent writes. Both strings are then empty.
+/// For a wrong value, `expected` and `found` describe the mismatch. Both are empty if the check was inconclusive
+/// because several writes, such as concurrent ones, could each have been the last.
 struct IntegrityFinding {
     std::string key;
     std::uint64_t region = 0;

@@ -51,8 +51,10 @@ struct PossibleLastWrite {
     std::uint64_t end = 0;  ///< `kNeverEnds` if the outcome is unknown
 };
 
-/// The header of a write log file. It is followed by one `LastWrite` per record, starting with record number `first`,
-/// and then by all `PossibleLastWrite` entries.
+/// The header of a write log file. Two arrays follow it:
+///
+/// - the last acknowledged write of each record, starting with record number `first`;
+/// - other writes that may have been applied last, because they were concurrent or have an unknown outcome.
 struct LogHeader {
     static constexpr std::array<char, 16> kMagic{"ycsbpy acks 1\n"};
 

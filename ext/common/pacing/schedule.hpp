@@ -330,10 +330,9 @@ class Schedule {
         return due;
     }
 
-    /// Convert a position (0 to 1) within the schedule's current second to a start time.
+    /// Return the time by which a given fraction of the current second's operations should have started.
     ///
-    /// The position is a fraction of that second's planned operations. So 0.5 gives the middle of the second at a
-    /// constant rate, and a later time if the rate is rising.
+    /// For example, 0.5 gives the middle of the second at a constant rate, and a later time if the rate is rising.
     [[nodiscard]] std::int64_t second_fraction_to_due_ns(double position) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
         return std::clamp(operation_count_to_due_ns(_second_begin + position * _second_size), earliest,

@@ -25,9 +25,10 @@ class Recorder {
     Recorder(std::size_t kinds, std::size_t outcomes, bool response, SampleQueue* samples = nullptr)
         : _kinds(kinds), _outcomes(outcomes), _response(response), _samples(samples), _cells(kinds * outcomes * 2) {}
 
-    /// Record one operation. Times are nanoseconds on the same clock, with intended ≤ start ≤ end. Allocates memory
-    /// only when a histogram is first used. Never blocks: callers with a queue of samples must check
-    /// `SampleQueue::is_full` themselves.
+    /// Record one operation's latency. Times are nanoseconds on the same clock, with intended ≤ start ≤ end. Allocates
+    /// memory only when a histogram is first used.
+    ///
+    /// Never blocks. If each latency is also queued for a CSV file, the caller must check `SampleQueue::is_full`.
     void record(std::size_t kind, std::size_t outcome, std::int64_t intended, std::int64_t start, std::int64_t end) {
         const std::size_t cell = histogram_index(kind, outcome);
         histogram(cell).record(elapsed(start, end));
@@ -54,13 +55,14 @@ class Recorder {
         }
     }
 
-    /// Remove and return one histogram; null if nothing was recorded in it.
+    /// Remove and return the latency histogram of one operation type and outcome; null if it is empty. `response`
+    /// selects latencies measured from the scheduled start instead of the actual start.
     [[nodiscard]] std::unique_ptr<HdrCounts> take(std::size_t kind, std::size_t outcome, bool response) noexcept {
         return std::move(_cells[histogram_index(kind, outcome) + (response ? 1 : 0)]);
     }
 
-    /// Swap all histograms with another recorder, which must have the same numbers of operation types and outcomes.
-    /// Each recorder keeps its own total of recorded operations.
+    /// Swap all histograms with another recorder, which must have the same numbers of operation types and outcomes. The
+    /// lifetime counter `recorded()` is not swapped.
     void swap(Recorder& other) noexcept { _cells.swap(other._cells); }
 
     /// Merge another recorder's histograms into this one. Both must have the same number of outcomes. Operation types

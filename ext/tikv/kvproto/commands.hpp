@@ -5,7 +5,7 @@
 //     Request { oneof cmd { RawGet = 13; RawPut = 15; RawDelete = 17; RawScan = 19; … } }
 //
 // The size of each command is computed first, so its length can be written before it, and values can be generated in
-// place. `close` appends the ids of all commands as a packed field.
+// place. The ids of all commands are appended last, as a packed field.
 //
 // The usual commands are flattened, so that their tags are constants. The engine is so large that the compiler would
 // not inline even the smallest functions here.

@@ -30,7 +30,7 @@ namespace ycsbpy::nullstore {
     return found;
 }
 
-/// Builds a null store's canned response to each command.
+/// Builds the responses of a fake TiKV store: every read returns the same value, and every write succeeds.
 class CannedResponses {
   public:
     explicit CannedResponses(std::string_view value) {
@@ -125,7 +125,8 @@ class CannedResponses {
         kvproto::write_number_field(body.data() + before, field, commit_ts);
     }
 
-    /// Append a fake scan result with the requested number of pairs. Each pair has the lowest key of the range.
+    /// Append a fake scan result that repeats one key-value pair up to the scan's limit. The key is the scan's lower
+    /// bound.
     void add_scan_result(std::string_view request, std::string& body) const {
         const std::uint32_t lowest =
             read_number_field(request, 6) != 0 ? 7 : 2;  // the end of a reverse scan, or the start

@@ -241,7 +241,8 @@ class RegionSnapshot {
   private:
     static constexpr std::size_t kLookupBatchSize = 16;
 
-    /// How many Regions of a leaf start at or before a key. `leaf` must be `leaf_index_for_key(key)`.
+    /// Count the Regions that start at or before `key`, within one leaf node of the cache's search tree. `leaf` must be
+    /// `leaf_index_for_key(key)`.
     [[nodiscard]] std::size_t count_regions_up_to(std::size_t leaf, std::string_view key) const {
         return leaf == 0 && key < _leaves[0]->start() ? 0 : _leaves[leaf]->region_index_for_key(key) + 1;
     }
@@ -623,7 +624,7 @@ class RegionCacheReader {
         return _snapshot;
     }
 
-    /// A store's address in this thread's snapshot, which each Region lookup refreshes; null if it is unknown.
+    /// Return a store's address as of this thread's last Region lookup, or null if the address is unknown.
     [[nodiscard]] const std::string* address(std::uint64_t store_id) const { return _snapshot->address(store_id); }
 
   private:

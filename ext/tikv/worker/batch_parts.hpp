@@ -69,10 +69,10 @@ class BatchSplitter {
         return number;
     }
 
-    /// Split a sub-batch if its rows do not all fit in one request to `region`.
+    /// Trim a batch request to the rows that fit in one request to `region`, and move the other rows to a new request.
     ///
-    /// Each sub-batch is represented by an internal `Client`. `part` keeps the rows that fit, and a new client gets the
-    /// rest. Returns the new client's index, or `kNoClient` if no split was needed.
+    /// The engine keeps each request's state in a `Client` object. Returns the index of the new one, or `kNoClient` if
+    /// all rows fit.
     [[nodiscard]] std::uint32_t split_sub_batch(Client& part, const tikv::CachedRegion& region) {
         const Batch& batch = parent_batch_of(part);
         const std::size_t stay =
@@ -123,8 +123,7 @@ class BatchSplitter {
 
     /// Whether the values from this batch get must be kept, because they will be modified and written back.
     ///
-    /// In a transaction, this holds for any operation other than a plain read. In RawKV mode, it holds only for the
-    /// read that an update makes; the separate first read of a read-modify-write is discarded.
+    /// In RawKV mode, a read-modify-write reads each row twice, and only the second result is kept.
     [[nodiscard]] bool is_read_for_update(const Client& part) {
         return part.stage == RequestType::read_for_update ||
                (self()._plan.transactions.enabled && part.op.kind != OpKind::read);

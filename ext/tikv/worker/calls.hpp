@@ -40,8 +40,8 @@ struct CallKeyValue {
 /// The timestamp that reads the newest version of a key.
 inline constexpr std::uint64_t kLatestTimestamp = ~std::uint64_t{0};
 
-/// The state of a transaction that Python drives. It travels with each get, lock or commit call, because the engine
-/// keeps no state between calls.
+/// The timestamps and lock information of a transaction that spans several calls from Python. Python passes this state
+/// with each get, lock or commit, because the C++ engine keeps nothing between calls.
 struct PythonTransactionState {
     std::uint64_t start_ts = 0;       ///< 0: fetch it from PD
     std::uint64_t for_update_ts = 0;  ///< timestamp of the latest pessimistic lock
@@ -104,7 +104,7 @@ class CallChannel {
     /// A file descriptor that is readable while calls are queued.
     [[nodiscard]] int fd() const noexcept { return _waker.fd(); }
 
-    /// Queue the calls for the other thread and wake it. Clears `calls`.
+    /// Move all `calls` into the queue, and wake the consumer thread.
     void put(std::vector<KeyValueCall*>& calls) {
         if (calls.empty()) {
             return;

@@ -66,7 +66,7 @@ class CommandWriter {
         }
     }
 
-    /// Write the new value of a client's row into the buffer that `reserve(size)` returns.
+    /// Encode the row that a single insert or update writes. The callback `reserve(size)` supplies the output buffer.
     template <class Reserve>
     void write_value(const Client& client, Reserve&& reserve) const {
         if (_source.spec().writes_without_reading(client.op.kind)) {
@@ -77,8 +77,9 @@ class CommandWriter {
         write_updated_row(update, client.op, client.key, reserve(update.size()));
     }
 
-    /// Generate the row values of a batch write directly in the request's buffer. Calls the request encoder once, as
-    /// `write(value_size, write_value)`:
+    /// Generate the row values of a batch write directly in the send buffer, to avoid a copy.
+    ///
+    /// The callback `write` must build the request. It is called once, with two functions as arguments:
     ///
     /// - `value_size(i)` returns the size of row i.
     /// - `write_value(i, out)` writes row i, and returns a pointer past it.

@@ -38,10 +38,8 @@ struct Engine::Impl {
 
     /// Create one worker per thread, and divide the clients and connections among the workers.
     ///
-    /// The configured numbers are reduced where necessary:
-    ///
-    /// - threads, so that each thread has `clients_per_store` clients for every store;
-    /// - threads and connections, so that the sockets fit within the open-file limit.
+    /// Fewer threads than configured are used if a thread would have fewer than `clients_per_store` clients for each
+    /// store. Threads and connections are also reduced if their sockets would not fit within the open-file limit.
     ///
     /// Fill the Region cache first, because it supplies the number of stores.
     void make_workers() {

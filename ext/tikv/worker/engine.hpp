@@ -59,7 +59,8 @@ class Engine final : public PhaseEngine {
     /// error message if PD did not respond.
     void complete_pd_queries(std::string problem);
 
-    /// Take the next request for Python to resolve a blocking lock or an unknown commit status. Waits up to `wait_ns`.
+    /// Dequeue the next job for the lock resolver, which runs in Python. A job either resolves a lock that blocks a
+    /// transaction, or finds out whether a commit succeeded. Waits up to `wait_ns` for one.
     [[nodiscard]] std::optional<LockResolveRequest> take_lock_query(std::int64_t wait_ns);
     void complete_lock_query(LockResolution reply);
 
@@ -74,8 +75,8 @@ class Engine final : public PhaseEngine {
     /// Return and reset each store's service times and number of failed requests.
     [[nodiscard]] std::vector<StoreStatsRow> take_store_counts();
 
-    /// Return and reset the time spent on timestamps, locks, retries and each TiKV command. Each thread contributes its
-    /// own rows, which the caller must sum by operation type and name.
+    /// Return and reset the time spent on timestamps, locks, retries and each TiKV command. The result has separate
+    /// entries for each thread, which the caller must add up.
     [[nodiscard]] std::vector<TimeBreakdownRow> take_latency_breakdown();
 
     /// Return a uniform sample of the keys requested since the last call, each with its Region and store.

@@ -72,8 +72,8 @@ struct LostStore {
 
 /// The request statistics of one TiKV store.
 ///
-/// - `service`: a serialised latency histogram (`PackedHistogram`). A request without a response counts with the time
-///   that it waited.
+/// - `service`: a serialised latency histogram (`PackedHistogram`). If no response arrived, the time until the client
+///   gave up is recorded as the latency.
 /// - `failed`: the number of failed requests, including those that were retried.
 struct StoreStatsRow {
     std::uint64_t id = 0;

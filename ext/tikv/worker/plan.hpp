@@ -45,10 +45,10 @@ struct TikvPhasePlan : PhasePlan {
     ReplicaRead replica_read = ReplicaRead::leader;
     integrity::IntegrityChecker* strict = nullptr;  ///< for `dataintegrity=strict`; null: off
     loop::TlsFiles tls;
-    /// The queue of key-value calls from clients that run in Python; null if the engine runs the clients itself.
+    /// The queue through which Python code submits gets, puts and scans; null if the clients run in C++.
     ///
-    /// With a queue, the engine only serves these calls, on one thread, until it is stopped. The calls have complete
-    /// keys, so `key_prefix` must be empty.
+    /// If it is set, one C++ thread executes these requests until it is stopped. Their keys already include the table's
+    /// prefix, so `key_prefix` must be empty.
     std::shared_ptr<CallQueue> calls;
 };
 

@@ -210,9 +210,9 @@ class PythonCallHandler {
 
     /// Queue the request for a scan's next page.
     ///
-    /// A forward scan is routed to the Region of its start key. A reverse scan starts just below its exclusive upper
-    /// bound, so it is routed by a made-up key slightly below that bound. If a Region boundary lies between the made-up
-    /// key and the bound, `clamp_scan_to_region` corrects the route.
+    /// A reverse scan needs the Region just below its exclusive upper bound. That Region is looked up with a slightly
+    /// smaller key: for the bound "b", the key is "a" followed by 0xFF bytes. `clamp_scan_to_region` corrects a wrong
+    /// guess.
     void continue_scan(Client& client, std::uint32_t index) {
         const KeyValueCall& call = *client.call;
         client.key = call.is_reverse ? call.end : call.start;

@@ -111,8 +111,10 @@ class RegionLookup {
   private:
     static constexpr std::uint32_t kMaxImmediateAttempts = 8;  ///< attempts of one request without a pause
 
-    /// The key range of the table that holds a key. Python clients can use any table, so their table is parsed from the
-    /// key, which has the form `<keyspace prefix><table>:<rest>`.
+    /// Return the key range of the table that contains `key`.
+    ///
+    /// A request from Python may access any table. The table's name is then read from the key, which has the form
+    /// `<keyspace prefix><table>:<rest>`.
     [[nodiscard]] tikv::KeyRange table_range_of(std::string_view key) {
         const TikvPhasePlan& plan = self()._plan;
         if (plan.calls == nullptr) {

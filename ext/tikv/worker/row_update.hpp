@@ -24,8 +24,8 @@ class RowUpdate {
     /// Prepare to apply field `changes` to an encoded row, and compute the new size.
     ///
     /// - `layout`: a cache of field offsets, reused between rows.
-    /// - `external_bytes`: the data of an operation generated in Python. It supplies the names of fields that the
-    ///   workload's configuration does not list.
+    /// - `external_bytes`: the buffer with the new values, if Python generated them. Needed only for fields that are
+    ///   stored by name instead of by column number.
     RowUpdate(std::string_view row, RowLayout& layout, const std::vector<FieldValueSpec>& changes,
               std::span<const char> external_bytes = {}) {
         if (changes.size() != 1 || changes.front().field >= row::kFirstNamedColumn ||

@@ -44,10 +44,9 @@ struct PdQueryResult {
     std::shared_ptr<const tikv::RegionSnapshot> result;  ///< the Region cache after PD's response
     std::vector<tikv::KeyRange> invalidated;             ///< Regions that clients invalidated during the query; sorted
 
-    /// Whether this PD lookup covered `key`, but found no leader to route it to.
+    /// Whether PD was asked for the Region of `key`, but supplied no leader for it.
     ///
-    /// The check uses a snapshot of the Region cache from when PD responded. In the live cache, a Region that was
-    /// evicted later would look like one without a leader.
+    /// The check uses the Region cache as it was when PD responded, so later evictions do not change the result.
     [[nodiscard]] bool has_no_leader_for(std::string_view key) const {
         return tikv::contains(ranges, key) && !result->can_route(key) && !tikv::contains(invalidated, key);
     }
@@ -120,7 +119,8 @@ struct SharedEngineState final : SharedPhase {
         return wanted;
     }
 
-    /// Notify all threads that these PD queries are complete. The caller must already have updated the Region cache.
+    /// Notify all threads that a batch of PD queries has finished. `problem` is the error message, or empty on success.
+    /// The caller must already have updated the Region cache.
     void reply(PdQueries wanted, std::string problem) {
         pd_queries.completed(wanted);
         auto result =

@@ -230,9 +230,9 @@ class StoreConnection final : public ServerStream {
         }
     }
 
-    /// Discard the messages that were buffered while connecting, and queue their pending commands again.
+    /// Discard the messages that were buffered while connecting, so that timed-out commands never reach the store.
     ///
-    /// This filters out the commands that timed out while connecting, which must not reach the store.
+    /// The commands that have not timed out are queued again, to be encoded in new messages.
     void discard_unsent_batches() {
         for (const Batch* const batch : std::exchange(_held_batches, {})) {
             on_buffer_released(batch->entry, http2::Sent::nothing);

@@ -29,7 +29,7 @@ namespace ycsbpy::engine {
 template <class Owner>
 class Timestamps {
   public:
-    /// The first event loop id for connections to PD. Lower ids belong to connections to stores.
+    /// The lowest id with which a socket to PD is registered for polling. Sockets to TiKV stores have lower ids.
     static constexpr std::uint64_t kFirstEventId = std::uint64_t{1} << 32;
 
     Timestamps(Owner& owner, SharedEngineState& shared, loop::Reactor& reactor)

@@ -172,9 +172,8 @@ class TransactionWriter {
     /// - `has_all_keys`: whether the request has all keys of the transaction, as a one-phase commit requires.
     /// - `is_small`: whether the transaction is small enough for an async commit.
     ///
-    /// Other TiKV clients fetch a second timestamp before the prewrite, for linearizability. ycsbpy needs none, because
-    /// it fetches `start_ts` after the operation begins. All transactions that ended before the operation therefore
-    /// have commit_ts <= `start_ts`. Transactions that overlap the operation may be ordered either way.
+    /// Unlike other TiKV clients, ycsbpy needs no second timestamp here for linearizability. An operation only has to
+    /// be ordered after the transactions that ended before it began, and its fresh `start_ts` already ensures that.
     [[nodiscard]] kvproto::PrewriteOptions make_prewrite_options(Transaction& txn, const kvproto::PrefixedKey& primary,
                                                                  std::int64_t age_ns, std::size_t count,
                                                                  bool has_all_keys, bool is_small) const noexcept {

@@ -165,8 +165,8 @@ class TransactionRunner {
 
     // ---- the end of operations and of the steps of a batch
 
-    /// Advance a batch's transaction to its prewrite or commit, once all Regions have responded. Returns false if there
-    /// is no further step.
+    /// Start the next step of a multi-row transaction: the prewrite after all reads have finished, or the commit after
+    /// all prewrites. Returns false if there is no further step.
     [[nodiscard]] bool advance_batch_transaction(Client& client, std::uint32_t index) {
         Batch& batch = *client.batch;
         Transaction& txn = *client.transaction;
@@ -334,8 +334,8 @@ class TransactionRunner {
         self()._timestamps.enqueue(index, ++client.turn);
     }
 
-    /// Select the rows that the batch writes. Of several rows with the same key, only the last is kept, because it
-    /// includes the earlier changes.
+    /// Select the rows of a batch to prewrite, one per key. If a key is updated several times, its last value is used,
+    /// which was computed on top of the earlier updates.
     static void select_rows_to_write(const Batch& batch, Transaction& txn) {
         txn.rows.clear();
         for (std::uint32_t i = 0; i < batch.count; ++i) {
@@ -410,7 +410,8 @@ class TransactionRunner {
         txn.secondary_keys.clear();
     }
 
-    /// End the operation of a committed transaction. All rows succeed, except those that were not found.
+    /// Report the client's operation as finished after a successful commit. In a batch, rows that did not exist keep
+    /// the outcome "not found".
     void committed(Client& client, std::uint32_t index, std::int64_t now) {
         Outcome outcome = Outcome::ok;
         client.uncertain = false;  // no earlier attempt can change the data any more
@@ -574,8 +575,8 @@ class TransactionRunner {
 
     /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed.
     ///
-    /// The operation's timeout restarts in full for this lookup. The operation then has the latest deadline, so
-    /// appending it keeps the list of running operations sorted by deadline.
+    /// The operation gets a new, full timeout for this lookup. It moves to the end of `_operations`, which must stay
+    /// sorted by deadline.
     void resolve_commit_status(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
                                std::int64_t now) {
         Transaction& txn = *client.transaction;
