@@ -317,8 +317,8 @@ class Summary:
     def tpmc(self) -> float | None:
         """Unofficial tpmC: TPC-C's New-Order transactions per minute, including those that roll back on purpose.
 
-        The value is ``None`` unless the phase ran ``tpcc``, or a custom scenario that names the operation to count
-        (``tpmc`` in the scenario's ``traits`` argument).
+        The value is ``None`` unless the phase ran ``tpcc``, or a custom scenario that names the operation to count by
+        calling ``scenario.traits(tpmc=...)``.
         """
         return sql_throughputs(self).get("tpmc")
 
