@@ -88,7 +88,7 @@ def test_settings_that_are_wrong_are_a_failure(tmp_path: Path) -> None:
     assert "/no/such/file" in doctor_checks.check_user_properties(file)[0].text
     file.write_text("recordcont=5\n")
     check, config = doctor_checks.check_user_properties(file)
-    assert (check.state, check.needed, check.exit_code) == (CheckStatus.FAIL, True, 2)
+    assert (check.state, check.must_pass, check.exit_code) == (CheckStatus.FAIL, True, 2)
     assert f"{file}:1: recordcont" in check.text
     assert config.settings == load_config().settings
     assert doctor_checks.check_user_properties(None)[0].state is CheckStatus.NOTE
@@ -110,7 +110,7 @@ def test_no_driver_at_all_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ycsbpy.drivers.registry.driver_class", missing)
     checks = doctor_checks.check_drivers(make_config())
     assert named(checks, "driver python").state is CheckStatus.NOTE
-    assert (named(checks, "tikv.driver").state, named(checks, "tikv.driver").needed) == (CheckStatus.FAIL, True)
+    assert (named(checks, "tikv.driver").state, named(checks, "tikv.driver").must_pass) == (CheckStatus.FAIL, True)
 
 
 def test_a_missing_package_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -119,7 +119,7 @@ def test_a_missing_package_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None
         lambda _name: ["nowhere-to-be-found>=1", "absent; python_version == '2.7'", "other; extra == 'test'", "click"],
     )
     check = named(doctor_checks.check_installation(), "packages")
-    assert (check.state, check.text, check.needed) == (CheckStatus.FAIL, "missing: nowhere-to-be-found", True)
+    assert (check.state, check.text, check.must_pass) == (CheckStatus.FAIL, "missing: nowhere-to-be-found", True)
 
 
 def test_few_open_files_are_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,7 +10,7 @@ from hdrh.histogram import HdrHistogram
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.cli.subcommands.verify import balance
+from ycsbpy.cli.subcommands.verify import verify_region_balance_command
 from ycsbpy.cli.subcommands.walk import walk
 from ycsbpy.cli.system_info import NATIVE_MODULE_NAMES
 
@@ -68,7 +68,7 @@ def test_only_conflicts_and_only_through_the_link_leave_exit_code_0(monkeypatch,
     assert ("warning: Write conflicts: " in done.stderr) == (exit_code == 0)
 
 
-@pytest.mark.parametrize("command", [balance, walk])
+@pytest.mark.parametrize("command", [verify_region_balance_command, walk])
 def test_a_tolerance_is_a_share(command):
     for text in ("10%", "0.1"):
         assert command.make_context("", ["--tolerance", text]).params["tolerance"] == 0.1

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from ycsbpy.cli.shell.language import (
     COMMANDS,
-    DriverCommand,
+    DatabaseCommand,
     HelpCommand,
     QuitCommand,
     TableCommand,
@@ -23,17 +23,20 @@ from ycsbpy.errors import UsageError
 @pytest.mark.parametrize(
     ("line", "command"),
     [
-        ("read user1", DriverCommand("read", b"user1", (None,))),
-        ("READ user1 field0 field3", DriverCommand("read", b"user1", (("field0", "field3"),))),
-        ("scan user1 10", DriverCommand("scan", b"user1", (10, None))),
-        ("scan '' 1 field0", DriverCommand("scan", b"", (1, ("field0",)))),
-        ("insert user1 field0=a field1=b=c", DriverCommand("insert", b"user1", ({"field0": b"a", "field1": b"b=c"},))),
+        ("read user1", DatabaseCommand("read", b"user1", (None,))),
+        ("READ user1 field0 field3", DatabaseCommand("read", b"user1", (("field0", "field3"),))),
+        ("scan user1 10", DatabaseCommand("scan", b"user1", (10, None))),
+        ("scan '' 1 field0", DatabaseCommand("scan", b"", (1, ("field0",)))),
+        (
+            "insert user1 field0=a field1=b=c",
+            DatabaseCommand("insert", b"user1", ({"field0": b"a", "field1": b"b=c"},)),
+        ),
         (
             'update user1 field0="two words" field1=',
-            DriverCommand("update", b"user1", ({"field0": b"two words", "field1": b""},)),
+            DatabaseCommand("update", b"user1", ({"field0": b"two words", "field1": b""},)),
         ),
-        ("delete 'it''s'", DriverCommand("delete", b"its")),
-        ("  delete\tuser1  \r\n", DriverCommand("delete", b"user1")),
+        ("delete 'it''s'", DatabaseCommand("delete", b"its")),
+        ("  delete\tuser1  \r\n", DatabaseCommand("delete", b"user1")),
         ("table", TableCommand()),
         ("table usertable2", TableCommand("usertable2")),
         ("help", HelpCommand()),

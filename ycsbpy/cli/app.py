@@ -116,7 +116,7 @@ class LazyGroup(click.Group):
         if cmd_name not in COMMANDS:
             return None
         module, _, attribute = COMMANDS[cmd_name].import_path.partition(":")
-        with _translate_missing_native_module():
+        with _report_missing_native_module():
             command: click.Command = getattr(import_module(module), attribute)
         assign_env_vars(command, [cmd_name])
         enable_grouped_help(command)
@@ -159,7 +159,7 @@ class LazyGroup(click.Group):
 
         arguments = tuple(ctx.args)  # click empties the list
         try:
-            with translate_memory_errors(), _translate_missing_native_module():
+            with translate_memory_errors(), _report_missing_native_module():
                 return super().invoke(ctx)
         except YcsbpyError as error:
             raise CliError(error) from error
@@ -174,7 +174,7 @@ class LazyGroup(click.Group):
 
 
 @contextmanager
-def _translate_missing_native_module() -> Iterator[None]:
+def _report_missing_native_module() -> Iterator[None]:
     try:
         yield
     except ImportError as error:

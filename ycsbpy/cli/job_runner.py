@@ -83,7 +83,7 @@ def _print_warnings_on_failure(warnings: Sequence[str], notify: Callable[[str], 
         raise
 
 
-def _script_errors_if_sole_cause(document: Document) -> list[Problem]:
+def _script_errors_that_failed_job(document: Document) -> list[Problem]:
     """Return the errors in the user's scenario script if they alone made the command fail, else an empty list."""
     script_errors = filter_script_errors(document.headlines)
     consequences = (
@@ -125,7 +125,7 @@ def _save_and_print_result(
     job: Job, document: Document, printer: ResultPrinter, *, show_before_saving: bool
 ) -> Document:
     def show(result: Document, comparison: list[str]) -> None:
-        if _script_errors_if_sole_cause(result):
+        if _script_errors_that_failed_job(result):
             printer.print_after_script_error(result)
         else:
             printer.print_result(result)
@@ -162,7 +162,7 @@ def run_and_report(
     """
     job = with_report_files(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     line = make_live_progress()
-    printer = make_result_printer(job, line, verbose=arguments.verbose, summary=arguments.summary)
+    printer = make_result_printer(job, line, verbose=arguments.verbose, summary=arguments.force_readable_output)
 
     unprinted_warnings = list(job.config.warnings)
 
@@ -195,7 +195,7 @@ def run_and_report(
         document = add_checks(document)
         is_long = sum(len(phase.windows) for phase in document.phases) > _LONG_RUN_THRESHOLD_WINDOWS
         document = _save_and_print_result(job, document, printer, show_before_saving=is_long)
-        if not (script_errors := _script_errors_if_sole_cause(document)):
+        if not (script_errors := _script_errors_that_failed_job(document)):
             _announce_written_files(job, document, printer.notify)
     _keep_or_remove_recovery_journal(job, document, was_printed=not output_errors)
     if script_errors:

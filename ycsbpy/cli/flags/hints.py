@@ -32,7 +32,7 @@ _COMMAND_SYNONYMS = {
     "compare": "diff",
     "--version": "version",
 }
-_SUGGEST_DATABASE_URL_MARKER = "URL"
+_DATABASE_URL_HINT = "URL"
 _FLAG_SYNONYMS = {
     "--threads": "-c --connections",
     "--target": "-R --tx-rate",
@@ -52,7 +52,7 @@ _FLAG_SYNONYMS = {
     "-p test=select_only with -P tpcb": "--select-only",
     "-p weight.OPERATION=N with -P tpcc": "--weight",
     "-p txn.retries=N": "--max-tries",
-    _SUGGEST_DATABASE_URL_MARKER: "-H -U -db --host --port --user --username --password --db "
+    _DATABASE_URL_HINT: "-H -U -db --host --port --user --username --password --db "
     "--dbname --database --db-driver --url --server "
     "--driver",
 }
@@ -64,7 +64,7 @@ _FLAG_SYNONYMS_BY_SCENARIO = {
     "tpcc": {
         "--threads": "-T",
         "-p warehouses=N": "-s --scale --table-size --warehouses",
-        _SUGGEST_DATABASE_URL_MARKER: "-d -D",
+        _DATABASE_URL_HINT: "-d -D",
     },
     "tpcb": {
         "--duration": "-T",
@@ -133,8 +133,8 @@ def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.Usag
 
 def _unknown_flag_hint(flag: str, command: click.Command, arguments: Collection[str]) -> str:
     usages = _usage_by_flag(command)
-    meant = _translate_foreign_flag(flag, arguments)
-    if meant == _SUGGEST_DATABASE_URL_MARKER:
+    meant = _equivalent_ycsbpy_flag(flag, arguments)
+    if meant == _DATABASE_URL_HINT:
         return _server_address_hint(usages)
     if usage := _flag_usage(command, meant):
         return f"; write {usage}"
@@ -146,7 +146,7 @@ def _unknown_flag_hint(flag: str, command: click.Command, arguments: Collection[
     return "".join(f"; for {tool}'s {flag}, write {usage}" for tool, usage in by_tool.items() if usage)
 
 
-def _translate_foreign_flag(flag: str, arguments: Collection[str]) -> str:
+def _equivalent_ycsbpy_flag(flag: str, arguments: Collection[str]) -> str:
     """Translate another tool's flag to ycsbpy's flag or property; return an empty string if there is none.
 
     The result depends on the scenario and the database named in ``arguments``.
@@ -158,7 +158,7 @@ def _translate_foreign_flag(flag: str, arguments: Collection[str]) -> str:
             if flag.replace("_", "-") in others.split():
                 return equivalent
     if _CONNECTION_FLAG_PATTERN.fullmatch(flag):
-        return _SUGGEST_DATABASE_URL_MARKER
+        return _DATABASE_URL_HINT
     if _OLTP_PARAMETER_PATTERN.fullmatch(parameter := flag.lstrip("-").replace("-", "_")):
         return f"-p {parameter}=… with -P oltp"
     entry = PROPERTY_TABLE.get(guess_property(flag.lstrip("-"), PROPERTY_TABLE))

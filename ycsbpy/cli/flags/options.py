@@ -12,7 +12,7 @@ import click
 
 from ycsbpy.cli.completion import completers
 from ycsbpy.cli.flags.duration_type import DurationRange
-from ycsbpy.cli.flags.env_vars import RepeatableOption, SharedOption, tag_with_source_env_var
+from ycsbpy.cli.flags.env_vars import CrossCommandOption, RepeatableOption, tag_with_source_env_var
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.user_properties import find_user_properties
 from ycsbpy.deprecated import hide_flag_if_deprecated
@@ -37,11 +37,11 @@ __all__ = [
     "configured_pd_endpoints",
     "connect_to_pd",
     "database_options",
-    "fail_on_option",
     "override_flag_help",
     "pd_option",
     "playground_options",
     "pre_split_option",
+    "regression_threshold_option",
     "remove_options",
     "report_option",
     "warmup_option",
@@ -87,23 +87,23 @@ class BenchArguments:
 
     - ``properties``: the ``-p name=value`` arguments.
     - ``flags``: the values of other flags, keyed by the property that each sets.
-    - ``lenient``: whether unknown properties are tolerated.
-    - ``summary``: whether to force human-readable output.
+    - ``allow_unknown_properties``: whether unknown properties are tolerated.
+    - ``force_readable_output``: whether to force human-readable output.
     """
 
     database: str = "tikv"
     property_files: tuple[str, ...] = ()
     properties: tuple[str, ...] = ()
     flags: dict[str, str] = field(default_factory=dict)
-    lenient: bool = False
+    allow_unknown_properties: bool = False
     verbose: bool = False
     json_file: str = ""
     html_file: str = ""
-    user_file: Path | None = None
+    user_defaults_file: Path | None = None
     """The user's default properties file, which has the lowest precedence."""
     as_go_ycsb: bool = False
     """Whether the program was started through a link named ``go-ycsb``."""
-    summary: bool = False
+    force_readable_output: bool = False
 
     def config(self) -> Config:
         """Read the property files, apply ``-p`` and the flags, and return the configuration. Raises ``UsageError``."""
@@ -113,14 +113,21 @@ class BenchArguments:
 
         files, given = self.property_files, (self.properties, self.flags)
         plain = [file for file in files if not is_scenario_script(file)]
-        extra = driver_properties(self.database, written_value("tikv.driver", plain, *given, user_file=self.user_file))
+        extra = driver_properties(
+            self.database, written_value("tikv.driver", plain, *given, user_file=self.user_defaults_file)
+        )
         read: Callable[..., Config] = load_config
         if len(plain) < len(files):
             from ycsbpy.scenario.config import load_config_with_scenario
 
             read = load_config_with_scenario
         return read(
-            files, *given, user_file=self.user_file, lenient=self.lenient, extra=extra, as_go_ycsb=self.as_go_ycsb
+            files,
+            *given,
+            user_file=self.user_defaults_file,
+            lenient=self.allow_unknown_properties,
+            extra=extra,
+            as_go_ycsb=self.as_go_ycsb,
         )
 
 
@@ -154,19 +161,21 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
     @partial(pd_option, text=WORKLOAD_PD_HELP)
     @click.option(
         "--table",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="NAME",
         help="Table to use. [default: usertable]",
         shell_complete=completers.complete_tables,
     )
     @click.option(
         "--ignore-manifest",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         is_flag=True,
         help="Ignore the manifest, in which the load stored the table's properties.",
     )
     @click.option("--force", is_flag=True, help="Continue even if a safety check warns of harm to the cluster.")
-    @click.option("--lenient", cls=SharedOption, is_flag=True, help="Warn about unknown properties instead of failing.")
+    @click.option(
+        "--lenient", cls=CrossCommandOption, is_flag=True, help="Warn about unknown properties instead of failing."
+    )
     @wraps(command)
     def wrapped(
         database: str,
@@ -195,7 +204,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         if ignore_manifest:
             flags["ignoremanifest"] = tag_with_source_env_var("ignore_manifest", "true")
         arguments = BenchArguments(
-            database, property_files, properties, flags, lenient, user_file=find_user_properties()
+            database, property_files, properties, flags, lenient, user_defaults_file=find_user_properties()
         )
         as_go_ycsb = click.get_current_context().find_root().info_name == "go-ycsb"
         command(replace(arguments, as_go_ycsb=as_go_ycsb), **rest)
@@ -258,59 +267,61 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add all arguments and flags of a workload command, which receives them as ``BenchArguments``."""
 
     @database_options
-    @click.option("--threads", cls=SharedOption, metavar="N", help="Number of concurrent clients. [default: 1]")
+    @click.option("--threads", cls=CrossCommandOption, metavar="N", help="Number of concurrent clients. [default: 1]")
     @click.option(
         "--target",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="OPS",
         help="Total target rate of all clients, in operations per second (open loop). [default: no limit]",
     )
     @click.option(
         "--duration",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="TIME",
         help="Duration of the run, such as 30s or 5m. Overrides the operationcount of a workload file.",
     )
     @click.option(
         "--stages",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="LENGTH:RATE,…",
         help="Ramp the target rate during the run, linearly from 0: '30s:1000, 2m:5000'. A length of 0 is a step.",
     )
     @click.option(
         "--arrivals",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="NAME",
         help="Start operations at fixed intervals (uniform) or at random (poisson). [default: uniform]",
     )
     @click.option(
         "--catchup",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="NAME",
         help="Send late operations at once (burst), at twice the rate (paced), or drop them (none). [default: burst]",
     )
-    @click.option("--interval", cls=SharedOption, metavar="TIME", help="Time between interval reports. [default: 10s]")
+    @click.option(
+        "--interval", cls=CrossCommandOption, metavar="TIME", help="Time between interval reports. [default: 10s]"
+    )
     @click.option(
         "--seed",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="N",
         help="Seed for the random choices; the same seed repeats the same operations. [default: random]",
     )
     @click.option(
         "--shard",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="I/N",
         help="Do only part I of N, counted from 0, while other machines do the other parts. [default: the whole]",
     )
     @click.option(
         "--start-at",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="TIME",
         help="Begin at this time, for example 2027-01-31T14:00:00Z, so that several machines begin together.",
     )
     @click.option(
         "--allow-errors",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="N[%]",
         help="Allowed number or percentage of failed operations. [default: 0]",
     )
@@ -324,26 +335,26 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     )
     @click.option(
         "--slo-abort",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="TIME",
         help="End a run that misses an SLO for this long, such as 10s. [default: never]",
     )
     @click.option(
         "--give-up-after",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="TIME",
         help="Stop after this time without a successful operation; 0 for never. [default: 60; 10m once a load "
         "has made progress]",
     )
     @click.option(
         "--no-diagnosis",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         is_flag=True,
         help="Do not read the servers' metrics, and do not look for the bottleneck.",
     )
     @click.option(
         "--no-events",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         is_flag=True,
         help="Do not ask PD what happens in the cluster during the run.",
     )
@@ -358,7 +369,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     @report_option
     @click.option(
         "--summary",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         is_flag=True,
         help="Print the summary table even if the output is not a terminal.",
     )
@@ -370,13 +381,13 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     @click.option(
         "-v",
         "--verbose",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         is_flag=True,
         help="Print all properties. By default, none are printed on a terminal, and only changed ones in a pipe.",
     )
     @click.option(
         "--exporter",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="NAME",
         help="Print results in a format of Java YCSB: text, json or jsonarray.",
     )
@@ -422,7 +433,9 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
             flags["diagnosis"] = tag_with_source_env_var("no_diagnosis", "false")
         if no_events:
             flags["events"] = tag_with_source_env_var("no_events", "false")
-        arguments = replace(arguments, flags={**arguments.flags, **flags}, verbose=verbose, summary=summary)
+        arguments = replace(
+            arguments, flags={**arguments.flags, **flags}, verbose=verbose, force_readable_output=summary
+        )
         command(replace(arguments, json_file=json_file or "", html_file=html_file or ""), **rest)
 
     return wrapped
@@ -452,7 +465,7 @@ def pre_split_option(command: Callable[..., None]) -> Callable[..., None]:
     """
     return click.option(
         "--pre-split",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="N",
         help="First split the table into N Regions (or auto) and distribute them. [default: 1]",
     )(command)
@@ -464,7 +477,7 @@ def warmup_option(command: Callable[..., None]) -> Callable[..., None]:
     The command also needs the decorator ``@bench_options``, which copies the flag's value into the configuration.
     """
     return click.option(
-        "--warmup", cls=SharedOption, metavar="TIME", help="Warm up for this long before measuring. [default: 0]"
+        "--warmup", cls=CrossCommandOption, metavar="TIME", help="Warm up for this long before measuring. [default: 0]"
     )(command)
 
 
@@ -485,13 +498,13 @@ def workers_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flag ``--workers``, which splits a job over several processes or machines."""
     return click.option(
         "--workers",
-        cls=SharedOption,
+        cls=CrossCommandOption,
         metavar="N|auto|ADDRESS",
         help="Use N processes, as many as help (auto), or all workers of a Dask scheduler like tcp://10.0.0.1:8786.",
     )(command)
 
 
-def fail_on_option(command: Callable[..., None]) -> Callable[..., None]:
+def regression_threshold_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the repeatable flag ``--fail-on``. The command receives a tuple of strings."""
     return click.option(
         "--fail-on",
@@ -546,7 +559,7 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
 def pd_option(command: Callable[..., None], text: str = PD_HELP) -> Callable[..., None]:
     """Add the flag ``--pd``, with ``text`` as its help."""
     option = click.option(
-        "--pd", cls=SharedOption, metavar="HOST:PORT", help=text, shell_complete=completers.complete_pd_addresses
+        "--pd", cls=CrossCommandOption, metavar="HOST:PORT", help=text, shell_complete=completers.complete_pd_addresses
     )
     return option(command)
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "COMMANDS",
-    "DriverCommand",
+    "DatabaseCommand",
     "HelpCommand",
     "QuitCommand",
     "TableCommand",
@@ -39,7 +39,7 @@ _HEX_ESCAPE_PATTERN = re.compile(r"x([0-9A-Fa-f]{2})")
 _SCAN_COUNT_PATTERN = re.compile(r"[0-9]{1,9}")
 
 
-class DriverCommand(NamedTuple):
+class DatabaseCommand(NamedTuple):
     """A shell command that calls a driver method, such as ``read`` or ``scan``.
 
     ``arguments`` holds the method's arguments after the key. For ``scan user1 10 field0``, these are the count 10 and
@@ -70,7 +70,7 @@ class QuitCommand:
     """The command that exits the shell."""
 
 
-ShellCommand = DriverCommand | TableCommand | HelpCommand | QuitCommand
+ShellCommand = DatabaseCommand | TableCommand | HelpCommand | QuitCommand
 
 
 @dataclass(frozen=True, slots=True)
@@ -217,15 +217,15 @@ def _parse_help(args: Sequence[bytes]) -> HelpCommand:
 
 COMMANDS: dict[str, CommandSyntax] = {
     "read": CommandSyntax("read KEY [FIELD ...]", "Read a record, or some of its fields.", 1, None,
-                   lambda args: DriverCommand("read", args[0], (_parse_field_names(args[1:]),))),
+                   lambda args: DatabaseCommand("read", args[0], (_parse_field_names(args[1:]),))),
     "scan": CommandSyntax("scan KEY COUNT [FIELD ...]", "Read up to COUNT records in key order, from KEY on.", 2, None,
-                   lambda args: DriverCommand("scan", args[0],
+                   lambda args: DatabaseCommand("scan", args[0],
                                               (_parse_scan_count(args[1]), _parse_field_names(args[2:])))),
     "insert": CommandSyntax("insert KEY FIELD=VALUE ...", "Write a record, replacing an existing one.", 2, None,
-                     lambda args: DriverCommand("insert", args[0], (_parse_field_values(args[1:]),))),
+                     lambda args: DatabaseCommand("insert", args[0], (_parse_field_values(args[1:]),))),
     "update": CommandSyntax("update KEY FIELD=VALUE ...", "Update fields of a record; other fields are kept.", 2, None,
-                     lambda args: DriverCommand("update", args[0], (_parse_field_values(args[1:]),))),
-    "delete": CommandSyntax("delete KEY", "Delete a record.", 1, 1, lambda args: DriverCommand("delete", args[0])),
+                     lambda args: DatabaseCommand("update", args[0], (_parse_field_values(args[1:]),))),
+    "delete": CommandSyntax("delete KEY", "Delete a record.", 1, 1, lambda args: DatabaseCommand("delete", args[0])),
     "table": CommandSyntax("table [NAME]", "Switch to another table, or show the current one.", 0, 1,
                     lambda args: TableCommand(_decode_word(args[0], "a table's name") if args else "")),
     "help": CommandSyntax("help [COMMAND]", "Show all commands, or the syntax of one.", 0, 1, _parse_help),

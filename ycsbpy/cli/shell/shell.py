@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Protocol
 import click
 
 from ycsbpy.cli.shell.language import (
-    DriverCommand,
+    DatabaseCommand,
     HelpCommand,
     QuitCommand,
     TableCommand,
@@ -74,7 +74,7 @@ class Shell:
                 _print_lines(help_lines(name))
             case TableCommand(name):
                 self._use_table(name)
-            case DriverCommand() as call:
+            case DatabaseCommand() as call:
                 self._call_driver(call)
         return True
 
@@ -85,7 +85,7 @@ class Shell:
             self.tables[name] = None
         _print_lines([f"table {printable(self.table)}"])
 
-    def _call_driver(self, call: DriverCommand) -> None:
+    def _call_driver(self, call: DatabaseCommand) -> None:
         method, key, arguments = call
         if arguments:
             self._reject_unknown_fields(arguments[-1] or ())

@@ -9,7 +9,7 @@ import click
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.options import bench_options, override_flag_help, remove_options, workers_option
 from ycsbpy.cli.job_runner import run_and_report
-from ycsbpy.cli.subcommands.load_run import ci_options
+from ycsbpy.cli.subcommands.load_run import regression_check_options
 from ycsbpy.commands.find_capacity import build_capacity_job, capacity_search
 from ycsbpy.fleet.launcher import make_worker_executor
 
@@ -28,7 +28,7 @@ _RUN_ONLY_FLAGS = {"target", "stages", "catchup", "interval", "slo_abort", "shar
 @click.option("--minutes", type=DurationRange(0.5, 600, unit=60), default=3.0, show_default=True, metavar="N",
               help="How long the search may take. Clusters that are slow or stall need more time.")  # fmt: skip
 @click.option("--max-rate", type=float, metavar="OPS", help="Highest target rate to try. [default: no limit]")
-@ci_options
+@regression_check_options
 def capacity(
     arguments: BenchArguments,
     minutes: float,

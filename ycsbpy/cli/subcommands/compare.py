@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli.flags.options import FILE_NAME_TYPE, fail_on_option, report_option
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE, regression_threshold_option, report_option
 from ycsbpy.cli.terminal import echo
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
@@ -47,7 +47,7 @@ def _repeat_flag_before_each_file(arguments: Sequence[str]) -> Iterator[str]:
     "--new", multiple=True, metavar="FILE…", help="Reports of the new build, or their folder.", type=FILE_NAME_TYPE
 )
 @click.option("--last", type=click.IntRange(1), metavar="N", help="Use only the N latest old reports. [default: all]")
-@fail_on_option
+@regression_threshold_option
 @click.option(
     "--fail-inconclusive", is_flag=True, help="Also exit with code 5 if such a regression cannot be ruled out."
 )

@@ -45,7 +45,7 @@ def doctor(ctx: click.Context, pd: str | None, as_json: bool, tls: TlsFiles | No
     """
     endpoints = configured_pd_endpoints(pd) if pd is not None else ()
     checks = _run_all_checks(ctx, endpoints, tls)
-    broken = [check for check in checks if check.needed and check.state is CheckStatus.FAIL]
+    broken = [check for check in checks if check.must_pass and check.state is CheckStatus.FAIL]
     if as_json:
         report = {"version": __version__, "ok": not broken, "checks": [check.to_json() for check in checks]}
         click.echo(json.dumps(report, indent=2))
@@ -59,7 +59,7 @@ def doctor(ctx: click.Context, pd: str | None, as_json: bool, tls: TlsFiles | No
 
 def _run_all_checks(ctx: click.Context, endpoints: tuple[str, ...], tls: TlsFiles | None) -> list[DoctorCheck]:
     user_file_check, config = doctor_checks.check_user_properties(find_user_properties())
-    names = _flag_env_vars(ctx)
+    names = _list_cli_env_var_names(ctx)
     return [
         *doctor_checks.check_installation(),
         user_file_check,
@@ -74,7 +74,7 @@ def _run_all_checks(ctx: click.Context, endpoints: tuple[str, ...], tls: TlsFile
     ]
 
 
-def _flag_env_vars(ctx: click.Context) -> list[str] | None:
+def _list_cli_env_var_names(ctx: click.Context) -> list[str] | None:
     """Return the environment variable names of all flags, or None if a command cannot be imported."""
     root = ctx.find_root().command
     assert isinstance(root, click.Group)

@@ -1,6 +1,6 @@
 """The checks of ``ycsbpy doctor``. Each check is a function that returns its results.
 
-Only checks marked ``needed`` can make the command fail. They cover what ycsbpy cannot work without, and what the user
+Only checks marked ``must_pass`` can make the command fail. They cover what ycsbpy cannot work without, and what the user
 has asked for, such as a specific PD address.
 
 This module must be importable without the compiled extension modules, so that it can report that they are missing.
@@ -81,17 +81,23 @@ class CheckStatus(enum.StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class DoctorCheck:
-    """The result of one ``doctor`` check. If it fails and ``needed`` is set, the command exits with ``exit_code``."""
+    """The result of one ``doctor`` check. If it fails and ``must_pass`` is set, the command exits with ``exit_code``."""
 
     name: str
     state: CheckStatus
     text: str
     details: Mapping[str, Any] = field(default_factory=dict)
-    needed: bool = False
+    must_pass: bool = False
     exit_code: int = 1
 
     def to_json(self) -> dict[str, Any]:
-        return {"name": self.name, "state": str(self.state), "text": self.text, "needed": self.needed, **self.details}
+        return {
+            "name": self.name,
+            "state": str(self.state),
+            "text": self.text,
+            "needed": self.must_pass,
+            **self.details,
+        }
 
 
 def check_installation() -> list[DoctorCheck]:
@@ -112,7 +118,9 @@ def check_installation() -> list[DoctorCheck]:
         )
         by = f"built by {module.compiler}" if module.compiler else "built"
         text = problem or (by if module.built else module.missing_reason)
-        checks.append(DoctorCheck(f"native {module.name}", state, text, {"compiler": module.compiler}, needed=needed))
+        checks.append(
+            DoctorCheck(f"native {module.name}", state, text, {"compiler": module.compiler}, must_pass=needed)
+        )
     return [*checks, *_check_packages()]
 
 
@@ -142,7 +150,7 @@ def _check_packages() -> list[DoctorCheck]:
                 missing.append(requirement[1])
     text = ", ".join(f"{name} {version}" for name, version in versions.items())
     if missing:
-        return [DoctorCheck("packages", CheckStatus.FAIL, f"missing: {', '.join(missing)}", versions, needed=True)]
+        return [DoctorCheck("packages", CheckStatus.FAIL, f"missing: {', '.join(missing)}", versions, must_pass=True)]
     return [DoctorCheck("packages", CheckStatus.OK, text, {"versions": versions})]
 
 
@@ -158,7 +166,7 @@ def check_user_properties(user_file: Path | None) -> tuple[DoctorCheck, Config]:
         TikvSettings.from_config(config)  # also checks the certificate files
     except YcsbpyError as error:
         return DoctorCheck(
-            "settings", CheckStatus.FAIL, str(error), needed=True, exit_code=error.exit_code
+            "settings", CheckStatus.FAIL, str(error), must_pass=True, exit_code=error.exit_code
         ), load_config()
     written = sorted(name for name in config.settings if config.was_set(name))
     return DoctorCheck("settings", CheckStatus.OK, f"{user_file} sets {', '.join(written) or 'nothing'}"), config
@@ -180,14 +188,14 @@ def check_drivers(config: Config) -> list[DoctorCheck]:
         from ycsbpy.drivers.registry import DATABASE_TIKV, choose_driver, driver_names
         from ycsbpy.drivers.server_names import aliases
     except ImportError as error:  # a native module is missing
-        return [DoctorCheck("drivers", CheckStatus.FAIL, " ".join(str(error).split()), needed=True)]
+        return [DoctorCheck("drivers", CheckStatus.FAIL, " ".join(str(error).split()), must_pass=True)]
     checks = [_check_driver(name, config) for name in driver_names() if name not in (DATABASE_TIKV, *aliases())]
     try:
         choice = choose_driver(DATABASE_TIKV, config)
     except YcsbpyError as error:
         return [
             *checks,
-            DoctorCheck("tikv.driver", CheckStatus.FAIL, str(error), needed=True, exit_code=error.exit_code),
+            DoctorCheck("tikv.driver", CheckStatus.FAIL, str(error), must_pass=True, exit_code=error.exit_code),
         ]
     reason = f": {choice.reason}" if choice.reason else ", set in your file" if config.was_set("tikv.driver") else ""
     text = f"{choice.name}{reason}"
@@ -280,7 +288,7 @@ def check_writable_folders(state_dir: Path) -> list[DoctorCheck]:
         details = {"folder": str(folder), "free_bytes": free}
         if not os.access(existing, os.W_OK) or not existing.is_dir():  # system accounts have the home /dev/null
             checks.append(
-                DoctorCheck(name, CheckStatus.FAIL, f"{folder} cannot be written", details, needed=True, exit_code=4)
+                DoctorCheck(name, CheckStatus.FAIL, f"{folder} cannot be written", details, must_pass=True, exit_code=4)
             )
         elif free < MIN_FREE_BYTES:
             checks.append(
@@ -329,11 +337,11 @@ async def check_pd(endpoints: tuple[str, ...], config: Config, tls: TlsFiles | N
     try:
         located = await locate(endpoints or tikv.pd, tls=tls)
     except (ClusterError, UsageError) as error:
-        return [DoctorCheck("pd", CheckStatus.FAIL, str(error), needed=True, exit_code=error.exit_code)]
+        return [DoctorCheck("pd", CheckStatus.FAIL, str(error), must_pass=True, exit_code=error.exit_code)]
     if located.kind is ClusterSource.EMBEDDED:
         return [DoctorCheck("pd", CheckStatus.NOTE, f"{located.reason}: load and run would start an embedded cluster")]
     details = {"endpoints": list(located.endpoints), **located.info}
-    checks = [DoctorCheck("pd", CheckStatus.OK, located.reason, details, needed=True)]
+    checks = [DoctorCheck("pd", CheckStatus.OK, located.reason, details, must_pass=True)]
     checks += [DoctorCheck("pd", CheckStatus.WARN, warning) for warning in clock_skew_warnings(located.endpoints, tls)]
     return [*checks, _check_stores(located.endpoints, tls)]
 
@@ -345,7 +353,7 @@ def _check_stores(endpoints: tuple[str, ...], tls: TlsFiles | None) -> DoctorChe
         listed = [store["store"] for store in PdHttp(endpoints, tls=tls).get("/stores").get("stores") or []]
     except (ClusterError, AttributeError, KeyError, TypeError) as error:
         return DoctorCheck(
-            "stores", CheckStatus.FAIL, f"cannot read the stores from PD: {error}", needed=True, exit_code=4
+            "stores", CheckStatus.FAIL, f"cannot read the stores from PD: {error}", must_pass=True, exit_code=4
         )
     details = {
         "stores": [{key: store.get(key) for key in ("id", "address", "state_name", "version")} for store in listed]
@@ -354,5 +362,5 @@ def _check_stores(endpoints: tuple[str, ...], tls: TlsFiles | None) -> DoctorChe
     versions = ", ".join(sorted({str(store.get("version") or "?") for store in listed}))
     text = f"{up} of {len(listed)} are Up, version {versions}"
     if not up:
-        return DoctorCheck("stores", CheckStatus.FAIL, text, details, needed=True, exit_code=4)
+        return DoctorCheck("stores", CheckStatus.FAIL, text, details, must_pass=True, exit_code=4)
     return DoctorCheck("stores", CheckStatus.OK if up == len(listed) else CheckStatus.WARN, text, details)

@@ -12,8 +12,8 @@ from ycsbpy.cli.flags.options import (
     BenchArguments,
     ack_log_option,
     bench_options,
-    fail_on_option,
     pre_split_option,
+    regression_threshold_option,
     warmup_option,
     workers_option,
 )
@@ -28,12 +28,12 @@ if TYPE_CHECKING:
 dry_run_option = click.option("--dry-run", is_flag=True, help="Only show what would be done, like explain.")
 
 
-def ci_options(command: Callable[..., None]) -> Callable[..., None]:
+def regression_check_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flags for CI regression checks. The command receives ``baseline`` and ``junit_file``."""
 
     @click.option("--baseline", multiple=True, metavar="FILE", type=FILE_NAME_TYPE,
                   help="Compare the result with this earlier report, as compare does. Can be repeated.")  # fmt: skip
-    @fail_on_option
+    @regression_threshold_option
     @click.option("--fail-inconclusive", is_flag=True, help="Also fail if a --fail-on regression cannot be ruled out.")
     @click.option("--junit", metavar="FILE", type=FILE_NAME_TYPE, help="Write SLO results and problems as JUnit XML.")
     @wraps(command)
@@ -83,7 +83,7 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
 @click.option("--check", flag_value="true", default=None, help="Run the checks of a scenario afterwards.")
 @ack_log_option
 @workers_option
-@ci_options
+@regression_check_options
 @dry_run_option
 def run(
     arguments: BenchArguments, dry_run: bool, workers: str | None, baseline: Baseline | None, junit_file: str

@@ -12,7 +12,7 @@ from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.options import connect_to_pd, pd_option
 from ycsbpy.cli.flags.tls import tls_options
 from ycsbpy.cli.terminal.cluster_view import format_store_table, live_cluster_view
-from ycsbpy.cli.terminal.keyboard import quit_key_listener
+from ycsbpy.cli.terminal.keyboard import listen_for_quit_key
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.timeline import Timeline, fetch_cluster_counts
 from ycsbpy.wording import format_count
@@ -49,7 +49,7 @@ def top(pd: str | None, interval: float, once: bool, as_json: bool, tls: TlsFile
         click.echo("\n".join(format_store_table(last.stores)))
         click.echo(f"{format_count(last.regions, 'Region')}, {format_count(last.operators, 'operator')}")
     else:
-        with quit_key_listener() as wait:
+        with listen_for_quit_key() as wait:
             watch_cluster(http, timeline, lambda: wait(interval))
 
 

@@ -60,7 +60,7 @@ def verify() -> None:
     """
 
 
-def _cluster_check_options(command: Callable[..., None], default_help: str) -> Callable[..., None]:
+def _add_common_verify_options(command: Callable[..., None], default_help: str) -> Callable[..., None]:
     for option in (
         click.option("--json", "as_json", is_flag=True, help="Print the result and its details as JSON."),
         click.option(
@@ -75,9 +75,9 @@ def _cluster_check_options(command: Callable[..., None], default_help: str) -> C
 
 
 @verify.command("replication")
-@partial(_cluster_check_options, default_help="check once")
+@partial(_add_common_verify_options, default_help="check once")
 @tls_options
-def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFiles | None) -> None:
+def verify_replication_command(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFiles | None) -> None:
     """Check that every Region has its replicas on different stores that are Up, and a leader that responds.
 
     PD reports where the replicas are. Because PD reports dead stores as Up for a while, a key of each Region is also
@@ -88,7 +88,7 @@ def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFi
 
 
 @verify.command("balance")
-@partial(_cluster_check_options, default_help="300, or until PD has been idle for a minute")
+@partial(_add_common_verify_options, default_help="300, or until PD has been idle for a minute")
 @tls_options
 @click.option(
     "--new-store",
@@ -112,7 +112,7 @@ def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFi
     metavar="S",
     help="How long the cluster must stay balanced.",
 )
-def balance(
+def verify_region_balance_command(
     pd: str | None, timeout: float | None, as_json: bool, new_stores: tuple[int, ...], tolerance: float | None,
     stable: float, tls: TlsFiles | None,
 ) -> None:  # fmt: skip
@@ -141,7 +141,7 @@ def balance(
     type=FILE_NAME_TYPE,
     help="Prove that no write in this log of load or run was lost. Can be repeated.",
 )
-def data(arguments: BenchArguments, workers: str | None, logs: tuple[str, ...]) -> None:
+def verify_data_command(arguments: BenchArguments, workers: str | None, logs: tuple[str, ...]) -> None:
     """Read every record that a load with the same properties has written. With dataintegrity, check its values.
 
     \b
@@ -156,7 +156,9 @@ def data(arguments: BenchArguments, workers: str | None, logs: tuple[str, ...]) 
         echo.print_result(f"data: {_verify_and_print(arguments.config(), arguments, logs, workers)}")
 
 
-remove_options(data, "summary", "html_file", "slo", "slo_abort", "stages", "catchup", "allow_errors", "exporter")
+remove_options(
+    verify_data_command, "summary", "html_file", "slo", "slo_abort", "stages", "catchup", "allow_errors", "exporter"
+)
 
 
 def verify_logged_writes(config: Config, arguments: BenchArguments, logs: Sequence[str]) -> str:
@@ -216,7 +218,7 @@ def _print_wrong_and_ambiguous_records(result: Verification, *, verbose: bool) -
 
 @verify.command("economy")
 @database_options
-def economy(arguments: BenchArguments) -> None:
+def verify_account_totals_command(arguments: BenchArguments) -> None:
     """Check that a run of the workload closedeconomy has neither lost nor created money.
 
     \b
@@ -239,7 +241,7 @@ def economy(arguments: BenchArguments) -> None:
 
 @verify.command("history")
 @click.argument("file", type=click.Path(path_type=Path))
-def history(file: Path) -> None:
+def verify_linearizability_command(file: Path) -> None:
     """Check that one order of the calls in FILE explains all responses (linearizability).
 
     \b

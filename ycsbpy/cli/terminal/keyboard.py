@@ -14,19 +14,19 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-__all__ = ["quit_key_listener"]
+__all__ = ["listen_for_quit_key"]
 
 _QUIT_KEYS = b"qQ"
 
 
 @contextmanager
-def quit_key_listener() -> Iterator[Callable[[float], bool]]:
+def listen_for_quit_key() -> Iterator[Callable[[float], bool]]:
     """Yield a function that waits up to the given seconds for the ``q`` key, and returns whether it was pressed.
 
     Inside the block, the terminal does not echo keys. If standard input is not a terminal, the function only sleeps.
     """
     if not sys.stdin.isatty():
-        yield _sleep_without_input
+        yield _sleep_and_report_no_keypress
         return
     terminal_fd = sys.stdin.fileno()
     before = termios.tcgetattr(terminal_fd)
@@ -37,7 +37,7 @@ def quit_key_listener() -> Iterator[Callable[[float], bool]]:
         termios.tcsetattr(terminal_fd, termios.TCSADRAIN, before)
 
 
-def _sleep_without_input(seconds: float) -> bool:
+def _sleep_and_report_no_keypress(seconds: float) -> bool:
     time.sleep(seconds)
     return False
 

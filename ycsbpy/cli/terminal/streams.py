@@ -25,13 +25,13 @@ if TYPE_CHECKING:
 
     WriteErrorHandler = Callable[[OSError], object]
 
-__all__ = ["ErrorHandlingOutput", "tolerate_output_errors", "wrap_standard_streams"]
+__all__ = ["FailSafeOutputBuffer", "tolerate_output_errors", "wrap_standard_streams"]
 
 MAX_QUEUED_WRITES = 10_000
 """The maximum number of writes queued for a slow reader. Beyond this, the oldest are dropped."""
 
 
-class ErrorHandlingOutput(BufferedWriter):
+class FailSafeOutputBuffer(BufferedWriter):
     """A binary buffer for standard output or standard error that handles write errors.
 
     After a failed write, further output is discarded and the command ends with a one-line error. If ``on_write_error``
@@ -85,7 +85,7 @@ class ErrorHandlingOutput(BufferedWriter):
 class _BackgroundWriter(WritingThread):
     """A thread that writes queued output. If the reader falls too far behind, the oldest entries are dropped."""
 
-    def __init__(self, output: ErrorHandlingOutput) -> None:
+    def __init__(self, output: FailSafeOutputBuffer) -> None:
         self.dropped = False
         self._queue = SimpleQueue[bytes | None]()
         super().__init__(iter(self._queue.get, None), output.raw)
@@ -104,7 +104,7 @@ class _BackgroundWriter(WritingThread):
         return super().finish()
 
 
-def _detect_broken_pipe(output: ErrorHandlingOutput) -> OSError | None:
+def _detect_broken_pipe(output: FailSafeOutputBuffer) -> OSError | None:
     """Return a ``BrokenPipeError`` if ``output`` is a pipe whose reader has closed it, else None.
 
     This polls the pipe, because a write to ``output`` that reveals the error may never come. For example, per-operation
@@ -122,7 +122,7 @@ def wrap_standard_streams() -> None:
     if sys.stdin is None:  # it was closed when Python started
         sys.stdin = Path(os.devnull).open(encoding="utf-8")  # noqa: SIM115  it stays open
     sys.stdout, sys.stderr = _wrap_stream(sys.stdout), _wrap_stream(sys.stderr)
-    if isinstance(sys.stderr.buffer, ErrorHandlingOutput):
+    if isinstance(sys.stderr.buffer, FailSafeOutputBuffer):
         sys.stderr.buffer.on_write_error = _ignore_error
     sys.excepthook = _show_traceback
 
@@ -153,7 +153,7 @@ def _wrap_stream(stream: TextIO | None) -> TextIO:
     raw: Any = getattr(stream.buffer, "raw", stream.buffer)  # python -u has no buffer
     can_fail = stream.errors == "strict" or (stream.errors == "surrogateescape" and stream.encoding != "utf-8")
     errors = "replace" if can_fail else stream.errors  # an encoding error must not lose the result
-    return TextIOWrapper(ErrorHandlingOutput(raw), stream.encoding, errors, line_buffering=stream.line_buffering)
+    return TextIOWrapper(FailSafeOutputBuffer(raw), stream.encoding, errors, line_buffering=stream.line_buffering)
 
 
 def _ignore_error(_error: OSError) -> None: ...
@@ -169,23 +169,23 @@ def tolerate_output_errors(on_write_error: WriteErrorHandler) -> Iterator[None]:
     On exit, this waits until all output is written or the user presses Ctrl-C.
     """
     stdout, stderr = (getattr(stream, "buffer", None) for stream in (sys.stdout, sys.stderr))
-    if not isinstance(stdout, ErrorHandlingOutput) or not isinstance(stderr, ErrorHandlingOutput):
+    if not isinstance(stdout, FailSafeOutputBuffer) or not isinstance(stderr, FailSafeOutputBuffer):
         yield
         return
     stdout.on_write_error = on_write_error
     try:
         if os.path.sameopenfile(stdout.fileno(), stderr.fileno()):
-            with _write_in_background(stdout, stderr):  # a single thread keeps the lines in order
+            with _use_background_writer(stdout, stderr):  # a single thread keeps the lines in order
                 yield
         else:
-            with _write_in_background(stderr), _write_in_background(stdout):
+            with _use_background_writer(stderr), _use_background_writer(stdout):
                 yield
     finally:
         stdout.on_write_error = None
 
 
 @contextmanager
-def _write_in_background(*outputs: ErrorHandlingOutput) -> Iterator[None]:
+def _use_background_writer(*outputs: FailSafeOutputBuffer) -> Iterator[None]:
     """Route writes through one background thread inside the block. All ``outputs`` must refer to the same file."""
     writer, complete = _BackgroundWriter(outputs[0]), False
     for output in outputs:
