@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def test_nothing_is_written_after_ready_because_nobody_reads_it() -> None:
     read, write = os.pipe()
-    owner = ParentProcess(ready_fd=write)
+    owner = ParentProcess(startup_message_fd=write)
     lines: list[dict[str, Any]] = [{"message": "Start"}, {"ready": {}}, {"message": "tikv-0 quit"}]
     for line in lines:
         owner.send(line)

@@ -114,7 +114,7 @@ class Backend(ProcessBackend):
     def _pd_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         return LaunchSpec(["pd"], "", {})
 
-    def _store_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
+    def _tikv_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         if self.new_store_is:
             known = next((view for view in Pd.views.values() if view.address == layout.address), None)
             new = StoreView(len(Pd.views) + 1, layout.address, "", self.new_store_is, 0, 0)
@@ -194,7 +194,7 @@ def test_a_restarted_store_must_join_again(made: tuple[Backend, FakeSupervisor, 
     backend, _, _ = made
     store = backend.instances()[1]
     Pd.views[store.store_id] = replace(Pd.views[store.store_id], started_at=1)  # it has run for a while
-    backend._context = replace(backend._context, spec=Spec(wait_s=0))
+    backend._context = replace(backend._context, cluster_spec=Spec(wait_s=0))
     backend.new_store_is = ""
     with pytest.raises(ClusterError, match="not every store is Up"):
         backend.restart_store(store, 0.0)
@@ -227,7 +227,7 @@ def test_a_new_store_that_may_have_joined_is_kept(
 ) -> None:
     backend, supervisor, _ = made
     started(tmp_path, backend)
-    backend._context = replace(backend._context, spec=Spec(wait_s=0))
+    backend._context = replace(backend._context, cluster_spec=Spec(wait_s=0))
     backend.new_store_is = state
     if stopping:
         supervisor.at_start = backend._context.stopping.set

@@ -30,7 +30,7 @@ def test_an_owner_is_the_only_one(monkeypatch: pytest.MonkeyPatch) -> None:
     with home.lock():
         assert home.is_running()
         assert statedir.find_running_playground() == statedir.find_running_playground("t1") == home
-        home.write_topology(statedir.with_current_process_as_host(Topology("t1", "minicluster")))
+        home.write_topology(statedir.with_current_process_identity(Topology("t1", "minicluster")))
         assert (home.path / "state.json").stat().st_mode & 0o777 == 0o600
         with pytest.raises(statedir.AlreadyRunningError):
             statedir.create_playground_dir(Spec(tag="t1"))

@@ -106,7 +106,7 @@ class RealCluster:
             assert until(self._all_up, UP_S), f"not every store is Up; see {self.folder}"
             ids = {view.address: view.id for view in self.views()}
             self.stores = [
-                RunningStore(ids[place.address], place.address, place.secondary_address, child, place.name)
+                RunningStore(ids[place.address], place.address, place.peer_or_status_address, child, place.name)
                 for place, child in zip(self._places, children, strict=True)
             ]
             self.wait_replicated()

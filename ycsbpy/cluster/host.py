@@ -69,12 +69,12 @@ STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 class ParentProcess:
     """The pipes between a local cluster's background supervisor and the process that started it.
 
-    ``owner_fd`` closes when the parent exits. ``ready_fd`` carries startup messages to the parent. Both are None if the
+    ``liveness_pipe_fd`` closes when the parent exits. ``startup_message_fd`` carries startup messages to the parent. Both are None if the
     supervisor runs in the foreground.
     """
 
-    owner_fd: int | None = None
-    ready_fd: int | None = None
+    liveness_pipe_fd: int | None = None
+    startup_message_fd: int | None = None
     failure_logs: Path | None = None
     """The folder that gets the servers' logs if the playground fails."""
 
@@ -84,13 +84,13 @@ class ParentProcess:
         A message with the key ``ready`` is the last one that the parent reads. The pipe is then closed, so that later
         messages cannot fill it and block this process.
         """
-        if self.ready_fd is None:
+        if self.startup_message_fd is None:
             return
         with contextlib.suppress(OSError):  # the owner has ended
-            os.write(self.ready_fd, to_json_line(line).encode() + b"\n")
+            os.write(self.startup_message_fd, to_json_line(line).encode() + b"\n")
         if "ready" in line:
-            os.close(self.ready_fd)
-            self.ready_fd = None
+            os.close(self.startup_message_fd)
+            self.startup_message_fd = None
 
 
 def run(
@@ -131,7 +131,7 @@ class Host:
         self._kill_requested = asyncio.Event()
         self._backend_lock = asyncio.Lock()
         self._benchmarks = BenchmarkMetrics()
-        self._topology = statedir.with_current_process_as_host(
+        self._topology = statedir.with_current_process_identity(
             Topology(tag=home.tag, backend=spec.backend, keeps_data=self._keeps_data)
         )
 
@@ -507,8 +507,8 @@ def _watch_stop_requests(
             on_parent_exit()
 
     watching = loop.create_task(watch_parent())
-    if parent_process.owner_fd is not None:
-        loop.add_reader(parent_process.owner_fd, on_parent_pipe, parent_process.owner_fd)
+    if parent_process.liveness_pipe_fd is not None:
+        loop.add_reader(parent_process.liveness_pipe_fd, on_parent_pipe, parent_process.liveness_pipe_fd)
     for number in STOP_SIGNALS:
         loop.add_signal_handler(number, on_signal, number)
     try:
@@ -518,9 +518,9 @@ def _watch_stop_requests(
             loop.remove_signal_handler(number)
             signal.signal(number, signal.SIG_IGN)  # the remaining steps are short and must not be interrupted
         watching.cancel()
-        if parent_process.owner_fd is not None:
-            loop.remove_reader(parent_process.owner_fd)
-            os.close(parent_process.owner_fd)
+        if parent_process.liveness_pipe_fd is not None:
+            loop.remove_reader(parent_process.liveness_pipe_fd)
+            os.close(parent_process.liveness_pipe_fd)
 
 
 def main(argv: Sequence[str] | None = None) -> int:

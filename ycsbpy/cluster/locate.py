@@ -47,9 +47,9 @@ class _NotReadyError(ClusterError):
 class ClusterSource(enum.Enum):
     """How the TiKV cluster for a command was chosen."""
 
-    GIVEN = "given"
+    USER_SPECIFIED = "given"
     PLAYGROUND = "playground"
-    FOUND = "found"
+    DEFAULT_PD_ADDRESS = "found"
     EMBEDDED = "embedded"
 
 
@@ -67,14 +67,14 @@ class LocatedCluster:
     """The TiKV cluster that a command will use.
 
     - ``endpoints``: PD's addresses; empty for an embedded cluster that has yet to be started.
-    - ``reason``: one line that explains why this cluster was chosen.
-    - ``info``: details for the report, with ``cluster_id`` and ``version`` if PD was queried.
+    - ``selection_reason``: one line that explains why this cluster was chosen.
+    - ``details_for_report``: details for the report, with ``cluster_id`` and ``version`` if PD was queried.
     """
 
     kind: ClusterSource
     endpoints: tuple[str, ...]
-    reason: str
-    info: dict[str, Any] = field(default_factory=dict)
+    selection_reason: str
+    details_for_report: dict[str, Any] = field(default_factory=dict)
 
 
 def running_playground() -> LocatedCluster | None:
@@ -104,7 +104,9 @@ def running_playground() -> LocatedCluster | None:
     located = _make_located_cluster(
         ClusterSource.PLAYGROUND, topology.endpoints, info, f"using the playground {tag} (PD {info.leader})"
     )
-    return dataclasses.replace(located, info={**located.info, "playground": tag, "backend": topology.backend})
+    return dataclasses.replace(
+        located, details_for_report={**located.details_for_report, "playground": tag, "backend": topology.backend}
+    )
 
 
 async def locate(
@@ -128,7 +130,7 @@ async def locate(
     """
     if pd:
         info = await asyncio.to_thread(probe_pd, pd, RESPONSE_TIMEOUT_S, tls)
-        return _make_located_cluster(ClusterSource.GIVEN, pd, info, f"PD at {','.join(pd)}")
+        return _make_located_cluster(ClusterSource.USER_SPECIFIED, pd, info, f"PD at {','.join(pd)}")
     if tls is not None:
         raise UsageError("TLS needs the address of a cluster: add --pd HOST:PORT")
     located = await asyncio.to_thread(playground)
@@ -144,7 +146,9 @@ async def locate(
         except ClusterError:
             reason = f"no --pd given and no PD responds at {default}"
         else:
-            return _make_located_cluster(ClusterSource.FOUND, [default], info, f"using the PD at {default}")
+            return _make_located_cluster(
+                ClusterSource.DEFAULT_PD_ADDRESS, [default], info, f"using the PD at {default}"
+            )
     return LocatedCluster(ClusterSource.EMBEDDED, (), reason)
 
 

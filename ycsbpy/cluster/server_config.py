@@ -71,13 +71,13 @@ DEFAULT_TIKV_CONFIG: dict[str, Any] = {
 
 @dataclass(frozen=True, slots=True)
 class ServerFolderAndPorts:
-    """A process's name, folder, host and ports. ``secondary_port`` is PD's peer port or TiKV's status port."""
+    """A process's name, folder, host and ports. ``peer_or_status_port`` is PD's peer port or TiKV's status port."""
 
     name: str
     folder: Path
     host: str
     port: int
-    secondary_port: int = 0
+    peer_or_status_port: int = 0
 
     @property
     def address(self) -> str:
@@ -85,9 +85,9 @@ class ServerFolderAndPorts:
         return f"{self.host}:{self.port}"
 
     @property
-    def secondary_address(self) -> str:
+    def peer_or_status_address(self) -> str:
         """PD's peer address or TiKV's status address, as host:port; empty if there is none."""
-        return f"{self.host}:{self.secondary_port}" if self.secondary_port else ""
+        return f"{self.host}:{self.peer_or_status_port}" if self.peer_or_status_port else ""
 
 
 def size_in_bytes(text: str) -> int | None:
@@ -119,7 +119,7 @@ def format_size(size: int) -> str:
 
 def pd_command(program: Path, layout: ServerFolderAndPorts, config: Path) -> list[str]:
     """Build the command line of a single-node pd-server."""
-    client, peer = f"http://{layout.address}", f"http://{layout.secondary_address}"
+    client, peer = f"http://{layout.address}", f"http://{layout.peer_or_status_address}"
     return [
         str(program),
         f"--name={layout.name}",
@@ -140,7 +140,7 @@ def tikv_command(program: Path, layout: ServerFolderAndPorts, endpoints: tuple[s
         str(program),
         f"--addr={layout.address}",
         f"--advertise-addr={layout.address}",
-        f"--status-addr={layout.secondary_address}",
+        f"--status-addr={layout.peer_or_status_address}",
         f"--pd-endpoints={','.join(f'http://{endpoint}' for endpoint in endpoints)}",
         f"--config={config}",
         f"--data-dir={layout.folder / 'data'}",

@@ -52,7 +52,7 @@ __all__ = [
     "playgrounds_root",
     "read_json",
     "validate_tag",
-    "with_current_process_as_host",
+    "with_current_process_identity",
     "write_file_atomically",
 ]
 
@@ -85,7 +85,7 @@ def validate_tag(tag: str) -> str:
     return tag
 
 
-def with_current_process_as_host(topology: Topology) -> Topology:
+def with_current_process_identity(topology: Topology) -> Topology:
     """Return a copy of a local cluster's description that names the current process as the cluster's supervisor."""
     pid = os.getpid()
     return replace(topology, pid=pid, start=reaper.start_time(pid), boot_id=boot_id(), started_at=time.time())

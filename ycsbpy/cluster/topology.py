@@ -130,7 +130,7 @@ class Instance:
 
         The process name must look like ``tikv-3``, because it is also used as a folder name.
         """
-        parsed = _from_json_with_role(cls, value)
+        parsed = _process_info_from_json(cls, value)
         _check_field_types(parsed)
         if not parsed.role.names(parsed.name):
             raise ValueError(f"{parsed.name[:80]!r} is not the name of a {parsed.role} process")
@@ -223,7 +223,7 @@ class Row:
     @classmethod
     def from_json(cls, value: Mapping[str, Any]) -> Self:
         """Parse the result of ``to_json``."""
-        return _from_json_with_role(cls, value)
+        return _process_info_from_json(cls, value)
 
 
 @dataclass(frozen=True, slots=True)
@@ -258,7 +258,7 @@ def _fields_as_dict(value: Any) -> dict[str, Any]:
     return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
 
 
-def _from_json_with_role(cls: type[DataclassT], value: Mapping[str, Any]) -> DataclassT:
+def _process_info_from_json(cls: type[DataclassT], value: Mapping[str, Any]) -> DataclassT:
     known = _drop_unknown_fields(cls, value)
     return cls(**{**known, "role": Role(known["role"])})
 

@@ -71,9 +71,9 @@ def grpc_server(answer: pdpb.GetMembersResponse | str | None) -> Iterator[str]:
 def test_what_the_user_says_wins(cluster: MiniCluster) -> None:
     never = LocatedCluster(ClusterSource.PLAYGROUND, ("x:1",), "not asked")
     found = asyncio.run(locate([cluster.pd_address], playground=lambda: never))
-    assert (found.kind, found.endpoints) == (ClusterSource.GIVEN, (cluster.pd_address,))
-    assert found.info["cluster_id"] == cluster.cluster_id
-    assert found.info["version"].startswith("v8.5.0")
+    assert (found.kind, found.endpoints) == (ClusterSource.USER_SPECIFIED, (cluster.pd_address,))
+    assert found.details_for_report["cluster_id"] == cluster.cluster_id
+    assert found.details_for_report["version"].startswith("v8.5.0")
 
 
 def test_then_a_playground() -> None:
@@ -83,9 +83,9 @@ def test_then_a_playground() -> None:
 
 def test_then_a_pd_where_go_ycsb_would_look(cluster: MiniCluster) -> None:
     found = asyncio.run(locate([], default=cluster.pd_address))
-    assert (found.kind, found.endpoints) == (ClusterSource.FOUND, (cluster.pd_address,))
-    assert cluster.pd_address in found.reason
-    assert found.info["cluster_id"] == cluster.cluster_id
+    assert (found.kind, found.endpoints) == (ClusterSource.DEFAULT_PD_ADDRESS, (cluster.pd_address,))
+    assert cluster.pd_address in found.selection_reason
+    assert found.details_for_report["cluster_id"] == cluster.cluster_id
 
 
 def test_else_none_is_there() -> None:

@@ -339,9 +339,13 @@ async def check_pd(endpoints: tuple[str, ...], config: Config, tls: TlsFiles | N
     except (ClusterError, UsageError) as error:
         return [DoctorCheck("pd", CheckStatus.FAIL, str(error), must_pass=True, exit_code=error.exit_code)]
     if located.kind is ClusterSource.EMBEDDED:
-        return [DoctorCheck("pd", CheckStatus.NOTE, f"{located.reason}: load and run would start an embedded cluster")]
-    details = {"endpoints": list(located.endpoints), **located.info}
-    checks = [DoctorCheck("pd", CheckStatus.OK, located.reason, details, must_pass=True)]
+        return [
+            DoctorCheck(
+                "pd", CheckStatus.NOTE, f"{located.selection_reason}: load and run would start an embedded cluster"
+            )
+        ]
+    details = {"endpoints": list(located.endpoints), **located.details_for_report}
+    checks = [DoctorCheck("pd", CheckStatus.OK, located.selection_reason, details, must_pass=True)]
     checks += [DoctorCheck("pd", CheckStatus.WARN, warning) for warning in clock_skew_warnings(located.endpoints, tls)]
     return [*checks, _check_stores(located.endpoints, tls)]
 

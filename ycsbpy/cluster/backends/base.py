@@ -25,11 +25,11 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.topology import Instance, Spec, Topology
     from ycsbpy.processes.child import ProcessSupervisor
 
-__all__ = ["Availability", "Backend", "BackendContext"]
+__all__ = ["Backend", "BackendAvailability", "BackendContext"]
 
 
 @dataclass(frozen=True, slots=True)
-class Availability:
+class BackendAvailability:
     """Whether a backend can be used on this machine, and the reason in one line."""
 
     available: bool
@@ -47,7 +47,7 @@ class BackendContext:
     - ``stopping``: set when shutdown is requested. Code that waits must check it.
     """
 
-    spec: Spec
+    cluster_spec: Spec
     supervisor: ProcessSupervisor
     data_dir: Path
     notify: Callable[[str], None]

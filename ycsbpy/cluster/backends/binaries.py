@@ -7,7 +7,7 @@ import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster.backends.base import Availability
+from ycsbpy.cluster.backends.base import BackendAvailability
 from ycsbpy.cluster.backends.local_processes import (
     SHUTDOWN_SIGNAL,
     LaunchSpec,
@@ -35,30 +35,32 @@ class BinariesBackend(ProcessBackend):
 
     def __init__(self, context: BackendContext) -> None:
         super().__init__(context)
-        pd, tikv = find_server_binaries(context.spec)
+        pd, tikv = find_server_binaries(context.cluster_spec)
         missing = [name for name, path in ((PD_PROGRAM, pd), (TIKV_PROGRAM, tikv)) if path is None]
         if pd is None or tikv is None:
-            raise ClusterError(f"no {' and no '.join(missing)} in {_describe_search_path(context.spec)}")
+            raise ClusterError(f"no {' and no '.join(missing)} in {_describe_search_path(context.cluster_spec)}")
         self._programs = {Role.PD: pd, Role.TIKV: tikv}
-        self._pd_config = pd_config(read_toml(context.spec.pd_config))
-        self._kv_config = tikv_config(read_toml(context.spec.kv_config), context.spec.region_split_size)
+        self._pd_config = pd_config(read_toml(context.cluster_spec.pd_config))
+        self._kv_config = tikv_config(read_toml(context.cluster_spec.kv_config), context.cluster_spec.region_split_size)
 
     @staticmethod
-    def availability(spec: Spec) -> Availability:
+    def availability(spec: Spec) -> BackendAvailability:
         """Check that pd-server and tikv-server are installed. Raises ``UsageError`` if a given path is not
         executable."""
         pd, tikv = find_server_binaries(spec)
         if pd is not None and tikv is not None:
-            return Availability(available=True, reason=f"{pd} and {tikv}")
+            return BackendAvailability(available=True, reason=f"{pd} and {tikv}")
         missing = [name for name, path in ((PD_PROGRAM, pd), (TIKV_PROGRAM, tikv)) if path is None]
-        return Availability(available=False, reason=f"no {' and no '.join(missing)} in {_describe_search_path(spec)}")
+        return BackendAvailability(
+            available=False, reason=f"no {' and no '.join(missing)} in {_describe_search_path(spec)}"
+        )
 
     def _pd_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         config = write_toml(layout.folder / "pd.toml", self._pd_config)
         command = pd_command(self._programs[Role.PD], layout, config)
         return LaunchSpec(command, str(layout.folder / "pd.log"), environment_without_proxies(), SHUTDOWN_SIGNAL)
 
-    def _store_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
+    def _tikv_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         config = write_toml(layout.folder / "tikv.toml", self._kv_config)
         command = tikv_command(self._programs[Role.TIKV], layout, self.endpoints, config)
         return LaunchSpec(command, str(layout.folder / "tikv.log"), environment_without_proxies(), SHUTDOWN_SIGNAL)

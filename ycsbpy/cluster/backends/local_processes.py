@@ -46,7 +46,7 @@ class LaunchSpec:
     """The command, log file, environment and stop signal of a PD or TiKV process."""
 
     command: list[str]
-    log: str
+    log_path: str
     environment: dict[str, str]
     stop_signal: int = 0
 
@@ -98,7 +98,7 @@ class ProcessBackend(ABC):
     def _pd_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec: ...
 
     @abstractmethod
-    def _store_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec: ...
+    def _tikv_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec: ...
 
     def _program_display_name(self, role: Role) -> str:
         """Return the program's name for the message ``Start tikv instance: …``."""
@@ -111,19 +111,19 @@ class ProcessBackend(ABC):
         return (self._pd.instance.address,) if self._pd is not None else ()
 
     def start(self) -> None:
-        deadline = time.monotonic() + self._context.spec.wait_s
+        deadline = time.monotonic() + self._context.cluster_spec.wait_s
         previous = (
             {instance.name: instance for instance in self._context.previous_topology.instances}
             if self._context.previous_topology is not None
             else {}
         )
-        self._pd = self._start_server(self._prepare_pd_layout(previous.get("pd-0")), Role.PD)
+        self._pd = self._start_server(self._allocate_pd_folder_and_ports(previous.get("pd-0")), Role.PD)
         pd = PdHttp(self.endpoints)
         self._wait_until(pd.healthy, [self._pd], deadline, "PD has no leader")
         self._restart_previous_stores([instance for instance in previous.values() if instance.role is Role.TIKV], pd)
         staying = [running for running in self._stores if not running.instance.leaving]
-        while len(staying) < self._context.spec.kv:
-            staying.append(self._start_server(self._prepare_store_layout(None), Role.TIKV))
+        while len(staying) < self._context.cluster_spec.kv:
+            staying.append(self._start_server(self._allocate_tikv_folder_and_ports(None), Role.TIKV))
             self._stores.append(staying[-1])
         self._wait_for_stores_up(staying, deadline)
         self._wait_until(
@@ -134,12 +134,12 @@ class ProcessBackend(ABC):
         )
 
     def scale_out(self, store_count: int) -> Sequence[Instance]:
-        deadline = time.monotonic() + self._context.spec.wait_s
+        deadline = time.monotonic() + self._context.cluster_spec.wait_s
         PdHttp(self.endpoints).stores()  # fails early if PD does not answer
         new: list[_ServerProcess] = []
         try:
             for _ in range(store_count):
-                running = self._start_server(self._prepare_store_layout(None), Role.TIKV)
+                running = self._start_server(self._allocate_tikv_folder_and_ports(None), Role.TIKV)
                 new.append(running)
                 self._stores.append(running)
             self._wait_for_stores_up(new, deadline)
@@ -169,7 +169,7 @@ class ProcessBackend(ABC):
         self._context.supervisor.untrack(killed.child)
         self._context.stopping.wait(down_s)
         self._stores[index] = running = self._start_server(killed.layout, Role.TIKV)
-        self._wait_for_stores_up([running], time.monotonic() + self._context.spec.wait_s)
+        self._wait_for_stores_up([running], time.monotonic() + self._context.cluster_spec.wait_s)
         return running.instance
 
     def instances(self) -> Sequence[Instance]:
@@ -219,14 +219,14 @@ class ProcessBackend(ABC):
                 self._context.notify(f"{instance.name} has left the cluster")
                 self._context.remove_store_folder(self._context.data_dir / instance.name)
                 continue
-            running = self._start_server(self._prepare_store_layout(instance), Role.TIKV)
+            running = self._start_server(self._allocate_tikv_folder_and_ports(instance), Role.TIKV)
             if state == "Offline":
                 self._context.notify(f"{instance.name} is still being removed")
                 running.instance = replace(running.instance, store_id=instance.store_id, leaving=True)
             self._stores.append(running)
 
-    def _prepare_pd_layout(self, previous: Instance | None) -> ServerFolderAndPorts:
-        spec, ports = self._context.spec, self._context.ports
+    def _allocate_pd_folder_and_ports(self, previous: Instance | None) -> ServerFolderAndPorts:
+        spec, ports = self._context.cluster_spec, self._context.ports
         old_port, old_peer = (
             (_parse_port(previous.address), _parse_port(previous.peer_address)) if previous is not None else (0, 0)
         )
@@ -236,8 +236,8 @@ class ProcessBackend(ABC):
         peer = ports.reserve("PD", spec.host, port + 1, previous=old_peer)
         return ServerFolderAndPorts("pd-0", self._context.create_folder("pd-0"), spec.host, port, peer)
 
-    def _prepare_store_layout(self, previous: Instance | None) -> ServerFolderAndPorts:
-        spec, ports = self._context.spec, self._context.ports
+    def _allocate_tikv_folder_and_ports(self, previous: Instance | None) -> ServerFolderAndPorts:
+        spec, ports = self._context.cluster_spec, self._context.ports
         if previous is None:
             while (self._context.data_dir / f"tikv-{self._next_store_number}").exists():  # kept from a removed store
                 self._next_store_number += 1
@@ -267,7 +267,7 @@ class ProcessBackend(ABC):
     def _start_server(self, layout: ServerFolderAndPorts, role: Role) -> _ServerProcess:
         self._raise_if_stopping()
         self._context.notify(f"Start {role} instance: {self._program_display_name(role)}")
-        launch = self._pd_launch_spec(layout) if role is Role.PD else self._store_launch_spec(layout)
+        launch = self._pd_launch_spec(layout) if role is Role.PD else self._tikv_launch_spec(layout)
         started_at = time.time()
         child = self._context.supervisor.start(
             layout.name,
@@ -281,7 +281,7 @@ class ProcessBackend(ABC):
             pid=child.pid,
             start=reaper.start_time(child.pid),
             started_at=started_at,
-            log=launch.log,
+            log=launch.log_path,
         )
         return _ServerProcess(instance, layout, child)
 
@@ -320,7 +320,7 @@ class ProcessBackend(ABC):
             if condition():
                 return
             if time.monotonic() > deadline:
-                raise ClusterError(f"{timeout_message} after {self._context.spec.wait_s:g} s")
+                raise ClusterError(f"{timeout_message} after {self._context.cluster_spec.wait_s:g} s")
             self._context.stopping.wait(POLL_INTERVAL_S)
 
     def _raise_if_stopping(self) -> None:
@@ -367,8 +367,8 @@ def _unstarted_instance(layout: ServerFolderAndPorts, role: Role) -> Instance:
         role=role,
         pid=0,
         address=layout.address,
-        status_address=layout.address if role is Role.PD else layout.secondary_address,
-        peer_address=layout.secondary_address if role is Role.PD else layout.address,
+        status_address=layout.address if role is Role.PD else layout.peer_or_status_address,
+        peer_address=layout.peer_or_status_address if role is Role.PD else layout.address,
     )
 
 

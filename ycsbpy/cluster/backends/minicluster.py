@@ -8,7 +8,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.cluster.backends.base import Availability
+from ycsbpy.cluster.backends.base import BackendAvailability
 from ycsbpy.cluster.backends.local_processes import LaunchSpec, ProcessBackend
 from ycsbpy.cluster.server_config import parse_region_size, read_toml
 from ycsbpy.cluster.topology import Role
@@ -36,15 +36,17 @@ class MiniClusterBackend(ProcessBackend):
         self._store_flags = _store_flags(context)
 
     @staticmethod
-    def availability(_spec: Spec) -> Availability:
+    def availability(_spec: Spec) -> BackendAvailability:
         """Report the backend as available, because the embedded cluster needs no installation."""
-        return Availability(available=True, reason="an embedded cluster for learning and tests, not for benchmarks")
+        return BackendAvailability(
+            available=True, reason="an embedded cluster for learning and tests, not for benchmarks"
+        )
 
     def _pd_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         return self._launch_spec("pd", layout, [f"--name={layout.name}"])
 
-    def _store_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
-        flags = ["--pd", ",".join(self.endpoints), "--status-addr", layout.secondary_address, *self._store_flags]
+    def _tikv_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
+        flags = ["--pd", ",".join(self.endpoints), "--status-addr", layout.peer_or_status_address, *self._store_flags]
         return self._launch_spec("store", layout, flags)
 
     def _launch_spec(self, role: str, layout: ServerFolderAndPorts, extra_args: list[str]) -> LaunchSpec:
@@ -74,7 +76,7 @@ class MiniClusterBackend(ProcessBackend):
 
 
 def _store_flags(context: BackendContext) -> list[str]:
-    spec = context.spec
+    spec = context.cluster_spec
     config = read_toml(spec.kv_config)
     flags = ["--region-heartbeat=5"]
     if _pop_toml_setting(config, "storage", "enable-ttl") is False:

@@ -29,7 +29,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster import statedir
-from ycsbpy.cluster.backends.base import Availability
+from ycsbpy.cluster.backends.base import BackendAvailability
 from ycsbpy.cluster.backends.local_processes import (
     DEFAULT_PD_PORT,
     DEFAULT_TIKV_PORT,
@@ -71,7 +71,7 @@ ENDPOINTS_PATTERN = re.compile(r"^PD (?:API )?Endpoints:\s*(\S+)\s*$", re.MULTIL
 SKIPPED_LINE_PATTERN = re.compile(r"PD .*Endpoints:|Grafana:|receive command:")
 PROCESS_EXIT_PATTERN = re.compile(r"^(?P<name>(?:pd|tikv)(?:-\d+)?) quit: (?P<how>.+)$", re.MULTILINE)
 EXIT_LOG_PATTERN = re.compile(r"(?P<last_line>.*)\n\.\.\.\ncheck detail log from: ")
-DISPLAY_ROW_PATTERN = re.compile(r"^\s*(\d+)\s+(\S+)\s+(\S.*?)\s*$")
+PROCESS_TABLE_ROW_PATTERN = re.compile(r"^\s*(\d+)\s+(\S+)\s+(\S.*?)\s*$")
 
 
 def parse_endpoints(output: str) -> tuple[str, ...]:
@@ -82,11 +82,11 @@ def parse_endpoints(output: str) -> tuple[str, ...]:
 
 def parse_process_table(text: str) -> list[tuple[int, str, str]]:
     """Parse the rows of ``tiup playground display`` into (pid, role, uptime or exit status)."""
-    rows = [DISPLAY_ROW_PATTERN.match(line) for line in ANSI_ESCAPE_PATTERN.sub("", text).splitlines()]
+    rows = [PROCESS_TABLE_ROW_PATTERN.match(line) for line in ANSI_ESCAPE_PATTERN.sub("", text).splitlines()]
     return [(int(row[1]), row[2], row[3]) for row in rows if row]
 
 
-def _first_exit_message(output: str) -> str:
+def _find_server_exit_message(output: str) -> str:
     """Describe the first process exit in TiUP's output, with its last log line. Return "" if no process has exited."""
     plain = ANSI_ESCAPE_PATTERN.sub("", output)
     if (ended := PROCESS_EXIT_PATTERN.search(plain)) is None:
@@ -122,8 +122,8 @@ class TiupBackend:
 
     def __init__(self, context: BackendContext) -> None:
         self._context = context
-        self._program = _find_tiup(context.spec)
-        self._tag = TIUP_TAG_PREFIX + (context.spec.tag or context.data_dir.parent.name)
+        self._program = _find_tiup(context.cluster_spec)
+        self._tag = TIUP_TAG_PREFIX + (context.cluster_spec.tag or context.data_dir.parent.name)
         self._folder = tiup_home() / "data" / self._tag
         self._child: Child | None = None
         self._endpoints: tuple[str, ...] = ()
@@ -135,23 +135,23 @@ class TiupBackend:
         """The offset in TiUP's output at which the current start or scale-out began."""
 
     @staticmethod
-    def availability(spec: Spec) -> Availability:
+    def availability(spec: Spec) -> BackendAvailability:
         """Check that tiup is installed and usable. Raises ``UsageError`` if a given path is not executable."""
         if spec.data_dir is not None:
-            return Availability(available=False, reason="tiup does not support --data-dir")
+            return BackendAvailability(available=False, reason="tiup does not support --data-dir")
         if not spec.tiup and shutil.which("tiup") is None:
-            return Availability(available=False, reason="no tiup in PATH")
+            return BackendAvailability(available=False, reason="no tiup in PATH")
         program = _find_tiup(spec)
         try:
             completed = subprocess.run([program, "--version"], capture_output=True, timeout=30, check=False, text=True)
         except (OSError, subprocess.TimeoutExpired) as error:
-            return Availability(available=False, reason=f"{program} cannot be run: {error}")
+            return BackendAvailability(available=False, reason=f"{program} cannot be run: {error}")
         if completed.returncode:
-            return Availability(
+            return BackendAvailability(
                 available=False, reason=f"{program} --version: {describe_exit_status(completed.returncode)}"
             )
         version = (completed.stdout.split() or ["?"])[0]
-        return Availability(available=True, reason=f"{program}, version {version}")
+        return BackendAvailability(available=True, reason=f"{program}, version {version}")
 
     @property
     def endpoints(self) -> tuple[str, ...]:
@@ -162,7 +162,7 @@ class TiupBackend:
             self._launch_and_wait()
 
     def _launch_and_wait(self) -> None:
-        deadline = time.monotonic() + self._context.spec.wait_s
+        deadline = time.monotonic() + self._context.cluster_spec.wait_s
         if self._context.previous_topology is None:
             if self._folder.exists():
                 raise ClusterError(
@@ -199,14 +199,14 @@ class TiupBackend:
         self._refresh_instances()
 
     def scale_out(self, store_count: int) -> Sequence[Instance]:
-        deadline = time.monotonic() + self._context.spec.wait_s
+        deadline = time.monotonic() + self._context.cluster_spec.wait_s
         pd = PdHttp(self._endpoints)
         before = {view.id for view in pd.stores()}
         self._command_output_offset = len(self._read_output())
         config = self._context.data_dir / "tiup" / "tikv.toml"
         fields: dict[str, Any] = {"ConfigPath": str(config), "Num": 1}
-        if self._context.spec.kv_binpath is not None:
-            fields["BinPath"] = str(self._context.spec.kv_binpath.absolute())
+        if self._context.cluster_spec.kv_binpath is not None:
+            fields["BinPath"] = str(self._context.cluster_spec.kv_binpath.absolute())
         added: set[int] = set()
 
         def joined() -> bool:
@@ -224,7 +224,7 @@ class TiupBackend:
         return [instance for instance in self._instances.values() if instance.store_id in added]
 
     def scale_in(self, instance: Instance) -> str:
-        if self._context.spec.tag:
+        if self._context.cluster_spec.tag:
             raise NotSupportedError(
                 "TiUP cannot start a playground again after a store has left it, "
                 "so stores can only be removed from a TiUP playground without --tag"
@@ -260,14 +260,14 @@ class TiupBackend:
             reaper.signal_process(instance.pid, instance.start)
         self._context.supervisor.untrack(self._child)
         self._context.notify("tiup quit")
-        spec = self._context.spec
+        spec = self._context.cluster_spec
         if not spec.tag and spec.data_dir is None:
             run_tiup_clean(self._program, self._tag, self._context.notify)
 
     # ---- internals ----
 
     def _build_command_line(self, folder: Path) -> list[str]:
-        spec = self._context.spec
+        spec = self._context.cluster_spec
         kv = write_toml(folder / "tikv.toml", tikv_config(read_toml(spec.kv_config), spec.region_split_size))
         pd = write_toml(folder / "pd.toml", pd_config(read_toml(spec.pd_config)))
         command = [self._program, "playground", *([spec.version] if spec.version else []), "--tag", self._tag]
@@ -284,12 +284,14 @@ class TiupBackend:
         instances = self._context.previous_topology.instances if self._context.previous_topology is not None else ()
         before = next((int(one.address.rpartition(":")[2] or 0) for one in instances if one.name == name), 0)
         return str(
-            self._context.ports.reserve(name, self._context.spec.host, default, requested=requested, previous=before)
+            self._context.ports.reserve(
+                name, self._context.cluster_spec.host, default, requested=requested, previous=before
+            )
         )
 
     def _store_count_to_start(self) -> int:
         """Return how many stores to start: the requested number, or more if a previous start left data for more."""
-        return max(self._context.spec.kv, len(list(self._folder.glob("tikv-*"))))
+        return max(self._context.cluster_spec.kv, len(list(self._folder.glob("tikv-*"))))
 
     def _try_read_pd_endpoints(self) -> bool:
         self._endpoints = parse_endpoints(self._read_output())
@@ -309,15 +311,15 @@ class TiupBackend:
             if self._context.stopping.is_set():
                 raise ClusterError("the start was cancelled before the cluster was ready")
             # TiUP keeps running when one of its processes exits
-            if _first_exit_message(self._read_output()[self._command_output_offset :]):
+            if _find_server_exit_message(self._read_output()[self._command_output_offset :]):
                 self._context.stopping.wait(POLL_INTERVAL_S)  # let TiUP print the process's log
-                raise ClusterError(_first_exit_message(self._read_output()[self._command_output_offset :]))
+                raise ClusterError(_find_server_exit_message(self._read_output()[self._command_output_offset :]))
             status = self._exit_status()
             if status is not None:
                 tail = " | ".join(ANSI_ESCAPE_PATTERN.sub("", log_tail(self._child.log, 3)).split("\n"))
                 raise ClusterError(f"tiup ended ({describe_exit_status(status)}); its output ends: {tail}")
             if time.monotonic() > deadline:
-                raise ClusterError(f"{timeout_message} after {self._context.spec.wait_s:g} s{hint}")
+                raise ClusterError(f"{timeout_message} after {self._context.cluster_spec.wait_s:g} s{hint}")
             self._context.stopping.wait(POLL_INTERVAL_S)
 
     def _forward_output(self) -> None:

@@ -47,24 +47,24 @@ async def find_or_start_cluster(
     from ycsbpy.cluster.locate import ClusterSource, locate
 
     located = await locate(tikv.pd, tls=tikv.tls_files)
-    info = {"kind": located.kind.value, "why": located.reason, "pd": ",".join(located.endpoints)}
-    info |= {name: str(fact) for name, fact in located.info.items()}
+    info = {"kind": located.kind.value, "why": located.selection_reason, "pd": ",".join(located.endpoints)}
+    info |= {name: str(fact) for name, fact in located.details_for_report.items()}
     if located.kind is not ClusterSource.EMBEDDED:
-        if located.kind is not ClusterSource.GIVEN:
-            notify(located.reason)
+        if located.kind is not ClusterSource.USER_SPECIFIED:
+            notify(located.selection_reason)
         config = config.with_value("tikv.pd", ",".join(located.endpoints), located.kind.value)
         yield Cluster(info, config, replace(tikv, pd=located.endpoints))
         return
     if not may_start:
-        raise NoClusterError(f"{located.reason}; name yours with --pd HOST:PORT")
+        raise NoClusterError(f"{located.selection_reason}; name yours with --pd HOST:PORT")
     if tikv.apiversion == "V2":
         reason = "the embedded cluster has no keyspaces; set -p tikv.pd= to a cluster with API V2"
-        raise NotSupportedError(f"tikv.apiversion=V2: {located.reason}, and {reason}")
+        raise NotSupportedError(f"tikv.apiversion=V2: {located.selection_reason}, and {reason}")
     from ycsbpy.minicluster import MiniCluster
 
     async with MiniCluster() as cluster:
         await asyncio.to_thread(cluster.wait_replicated)
-        notify(f"{located.reason}: started {cluster.describe()} (not a benchmark)")
+        notify(f"{located.selection_reason}: started {cluster.describe()} (not a benchmark)")
         config = config.with_value("tikv.pd", ",".join(cluster.endpoints), located.kind.value)
         info |= {"pd": ",".join(cluster.endpoints), "stores": str(len(cluster.stores)), "note": "not a benchmark"}
         yield Cluster(info, config, replace(tikv, pd=tuple(cluster.endpoints)), is_newly_started=True)
