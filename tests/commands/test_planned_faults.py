@@ -23,7 +23,7 @@ def test_faults_come_from_the_seed_and_never_overlap() -> None:
     faults = generate_fault_schedule(7, 120)
     assert faults == generate_fault_schedule(7, 120) != generate_fault_schedule(8, 120)
     assert {fault.kind for fault in faults[:5]} == {"pause", "kill", "cut connections", "move leaders", "split"}
-    assert all(later.at_s > earlier.at_s + earlier.seconds + 1 for earlier, later in pairwise(faults))
+    assert all(later.at_s > earlier.at_s + earlier.downtime_s + 1 for earlier, later in pairwise(faults))
     assert faults[-1].at_s < 120
     assert generate_fault_schedule(7, 3) == []
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import reportkit
 
-from ycsbpy.commands.chaos import REPLICATION_OK_MESSAGE, with_check_results
+from ycsbpy.commands.chaos import REPLICATION_OK_MESSAGE, run_consistency_checks
 from ycsbpy.errors import ClusterError, DataIntegrityError, UsageError
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.recovery import Recovery
@@ -26,7 +26,7 @@ def test_what_was_proven_and_what_was_not() -> None:
         lambda: fails_with(DataIntegrityError("a record is old")),
     )
     run = reportkit.document()
-    document = with_check_results(
+    document = run_consistency_checks(
         checks, replace(run, events=(*run.events, ClusterEvent(0, "fault", "chaos: kill store 1")))
     )
     assert document.exit_code == 3
@@ -35,29 +35,29 @@ def test_what_was_proven_and_what_was_not() -> None:
     assert ("Proven", "after 1 fault, nothing is lost") in describe_checks_and_run_context(document)
     assert from_json(to_json(document)).proofs == ("after 1 fault, nothing is lost",)
     assert run_report(document).count("Proven: after 1 fault, nothing is lost") == 1
-    assert with_check_results(checks[:2], reportkit.document()).exit_code == 4
+    assert run_consistency_checks(checks[:2], reportkit.document()).exit_code == 4
 
 
 def test_the_page_begins_with_the_verdict_and_does_not_contradict_it() -> None:
     run = reportkit.document()
     phase = replace(run.phases[0], problems=(), recovery=Recovery(0, 100, 0, None, 0, 0, replicas_missing=True))
     run = replace(run, phases=(phase,), events=(ClusterEvent(0, "fault", "chaos: kill store 1"),))
-    page = run_report(with_check_results([lambda: REPLICATION_OK_MESSAGE], run))
+    page = run_report(run_consistency_checks([lambda: REPLICATION_OK_MESSAGE], run))
     assert '<h1 class="good">The cluster survived 1 fault' in page
     assert "still missing" not in page
     page = run_report(
-        with_check_results([lambda: fails_with(ClusterError("no leader")), lambda: "nothing is lost"], run)
+        run_consistency_checks([lambda: fails_with(ClusterError("no leader")), lambda: "nothing is lost"], run)
     )
     assert '<h1 class="bad">Not proven: no leader' in page
     assert "still missing" in page
 
 
 def test_a_log_that_could_not_be_written_is_a_failure_of_the_run() -> None:
-    document = with_check_results([lambda: fails_with(UsageError("run.acks: it is empty"))], reportkit.document())
+    document = run_consistency_checks([lambda: fails_with(UsageError("run.acks: it is empty"))], reportkit.document())
     assert (document.exit_code, str(document.headlines[0])) == (1, "Not proven: run.acks: it is empty")
 
 
 def test_an_interrupted_run_is_not_checked() -> None:
     document = reportkit.document()
     interrupted = replace(document, phases=(replace(document.phases[0], stopped_by="interrupt"),))
-    assert with_check_results([lambda: "proven"], interrupted).proofs == ()
+    assert run_consistency_checks([lambda: "proven"], interrupted).proofs == ()

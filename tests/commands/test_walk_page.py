@@ -11,7 +11,7 @@ from unit_pictures import GOOD
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.commands.walk import Plan, Proof, Step, scale_out_metrics
-from ycsbpy.commands.walk_page import render_walk_html
+from ycsbpy.commands.walk_page import render_tutorial_report_html
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.measure.windows import Window, WindowSeries
@@ -28,7 +28,7 @@ def failed() -> Proof:
 
 
 def test_the_step_that_failed_and_why() -> None:
-    html = render_walk_html(failed())
+    html = render_tutorial_report_html(failed())
     assert 'Failed at the step "replication": Region 10: 2 of 3 voters' in html
     assert '<td class="bad">failed</td>' in html
     assert html.count('<td class="good">passed</td>') == 1
@@ -41,12 +41,12 @@ def test_the_step_that_failed_and_why() -> None:
 def test_the_table_has_the_replicas_that_were_checked_and_not_later_ones() -> None:
     proof = failed()
     proof.steps[-1].facts["stores"] = [{"id": 1, "regions": 7000}]
-    html = render_walk_html(proof)
+    html = render_tutorial_report_html(proof)
     assert '<td>store 1</td><td class="number" data-step="replication">7,000</td></tr></table>' in html
 
 
 def test_before_anything_was_done() -> None:
-    assert "Failed at the step" in render_walk_html(Proof(Plan(), error=ClusterError("no room")))
+    assert "Failed at the step" in render_tutorial_report_html(Proof(Plan(), error=ClusterError("no room")))
 
 
 def during(windows: tuple[Window, ...] = (), **counts: Any) -> dict[str, Any]:
@@ -63,7 +63,7 @@ def test_a_workload_of_which_nothing_succeeded_has_no_latency() -> None:
     assert facts["p99_us_before"] is None
     proof = failed()
     proof.steps[0].facts["during"] = facts
-    assert "0 operations of workload A succeeded (0 per second), 3 failed" in render_walk_html(proof)
+    assert "0 operations of workload A succeeded (0 per second), 3 failed" in render_tutorial_report_html(proof)
 
 
 def test_a_second_in_which_nothing_succeeded_has_a_rate_and_no_latency() -> None:
@@ -77,7 +77,7 @@ def test_a_second_in_which_nothing_succeeded_has_a_rate_and_no_latency() -> None
     assert facts["p99_us_before"] == pytest.approx(1000, rel=0.1)
     proof = failed()
     proof.steps[0].facts["during"] = facts
-    assert '"y":[10,0,10]' in render_walk_html(proof)
+    assert '"y":[10,0,10]' in render_tutorial_report_html(proof)
 
 
 @pytest.mark.parametrize("windows", [(), (Window(0, 10**9), Window(10**9, 2 * 10**9))])
@@ -86,7 +86,7 @@ def test_the_chart_of_regions_is_shown_once(windows: tuple[Window, ...]) -> None
     first = Sample.from_snapshot(GOOD)
     proof.timeline.add(replace(first, stores=tuple(replace(store, regions=9) for store in first.stores)))
     proof.steps[0].facts["during"] = during(windows, planned=3, failed=3)
-    assert render_walk_html(proof).count('"Region replicas per store"') == 1
+    assert render_tutorial_report_html(proof).count('"Region replicas per store"') == 1
 
 
 def test_the_part_of_a_second_at_the_end_stands_beside_no_whole_second() -> None:

@@ -44,8 +44,8 @@ __all__ = [
     "Fault",
     "generate_fault_schedule",
     "inject_faults",
+    "run_consistency_checks",
     "run_jobs_under_faults",
-    "with_check_results",
 ]
 
 REPLICATION_OK_MESSAGE = "every Region has its replicas and a leader"
@@ -63,14 +63,14 @@ class Fault(NamedTuple):
 
     - ``at_s``: when to inject the fault, in seconds from the start.
     - ``kind``: "pause", "kill", "cut connections", "move leaders" or "split".
-    - ``seconds``: how long a paused or killed store stays down.
-    - ``target_selector``: a random number that picks the fault's target, such as the store to kill.
+    - ``downtime_s``: how long a paused or killed store stays down.
+    - ``target_choice_seed``: a random number that picks the fault's target, such as the store to kill.
     """
 
     at_s: float
     kind: str
-    seconds: float
-    target_selector: int
+    downtime_s: float
+    target_choice_seed: int
 
 
 def generate_fault_schedule(seed: int, seconds: float) -> list[Fault]:
@@ -130,7 +130,7 @@ async def run_jobs_under_faults(
     return replace(document, events=tuple(events), warnings=(*document.warnings, *dict.fromkeys(injector.failures)))
 
 
-def with_check_results(checks: Iterable[Callable[[], str]], document: Document) -> Document:
+def run_consistency_checks(checks: Iterable[Callable[[], str]], document: Document) -> Document:
     """Run the consistency checks after a chaos run, and add their results to its report.
 
     An interrupted run is not checked.
@@ -203,7 +203,7 @@ class FaultInjector:
         for fault in faults:
             if self.stop_event.wait(max(0.0, fault.at_s - elapsed_s)):
                 return
-            elapsed_s, before = fault.at_s + fault.seconds, len(self.faults)
+            elapsed_s, before = fault.at_s + fault.downtime_s, len(self.faults)
             try:
                 methods[fault.kind](fault)
             except (UsageError, ProcessLookupError) as error:  # nothing was done
@@ -228,14 +228,14 @@ class FaultInjector:
         stores = {store.store_id: store for store in self._playground.display().topology.instances if store.store_id}
         leaders = [region.leader for region in self._fetch_regions(next(self._table_cycle)) if region.leader in stores]
         candidates = leaders or list(stores)
-        return stores[candidates[fault.target_selector % len(candidates)]]
+        return stores[candidates[fault.target_choice_seed % len(candidates)]]
 
     def _pause_store(self, fault: Fault) -> None:
         store = self._choose_store(fault)
-        self._record_fault(f"pause store {store.store_id} for {fault.seconds:.1f} s", store.store_id)
+        self._record_fault(f"pause store {store.store_id} for {fault.downtime_s:.1f} s", store.store_id)
         os.kill(store.pid, signal.SIGSTOP)
         try:
-            self.stop_event.wait(fault.seconds)
+            self.stop_event.wait(fault.downtime_s)
         finally:
             os.kill(store.pid, signal.SIGCONT)
 
@@ -244,9 +244,9 @@ class FaultInjector:
             raise UsageError("TiUP cannot restart a store")
         store = self._choose_store(fault)
         self._record_fault(
-            f"kill store {store.store_id}, and start it again after {fault.seconds:.1f} s", store.store_id
+            f"kill store {store.store_id}, and start it again after {fault.downtime_s:.1f} s", store.store_id
         )
-        self._playground.restart_store(store.store_id, down_s=fault.seconds)
+        self._playground.restart_store(store.store_id, down_s=fault.downtime_s)
 
     def _cut_connections(self, fault: Fault) -> None:
         store = self._choose_store(fault)
@@ -261,7 +261,7 @@ class FaultInjector:
                 continue
             try:
                 self._pd.start_operator(
-                    "transfer-leader", region.id, to_store_id=others[fault.target_selector % len(others)]
+                    "transfer-leader", region.id, to_store_id=others[fault.target_choice_seed % len(others)]
                 )
                 moved += 1
             except ClusterError as error:
@@ -273,7 +273,7 @@ class FaultInjector:
 
     def _split_region(self, fault: Fault) -> None:
         table = self._tables[0]
-        whole = f"{table}:".encode() + self._split_keys[fault.target_selector % len(self._split_keys)]
+        whole = f"{table}:".encode() + self._split_keys[fault.target_choice_seed % len(self._split_keys)]
         name, key = repr(whole)[2:-1], self._codec.to_pd_key(whole)
         for region in self._fetch_regions(table):
             if region.start <= key and (key < region.end or not region.end):

@@ -15,8 +15,8 @@ from ycsbpy.commands.chaos import (
     REPLICATION_OK_MESSAGE,
     generate_fault_schedule,
     inject_faults,
+    run_consistency_checks,
     run_jobs_under_faults,
-    with_check_results,
 )
 from ycsbpy.commands.chaos_scenario import validate_chaos_scenario, with_scenario_checks
 from ycsbpy.commands.verify_economy import verify_total_balance
@@ -41,23 +41,23 @@ if TYPE_CHECKING:
 __all__ = ["ChaosPlan", "ChaosRun"]
 
 _REPLICATION_TIMEOUT_S = 120.0
-_HISTORY_TABLE_PROPERTIES = {"table": "history", "recordcount": "10"}
-_ECONOMY_TABLE_PROPERTIES = {"table": "economy", "recordcount": "100"}
+_LINEARIZABILITY_TEST_PROPERTIES = {"table": "history", "recordcount": "10"}
+_BANK_TRANSFER_TEST_PROPERTIES = {"table": "economy", "recordcount": "100"}
 _TRANSACTION_PROPERTIES = {"tikv.type": "txn", "txn.retries": "1000"}
 
 
 class ChaosRun(NamedTuple):
-    """A prepared chaos test. ``executor`` runs ``job`` under faults, and ``add_checks`` then verifies the data."""
+    """A prepared chaos test. ``executor`` runs ``job`` under faults, and ``run_consistency_checks`` then verifies the data."""
 
     job: Job
     executor: JobExecutor
-    add_checks: Callable[[Document], Document]
+    run_consistency_checks: Callable[[Document], Document]
 
 
 class ChaosPlan:
     """Prepares a fault injection test: a local TiKV cluster, the workloads and the fault schedule.
 
-    The cluster runs inside the ``with`` block of ``prepare_built_in`` or ``prepare_scenario``.
+    The cluster runs inside the ``with`` block of ``prepare_builtin_workloads`` or ``prepare_scenario``.
     """
 
     def __init__(
@@ -83,7 +83,7 @@ class ChaosPlan:
         }
 
     @contextmanager
-    def prepare_built_in(
+    def prepare_builtin_workloads(
         self, check_logs: Callable[[Config, Sequence[str]], str], notify: Notify, show: Notify
     ) -> Iterator[ChaosRun]:
         """Start a local cluster, load the built-in workloads' data, and yield the chaos test, ready to run.
@@ -99,7 +99,7 @@ class ChaosPlan:
             strict = {"recordcount": str(self._records or 1000), "dataintegrity": "strict"}
             config = load_config(["workloada"], flags=properties | strict)
             _load_table(_with_properties(config, writelog=logs[0]))
-            recorded = load_config(["workloada"], flags=properties | _HISTORY_TABLE_PROPERTIES)
+            recorded = load_config(["workloada"], flags=properties | _LINEARIZABILITY_TEST_PROPERTIES)
             others = [Job.from_config("run", "tikv", _with_properties(recorded, **tolerant, history=str(file)))]
             checks: list[Callable[[], str]] = [
                 partial(_check_replication, playground),
@@ -107,14 +107,14 @@ class ChaosPlan:
                 partial(check_history, file, show),
             ]
             if self._transactions:
-                economy = load_config(["closedeconomy"], flags=properties | _ECONOMY_TABLE_PROPERTIES)
+                economy = load_config(["closedeconomy"], flags=properties | _BANK_TRANSFER_TEST_PROPERTIES)
                 _load_table(economy)
                 others.append(Job.from_config("run", "tikv", _with_properties(economy, **tolerant)))
                 checks.append(lambda: asyncio.run(verify_total_balance("tikv", economy)))
             tables = [config.text("table"), *(other.config.text("table") for other in others)]
             faults = partial(inject_faults, playground, self._faults, tables, KeyCodec(is_txn=self._transactions))
             job = Job.from_config("run", "tikv", _with_properties(config, **tolerant, writelog=logs[1]))
-            yield ChaosRun(job, partial(run_jobs_under_faults, others, faults), partial(with_check_results, checks))
+            yield ChaosRun(job, partial(run_jobs_under_faults, others, faults), partial(run_consistency_checks, checks))
 
     def scenario_property_overrides(self) -> dict[str, str]:
         """Return the chaos test's settings, such as the thread count and seed, as properties for a user's workload

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.chaos import with_check_results
+from ycsbpy.commands.chaos import run_consistency_checks
 from ycsbpy.commands.verify_data import check_table
 from ycsbpy.config import Rank
 from ycsbpy.errors import RunError, UsageError
@@ -32,7 +32,7 @@ def validate_chaos_scenario(config: Config) -> None:
 
 def with_scenario_checks(config: Config, wait_for_recovery: Callable[[], str], document: Document) -> Document:
     """Wait for the cluster to recover, run the scenario's checks, and add their results to the report."""
-    return with_check_results([wait_for_recovery, partial(_run_scenario_checks, config, document)], document)
+    return run_consistency_checks([wait_for_recovery, partial(_run_scenario_checks, config, document)], document)
 
 
 def _run_scenario_checks(config: Config, document: Document) -> str:

@@ -42,7 +42,7 @@ def drop(
     """
     database = make_database(name, config.without("ignoremanifest"), driver)
     if not database.capabilities.has_catalog:
-        raise _drop_unsupported_error(database)
+        raise _make_cannot_drop_error(database)
     if config.text("table").partition(":")[0] == _METADATA_TABLE:
         raise config.error("table", "is reserved for ycsbpy's metadata; drop the tables that it describes")
     if isinstance(config, ConfigWithWorkload):
@@ -74,10 +74,10 @@ async def _confirmation_prompt(database: DatabaseUnderTest, notify: Notify, *, a
 async def _drop_table(database: DatabaseUnderTest, notify: Notify, *, all_keys: bool) -> Dropped:
     async with database.open_driver_for_drop(notify) as (driver, config):
         if (table := open_table(driver, config)) is None:
-            raise _drop_unsupported_error(database)
+            raise _make_cannot_drop_error(database)
         await table.refresh_metadata()
         return await TableDropper(table, config, notify, all_keys=all_keys).run()
 
 
-def _drop_unsupported_error(database: DatabaseUnderTest) -> NotSupportedError:
+def _make_cannot_drop_error(database: DatabaseUnderTest) -> NotSupportedError:
     return NotSupportedError(f"drop: the driver {database.choice.name} cannot delete tables")

@@ -76,8 +76,8 @@ grows with load, and spare clients are cheap.
 """
 _MIN_CLIENTS, _MAX_CLIENTS, _MAX_THREADS = 64, 4096, 256
 _SATURATED_CLIENT_BUSY_FRACTION, _MAX_SLOWDOWN_RATIO = 0.95, 1.2
-_MAX_MERGED_RATE_RATIO = 1.005
-_WIDE_CONFIDENCE_INTERVAL_RATIO = 1.12
+_SAME_RATE_TOLERANCE_FACTOR = 1.005
+_MAX_UPPER_TO_LOWER_BOUND_RATIO = 1.12
 """A capacity estimate gets a warning if its upper confidence bound exceeds the lower one by more than this factor."""
 _MAX_SLO_LATENCY_NS = NS_PER_SECOND
 """The largest latency limit that an SLO may have in a capacity search.
@@ -197,7 +197,7 @@ class _RateTrialMeasurements:
 
     rate: float
     violations: list[SloMissCount]
-    seconds: int = 0
+    duration_s: int = 0
     series: Mapping[str, Series] = field(default_factory=dict)
     read_modify_write_series: Mapping[str, Series] = field(default_factory=dict)
     warmup_counts: PhaseCounts = field(default_factory=PhaseCounts)
@@ -206,7 +206,7 @@ class _RateTrialMeasurements:
         self.violations = [
             SloMissCount(a.late + b.late, a.total + b.total) for a, b in zip(self.violations, violations, strict=True)
         ]
-        self.seconds += seconds
+        self.duration_s += seconds
         self.series = added((self.series, series))
 
     def latencies(self, operation_name: str) -> LatencyCounts:
@@ -486,7 +486,7 @@ class RateSearch:
         nearest, whole_step = min(reversed(self._completed_steps), key=lambda done: abs(done[0].rate - estimate.rate))
         self.capacity = self._build_result(estimate, limit, client_rate, steps.clients, nearest)
         self.problems = tuple(_search_result_problems(self.capacity, estimate, self._seconds / 60, summary))
-        limiting = summary if limit is Limit.CLIENT else self._lowest_rate_failing_trial(estimate.rate)
+        limiting = summary if limit is Limit.CLIENT else self._nearest_failed_trial_above(estimate.rate)
         result = self._summarize_rate_trial(nearest, whole_step, plan)
         return result if limiting is None else replace(result, diagnosis=self._diagnose_with_slos(limiting))
 
@@ -502,7 +502,7 @@ class RateSearch:
         judged = replace(step, objectives=tuple(slo.judge(step) for slo in self._slos))
         return diagnose_from_recorded_metrics(judged, known)
 
-    def _lowest_rate_failing_trial(self, rate: float) -> Summary | None:
+    def _nearest_failed_trial_above(self, rate: float) -> Summary | None:
         """Return the summary of the trial run that best shows which bottleneck limits the capacity, or None.
 
         ``rate`` is the estimated capacity. Of the trials at or above that rate that missed an SLO, the one with the
@@ -557,19 +557,19 @@ class RateSearch:
         """
         joined: list[_RateTrialMeasurements] = []
         for step, _ in sorted(self._completed_steps, key=lambda done: done[0].rate):
-            is_same = bool(joined) and step.rate <= joined[-1].rate * _MAX_MERGED_RATE_RATIO
+            is_same = bool(joined) and step.rate <= joined[-1].rate * _SAME_RATE_TOLERANCE_FACTOR
             if not is_same or self._meets_slos(step) != self._meets_slos(joined[-1]):
                 joined.append(_RateTrialMeasurements(step.rate, [SloMissCount(0, 0)] * len(self._slos)))
             if step is nearest:
                 joined[-1] = step
             elif joined[-1] is not nearest:
-                joined[-1].add(step.violations, step.seconds, step.series)
+                joined[-1].add(step.violations, step.duration_s, step.series)
         displayed_slo = _choose_slo_to_display(self._slos, slo_index)
         ranks = [50.0, 99.0, *(float(each.figure[1:]) for each in self._slos if each.figure != "errors")]
         return tuple(
             CapacityPoint(
                 each.rate,
-                each.seconds,
+                each.duration_s,
                 self._meets_slos(each),
                 each.violations[slo_index].late / max(1, each.violations[slo_index].total),
                 each.percentiles(displayed_slo.kind, ranks),
@@ -683,7 +683,7 @@ def _search_result_problems(
             yield make_problem(ProblemKind.RARE_STALLS, f"{text}; {longer} averages over more of them")
         elif (
             estimate.end_reason is not SearchEndReason.NOT_CONFIRMED
-            and estimate.high / estimate.low > _WIDE_CONFIDENCE_INTERVAL_RATIO
+            and estimate.high / estimate.low > _MAX_UPPER_TO_LOWER_BOUND_RATIO
         ):
             yield make_problem(
                 ProblemKind.WIDE_INTERVAL, f"the time was too short to narrow it down; {longer} gives more time"

@@ -56,7 +56,7 @@ _READ_AHEAD_OPERATIONS = 10_000
 """How many trace operations to read beyond the replay's expected end, because timestamps may be out of order."""
 _MAX_OPERATIONS_VALIDATED_AHEAD = 50_000
 """The number of operations validated up front when a trace is streamed during the run."""
-_MIN_KEY_WAITS_TO_WARN, _KEY_WAIT_WARNING_FRACTION = 100, 0.1
+_MIN_BLOCKED_OPS_TO_WARN, _BLOCKED_OPS_WARNING_FRACTION = 100, 0.1
 _PROGRESS_INTERVAL_S = 2.0
 
 
@@ -81,7 +81,7 @@ def replay_job(
     Raises ``UsageError`` for an invalid trace or invalid options.
     """
     files = trace_paths(trace)
-    _validate_options(config, speed, keep_misses_without_preload=keep_misses and not preload)
+    _validate_replay_options(config, speed, keep_misses_without_preload=keep_misses and not preload)
     if not config.integer("recordcount"):
         config = config.with_value("recordcount", "1", "replay")  # not used, but a run must have records
     is_limited = any(config.value(name) for name in ("operationcount", "maxexecutiontime", "stages"))
@@ -93,7 +93,7 @@ def replay_job(
     )
     with closing(TraceStore()) as store, closing(TraceStream(files, config.text("table"))) as stream:
         with closing(TraceReader(files, config.text("table"))) as reader:
-            needed = _read_needed_operations(reader, limits, speed_used, notify)
+            needed = _read_trace_up_to_run_limit(reader, limits, speed_used, notify)
             first = next(needed)
             is_timed = speed_used and first.timestamp_s is not None
             are_files = all(str(file) != "-" and Path(file).is_file() for file in files)
@@ -137,7 +137,7 @@ def _user_set_rate_property_name(config: Config) -> str:
     return next((name for name in ("target", "stages") if config.was_set(name)), "")
 
 
-def _validate_options(config: Config, speed: float | None, *, keep_misses_without_preload: bool) -> None:
+def _validate_replay_options(config: Config, speed: float | None, *, keep_misses_without_preload: bool) -> None:
     if config.text("dataintegrity") != "false":
         raise config.error("dataintegrity", "replay cannot check values; write false")
     if config.integer("batch.size") > 1:
@@ -173,7 +173,7 @@ def _fit_field_length_to_trace(store: TraceStore, config: Config, limits: DataLi
     return config.with_value("fieldlength", str(value), "the trace")
 
 
-def _read_needed_operations(
+def _read_trace_up_to_run_limit(
     reader: TraceReader, limits: RunSettings | None, speed: float | None, notify: Notify
 ) -> Iterator[TraceRequest]:
     """Yield a trace's operations, and stop once there are enough for the run's duration or operation count.
@@ -273,13 +273,13 @@ async def _run_replay(
     summary = await run_in_process(replace(order, plan=replace(plan, trace_schedule=schedule)))
     ended, problems = summary.accounting, list(summary.problems)
     waits = min(workload.key_order.waits, ended.done)
-    if waits > _KEY_WAIT_WARNING_FRACTION * ended.done:
+    if waits > _BLOCKED_OPS_WARNING_FRACTION * ended.done:
         waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
         missed = next((problem for problem in problems if problem.kind == ProblemKind.TARGET_MISSED), None)
         has_cause = is_client_bound(summary) or total_stall_ns(summary)
         if missed is not None and not has_cause:  # the generic reason mistakes waiting clients for slow ones
             problems[problems.index(missed)] = missed_target_problem(summary, ProblemCause.POPULAR_KEYS, waited)
-        elif waits >= _MIN_KEY_WAITS_TO_WARN:
+        elif waits >= _MIN_BLOCKED_OPS_TO_WARN:
             problems.append(
                 make_problem(ProblemKind.POPULAR_KEYS, f"{waited}, so fewer were in flight than there are clients")
             )

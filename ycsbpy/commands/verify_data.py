@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.report.document import Document
 
-__all__ = ["READ_ALL_PROPERTIES", "Verification", "check_all_records_read", "check_table", "verify_data"]
+__all__ = ["FULL_TABLE_READ_PROPERTIES", "Verification", "check_all_records_read", "check_table", "verify_data"]
 
-READ_ALL_PROPERTIES = {
+FULL_TABLE_READ_PROPERTIES = {
     "requestdistribution": "sequential",
     "readproportion": "1",
     "updateproportion": "0",
@@ -202,7 +202,7 @@ def check_table(
 def _config_for_full_read(config: Config) -> Config:
     if not config.integer("recordcount"):
         raise UsageError("recordcount: is not set; set it to the number of loaded records")
-    for name, text in READ_ALL_PROPERTIES.items():
+    for name, text in FULL_TABLE_READ_PROPERTIES.items():
         config = config.with_value(name, text, "verify data")
     return config.without(*IGNORED_PROPERTIES)
 

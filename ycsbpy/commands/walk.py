@@ -28,7 +28,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.cluster.logs import save_logs
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Spec
-from ycsbpy.commands.verify_data import READ_ALL_PROPERTIES, check_all_records_read
+from ycsbpy.commands.verify_data import FULL_TABLE_READ_PROPERTIES, check_all_records_read
 from ycsbpy.config import load_config
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.deprecated import install_deprecated_aliases
@@ -61,9 +61,9 @@ if TYPE_CHECKING:
 __all__ = ["Plan", "Proof", "Step", "walk"]
 
 REPLICATION_TIMEOUT_S = 120.0
-STOP_GRACE_S = 30.0
+WORKLOAD_STOP_TIMEOUT_S = 30.0
 STALL_TIMEOUT_S = 60.0
-MIN_METRICS_WINDOW_S = 0.5
+MIN_SAMPLING_INTERVAL_S = 0.5
 """The minimum duration of a throughput and latency sample, in seconds. Shorter samples have too few operations to be
 reliable, and are dropped."""
 
@@ -297,7 +297,7 @@ class _TutorialRunner:
             )
             step.facts["added"] = list(added)
             self._record_check_result(step, result)
-            load.stop(STOP_GRACE_S)
+            load.stop(WORKLOAD_STOP_TIMEOUT_S)
             document = read_document(str(report)) if report.exists() else None
             if document is None or not document.phases:
                 last = log_tail(report.with_suffix(".log"), 1).strip()
@@ -318,7 +318,7 @@ class _TutorialRunner:
 
     def _verify_data(self, step: Step) -> None:
         document = self._run_job("run", {
-            "recordcount": self.plan.all_records, "operationcount": self.plan.all_records, **READ_ALL_PROPERTIES,
+            "recordcount": self.plan.all_records, "operationcount": self.plan.all_records, **FULL_TABLE_READ_PROPERTIES,
         })  # fmt: skip
         count = check_all_records_read(document, self.plan.all_records)
         step.facts = {"records": count}
@@ -432,7 +432,7 @@ def scale_out_metrics(phase: Summary, timeline_began_at: float, joined_s: float)
             "p99_us": glance.p99_ns / 1e3 if glance.count else None,
         }
         for window in phase.windows
-        if window.seconds >= MIN_METRICS_WINDOW_S
+        if window.seconds >= MIN_SAMPLING_INTERVAL_S
         for glance in [window.glance(service=True)]
     ]
     with_latency = [second for second in seconds if second["p99_us"] is not None]

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.commands.walk import Proof, Step
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = ["render_walk_html"]
+__all__ = ["render_tutorial_report_html"]
 
 COLUMN_TITLE_BY_STEP = {
     "replication": "After the first load",
@@ -38,14 +38,14 @@ Each key names the step of TiKV's scale-out tutorial after which the replicas ar
 """
 
 
-def render_walk_html(result: Proof) -> str:
+def render_tutorial_report_html(result: Proof) -> str:
     """Render the results of an automated run of TiKV's scale-out tutorial as an HTML page."""
     parts = [_render_header(result)]
     during = next((step.facts["during"] for step in result.steps if "during" in step.facts), None)
     if during is not None:
-        parts.append(_render_scale_out(during, result.timeline))
+        parts.append(_render_metrics_during_scale_out(during, result.timeline))
     parts += [
-        _render_steps(result),
+        _render_tutorial_steps_table(result),
         _render_regions(result, with_chart=not (during and during["seconds"])),
         _render_footer(),
     ]
@@ -77,7 +77,7 @@ def _render_header(result: Proof) -> str:
     return f'<h1>{_page_title(result)}</h1>\n{outcome}\n<p class="soft">{escape(sentence)}</p>'
 
 
-def _render_steps(result: Proof) -> str:
+def _render_tutorial_steps_table(result: Proof) -> str:
     rows = "\n".join(_render_step_row(number, step) for number, step in enumerate(result.steps, 1))
     head = "<tr><th></th><th>Step</th><th>Expected</th><th>Result</th><th class=number>Seconds</th><th></th></tr>"
     return f'<h2>Steps</h2>\n<div class="wide"><table class="steps">{head}\n{rows}\n</table></div>'
@@ -91,7 +91,7 @@ def _render_step_row(number: int, step: Step) -> str:
     )
 
 
-def _render_scale_out(metrics: dict[str, Any], timeline: Timeline) -> str:
+def _render_metrics_during_scale_out(metrics: dict[str, Any], timeline: Timeline) -> str:
     """Render the HTML section on throughput, latency and Region movement during scale-out."""
     counts = (
         f"{metrics['ok']:,} operations of workload A succeeded ({metrics['throughput']:,.0f} per second), "

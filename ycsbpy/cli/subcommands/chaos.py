@@ -78,8 +78,8 @@ def chaos(
     elif given:
         raise UsageError("-p: only a scenario takes properties here")
     else:
-        prepared = plan.prepare_built_in(
+        prepared = plan.prepare_builtin_workloads(
             lambda config, logs: verify_logged_writes(config, BenchArguments(), logs), echo.notify, echo.print_result
         )
     with prepared as run:
-        run_and_report(run.job, outputs, executor=run.executor, add_checks=run.add_checks)
+        run_and_report(run.job, outputs, executor=run.executor, add_checks=run.run_consistency_checks)

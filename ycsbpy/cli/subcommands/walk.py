@@ -21,7 +21,7 @@ from ycsbpy.cli.terminal.signals import sigterm_as_interrupt
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.walk import Plan
 from ycsbpy.commands.walk import walk as go
-from ycsbpy.commands.walk_page import render_walk_html
+from ycsbpy.commands.walk_page import render_tutorial_report_html
 from ycsbpy.errors import Interrupted, of_exit_code
 from ycsbpy.jobs.job_files import playground_files
 from ycsbpy.report.files import write_files
@@ -116,7 +116,7 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
         where = "".join(f"{step.name}: " for step in last if not step.good)
         raise Interrupted(f"walk: {where}interrupted") from None
     texts = {json_file: json.dumps(proof.to_json(), indent=1) + "\n"} if json_file else {}
-    write_files(texts | ({html_file: render_walk_html(proof)} if html_file else {}))
+    write_files(texts | ({html_file: render_tutorial_report_html(proof)} if html_file else {}))
     if line := files_written_message([html_file, json_file]):
         notify(line)
     if proof.error is not None:
