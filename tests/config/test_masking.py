@@ -13,7 +13,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.cli.shell.output import format_record, format_records, format_result_json
 from ycsbpy.config import load_config
-from ycsbpy.config.masking import is_secret, mask_command_line, masked, register_secrets, safe_text
+from ycsbpy.config.masking import is_secret, mask_command_line, masked, register_secrets, sanitize_for_output
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
@@ -96,7 +96,7 @@ def test_a_secret_inside_of_a_value(form, secret):
     value, shown = form.format(secret), form.format("***")
     assert load_config((), [f"db.url={value}"], extra=EXTRA).non_default() == {"db.url": shown}
     assert mask_command_line([f"--prop=db.url={value}"]) == [f"--prop=db.url={shown}"]
-    assert safe_text(f"<{secret}> is wrong") == "<***> is wrong"
+    assert sanitize_for_output(f"<{secret}> is wrong") == "<***> is wrong"
 
 
 @pytest.mark.parametrize("flag", ["--prop=", "-p", "-vp", "-p=", " "])
@@ -171,7 +171,7 @@ def test_what_is_no_secret_stays_readable(name, text):
     register_secrets(name, text)
     assert masked(name, text) == text
     assert mask_command_line(["-p", f"{name}={text}"])[1] == f"{name}={text}"
-    assert safe_text(f"{name}={text}: failed") == f"{name}={text}: failed"
+    assert sanitize_for_output(f"{name}={text}: failed") == f"{name}={text}: failed"
 
 
 @pytest.mark.parametrize("secret", ["hunter2", "123456", "8.1.x"])
@@ -194,7 +194,7 @@ def test_what_is_no_secret_stays_readable(name, text):
 def test_the_secrets_of_databases(name, form, secret):
     register_secrets(name, form.format(secret))
     assert masked(name, form.format(secret)) == form.format("***")
-    assert safe_text(f"denied: {secret}") == "denied: ***"
+    assert sanitize_for_output(f"denied: {secret}") == "denied: ***"
 
 
 def test_a_password_hides_no_account_and_no_number():
@@ -205,12 +205,12 @@ def test_a_password_hides_no_account_and_no_number():
 
 def test_a_password_that_a_parser_has_divided():
     register_secrets("mongodb.url", "mongodb://u:correct?horse@db/x")
-    assert safe_text("horse@db/x: options are key=value pairs") == "***@db/x: options are key=value pairs"
+    assert sanitize_for_output("horse@db/x: options are key=value pairs") == "***@db/x: options are key=value pairs"
 
 
 def test_a_secret_that_was_cut_short():
     register_secrets("db.password", "correct-horse-battery")
-    assert safe_text(printable("denied: correct-horse-battery", 20)) == "denied: ***…"
+    assert sanitize_for_output(printable("denied: correct-horse-battery", 20)) == "denied: ***…"
 
 
 def test_a_number_from_a_variable_is_no_secret(monkeypatch):

@@ -4,7 +4,7 @@ import pickle
 from pathlib import Path
 
 from ycsbpy.config import load_config
-from ycsbpy.config.origins import Origin, builtin_workload_of, is_set_by_resumed_load
+from ycsbpy.config.origins import Origin, builtin_workload_of, is_setting_from_resumed_load
 
 
 def test_origins_reach_a_worker_with_their_fields():
@@ -18,4 +18,4 @@ def test_a_label_alone_decides_nothing(tmp_path, monkeypatch):
     Path("shipped orders").write_text("recordcount=5\n")
     assert not load_config(["shipped orders"]).is_example("recordcount")
     assert load_config(["workloada"]).is_example("recordcount")
-    assert not is_set_by_resumed_load("--resume")
+    assert not is_setting_from_resumed_load("--resume")

@@ -38,7 +38,7 @@ INSERTS: dict[str, Any] = {
 @pytest.mark.parametrize("total", [0, 1, 6, 7, 8, 1000])
 def test_shards_divide_all_numbers(total: int, count: int) -> None:
     shards = [Shard.parse(f"{index}/{count}") for index in range(count)]
-    numbers = [shard.job_operation_numbers(0, shard.operations_in_shard(total)) for shard in shards]
+    numbers = [shard.to_global_operation_numbers(0, shard.operations_in_shard(total)) for shard in shards]
     assert sorted(number for part in numbers for number in part) == list(range(total))
 
 

@@ -60,7 +60,7 @@ def execute_load(arguments: BenchArguments, workers: str | None, *, resume: bool
 
 
 def _format_resume_position(job: Job) -> str:
-    return f"--resume: the load begins at {job.config._format_load_position(job.config.integer('insertstart'))}"  # noqa: SLF001  ours
+    return f"--resume: the load begins at {job.config._format_record_number(job.config.integer('insertstart'))}"  # noqa: SLF001  ours
 
 
 def execute_run(arguments: BenchArguments, workers: str | None, baseline: Baseline | None, junit_file: str) -> None:

@@ -283,7 +283,7 @@ async def _run_replay(
             problems.append(
                 make_problem(ProblemKind.POPULAR_KEYS, f"{waited}, so fewer were in flight than there are clients")
             )
-    reached = plan.shard.job_operation_numbers(0, ended.done + ended.dropped)
+    reached = plan.shard.to_global_operation_numbers(0, ended.done + ended.dropped)
     last = reached[-1] if reached else 0
     if stream.error and last >= stream.operations_before_error:
         text = f"{stream.error}; the replay went back to the first line there"

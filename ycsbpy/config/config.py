@@ -25,10 +25,17 @@ from ycsbpy.config.builtin_workloads import (
     is_scenario_script,
 )
 from ycsbpy.config.input_files import file_name
-from ycsbpy.config.masking import MASK, is_secret, mask_unless_property_name, masked, register_secrets, safe_text
+from ycsbpy.config.masking import (
+    MASK,
+    is_secret,
+    mask_unless_property_name,
+    masked,
+    register_secrets,
+    sanitize_for_output,
+)
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import FileOrigin, Origin, builtin_workload_of, is_origin_one_of
-from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
+from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS, PROPERTY_TABLE, find_property
 from ycsbpy.config.properties_file import read_properties
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.property_hints import UnsupportedDriverProperty, hint_for_argument, hint_for_property
@@ -92,7 +99,7 @@ class _RawSetting:
     name: str
     text: str
     origin: str
-    rank: Rank
+    precedence: Rank
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -114,7 +121,9 @@ class Config:
     """Whether the program was started under go-ycsb's name."""
     files: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
     """The files from which the configuration was read."""
-    _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
+    _unused_property_names: frozenset[str] = dataclasses.field(
+        default=frozenset(), compare=False, repr=False, kw_only=True
+    )
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
     _unknown_property_warnings: Mapping[str, str] = dataclasses.field(
         default_factory=dict, compare=False, repr=False, kw_only=True
@@ -196,11 +205,11 @@ class Config:
         """
         return self.rank(name) is Rank.FILE and bool(builtin_workload_of(self.origin(name)))
 
-    def _total_load_count(self) -> int:
+    def _total_records_to_load(self) -> int:
         """Return the number of records in the fully loaded table, even if this command loads only a range of them."""
         return self.integer("recordcount")
 
-    def _format_load_position(self, number: int) -> str:
+    def _format_record_number(self, number: int) -> str:
         """Format a position in the load for messages, such as ``record 1,000``."""
         return f"record {number:,}"
 
@@ -210,7 +219,7 @@ class Config:
 
     def error(self, name: str, reason: str) -> PropertyError:
         """Create an error about the property `name` that includes where it was set."""
-        return PropertyError(name, safe_text(reason), self.origin(name) if self.was_set(name) else "")
+        return PropertyError(name, sanitize_for_output(reason), self.origin(name) if self.was_set(name) else "")
 
     def non_default(self) -> dict[str, str]:
         """Return the properties that differ from their defaults, as display text. Ignored properties are excluded."""
@@ -226,7 +235,7 @@ class Config:
 
     def secret_names(self) -> set[str]:
         """Return the names of secret properties, and of unknown properties, which may be misspelt secrets."""
-        return {name for name, entry in self.properties.items() if entry.secret} | self._unused
+        return {name for name, entry in self.properties.items() if entry.secret} | self._unused_property_names
 
     def _display_value(self, name: str) -> str:
         value = self.value(name)
@@ -294,10 +303,12 @@ def load_config(
     """
     warnings: list[str] = []
     hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHostProperty)}
-    in_url = {name for name, text in (flags or {}).items() if _origin_of(text, "") is Origin.URL}
+    in_url = {name for name, text in (flags or {}).items() if _setting_source_label(text, "") is Origin.URL}
     set_flags = {name: text for name, text in (flags or {}).items() if text or name not in in_url & hosts.keys()}
     by_scheme = {
-        name: set_flags.pop(name) for name, text in (flags or {}).items() if _origin_of(text, "") is Origin.URL_SCHEME
+        name: set_flags.pop(name)
+        for name, text in (flags or {}).items()
+        if _setting_source_label(text, "") is Origin.URL_SCHEME
     }
     raw = [
         *(_RawSetting(name, text, Origin.URL_SCHEME, Rank.USER) for name, text in by_scheme.items()),
@@ -375,7 +386,9 @@ def _split_file_list(argument: str) -> list[str]:
     """
     if os.access(os.path.expanduser(argument.replace("\0", "")), os.F_OK):  # noqa: PTH111  this one raises nothing
         return [argument]
-    names = [Placed(name, _origin_of(argument, "-P")) for name in argument.removeprefix("=").split(",") if name]
+    names = [
+        Placed(name, _setting_source_label(argument, "-P")) for name in argument.removeprefix("=").split(",") if name
+    ]
     return [*names] or [argument]
 
 
@@ -401,7 +414,7 @@ def _find_property_file(name: str) -> tuple[Path, str]:
 
     ``workloads/NAME`` also finds a built-in workload, because that is its path in YCSB's repository.
     """
-    display_name, origin = file_name(name), _origin_of(name, "-P")
+    display_name, origin = file_name(name), _setting_source_label(name, "-P")
     if name == "-":
         return Path(name), display_name
     try:
@@ -414,7 +427,9 @@ def _find_property_file(name: str) -> tuple[Path, str]:
     except (FileNotFoundError, NotADirectoryError):
         pass
     except (OSError, RuntimeError, ValueError) as error:  # too long, no permission, unknown home folder, or a NUL byte
-        raise UsageError(f"{origin} {safe_text(display_name)}: {getattr(error, 'strerror', None) or error}") from error
+        raise UsageError(
+            f"{origin} {sanitize_for_output(display_name)}: {getattr(error, 'strerror', None) or error}"
+        ) from error
     if "://" in name:
         raise UsageError(
             f"{origin}: a URL is not a file; write it in place of the database's name, in Python as database="
@@ -443,7 +458,7 @@ def _settings_from_overrides(overrides: Sequence[str]) -> Iterator[_RawSetting]:
     for override in overrides:
         name, equals, text = override.removeprefix("=").partition("=")  # -p=name=value
         name = name.strip()
-        origin = _origin_of(override, Origin.PROPERTY_FLAG)
+        origin = _setting_source_label(override, Origin.PROPERTY_FLAG)
         if not equals and _is_workload_name(name):  # do not echo it: -ptpcc could also be a MySQL password
             raise UsageError(f"{origin}: write name=value; for a workload, a scenario or a property file, write -P")
         if not equals or not name:
@@ -476,10 +491,10 @@ def _settings_from_flags(flags: Mapping[str, str]) -> Iterator[_RawSetting]:
     for name, text in flags.items():
         entry = find_property(name)
         flag = entry.flag if entry is not None and entry.flag else f"--{name}"
-        yield _RawSetting(name, text, _origin_of(text, flag), Rank.FLAG)
+        yield _RawSetting(name, text, _setting_source_label(text, flag), Rank.FLAG)
 
 
-def _origin_of(text: str, default: str) -> str:
+def _setting_source_label(text: str, default: str) -> str:
     return text.place if isinstance(text, Placed) else default
 
 
@@ -492,17 +507,17 @@ def _last_assignment_by_name(raw: Iterable[_RawSetting]) -> dict[str, _RawSettin
     return last_by_name
 
 
-class _ExpandedSetting(NamedTuple):
+class _InterpolatedSetting(NamedTuple):
     """A property after each ``${name}`` in its text has been replaced."""
 
     setting: _RawSetting
-    is_set_by_variable: dict[str, bool]
+    referenced_variables: dict[str, bool]
     """Maps each referenced ``${name}`` to whether it is set."""
 
 
-def _expand_variables(item: _RawSetting, last_by_name: Mapping[str, _RawSetting]) -> _ExpandedSetting:
+def _expand_variables(item: _RawSetting, last_by_name: Mapping[str, _RawSetting]) -> _InterpolatedSetting:
     if is_origin_one_of(item.origin, Origin.PYTHON_ARGUMENT, Origin.URL) or not find_references(item.text):
-        return _ExpandedSetting(item, {})
+        return _InterpolatedSetting(item, {})
     try:
         text, used = expand_references(
             item.text, {spelling: one.text for name, one in last_by_name.items() for spelling in (name, one.name)}
@@ -510,7 +525,7 @@ def _expand_variables(item: _RawSetting, last_by_name: Mapping[str, _RawSetting]
     except ValueError as error:
         reason = "a ${…} in it cannot be replaced" if _has_secret(item, None) else str(error)
         raise PropertyError(item.name, reason, item.origin) from None
-    return _ExpandedSetting(dataclasses.replace(item, text=text), used)
+    return _InterpolatedSetting(dataclasses.replace(item, text=text), used)
 
 
 def _build_config(
@@ -559,7 +574,12 @@ def _build_config(
         warnings[_MAX_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MAX_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
     return Config(
-        table, settings, tuple(warnings), unknown, _unused=unused, _unknown_property_warnings=unknown_warnings
+        table,
+        settings,
+        tuple(warnings),
+        unknown,
+        _unused_property_names=unused,
+        _unknown_property_warnings=unknown_warnings,
     )
 
 
@@ -605,7 +625,9 @@ def _report_unknown_property(
     hint = hint_for_property(name, table, extra) if with_hint or not lenient else ""
     if item.origin is Origin.PYTHON_ARGUMENT:
         hint = hint_for_argument(name) or hint
-    if not hint and not lenient and (item.rank is Rank.FILE or item.origin is Origin.URL):  # other tools may use it
+    if (
+        not hint and not lenient and (item.precedence is Rank.FILE or item.origin is Origin.URL)
+    ):  # other tools may use it
         hint = "; --lenient ignores it"
     error = PropertyError(name, f"unknown property{hint}", item.origin)
     if not lenient:
@@ -614,7 +636,7 @@ def _report_unknown_property(
 
 
 def _parse_setting(entry: Property, item: _RawSetting, warnings: list[str]) -> Setting:
-    if item.rank is not Rank.FLAG and go_ycsb.should_use_default(entry, item.text):
+    if item.precedence is not Rank.FLAG and go_ycsb.should_use_default(entry, item.text):
         default = entry.default or entry.unset
         warnings.append(
             f"{item.origin}: {item.name}: is {item.text.strip() or 'empty'}, so its default applies: {default}"
@@ -628,7 +650,7 @@ def _with_implied_recordcount(config: Config) -> Config:
     """Default ``recordcount`` to ``insertstart + insertcount`` if ``insertcount`` is set."""
     if config.integer("recordcount") or not config.value("insertcount"):
         return config
-    records = min(config.integer("insertstart") + config.integer("insertcount"), MAX_COUNT)
+    records = min(config.integer("insertstart") + config.integer("insertcount"), MAX_RECORDS_OR_OPERATIONS)
     implied = Setting(records, "insertstart + insertcount", Rank.DEFAULT)
     return dataclasses.replace(config, settings={**config.settings, "recordcount": implied})
 
@@ -668,13 +690,13 @@ def _parse_and_validate(entry: Property, raw: _RawSetting) -> Setting:
         value = entry.parse(go_ycsb.normalize_disabled_value(entry.name, raw.text))
     except ValueError as error:
         hidden = entry.secret or is_secret(raw.name)
-        reason = f"its value is not valid ({entry.kind.value})" if hidden else safe_text(str(error))
+        reason = f"its value is not valid ({entry.kind.value})" if hidden else sanitize_for_output(str(error))
         raise PropertyError(raw.name, reason, raw.origin) from None
     if refusal := entry.refusal(value):
         raise NotSupportedError(
             f"{raw.origin}: {raw.name}={printable(masked(raw.name, format_value(value)))}: {refusal}"
         )
-    return Setting(value, raw.origin, raw.rank)
+    return Setting(value, raw.origin, raw.precedence)
 
 
 def _ignored_property_warnings(entry: Property, raw: _RawSetting) -> list[str]:

@@ -41,7 +41,7 @@ GO_YCSB_ONLY_DATABASES = frozenset({
 })  # fmt: skip
 """The databases that go-ycsb supports, and for which ycsbpy needs a plugin."""
 
-_OFF_VALUE_BY_PROPERTY = {
+_VALUE_THAT_DISABLES_PROPERTY = {
     "target": "0",
     "warmuptime": "0",
     "maxexecutiontime": "0",
@@ -74,4 +74,4 @@ def normalize_disabled_value(name: str, text: str) -> str:
     """
     number = text.strip()
     is_off = number == "0" or (number.startswith("-") and number[1:].isdecimal())
-    return _OFF_VALUE_BY_PROPERTY.get(name, text) if is_off else text
+    return _VALUE_THAT_DISABLES_PROPERTY.get(name, text) if is_off else text

@@ -11,7 +11,7 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["field_error", "get_field_from_choices", "get_field_of_type", "parse_json_object"]
+__all__ = ["field_error", "get_enum_field", "get_field_of_type", "parse_json_object"]
 
 _ChoiceT = TypeVar("_ChoiceT")
 
@@ -35,7 +35,7 @@ def get_field_of_type(members: Mapping[str, Any], name: str, types: tuple[type, 
     return value
 
 
-def get_field_from_choices(members: Mapping[str, Any], name: str, choices: Mapping[str, _ChoiceT]) -> _ChoiceT:
+def get_enum_field(members: Mapping[str, Any], name: str, choices: Mapping[str, _ChoiceT]) -> _ChoiceT:
     """Look up a JSON field's string value in ``choices``, ignoring case. Raises ``ValueError`` if it is not there."""
     try:
         return choices[members[name].lower()]

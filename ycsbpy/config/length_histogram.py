@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.input_files import MIB, read_text
-from ycsbpy.config.properties import MAX_COUNT, MAX_FIELD_BYTES
+from ycsbpy.config.properties import MAX_FIELD_BYTES, MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.config.values import Bounds, Kind, parse_value
 from ycsbpy.errors import UsageError
 
@@ -85,7 +85,7 @@ def _parse_bucket(line: str, block_size: int, counts: dict[int, int]) -> tuple[i
     bucket = _parse_int(columns[0], "the bucket", minimum=0, maximum=_MAX_BUCKETS - 1)
     if bucket in counts:
         raise ValueError(f"bucket {bucket} occurs twice")
-    count = _parse_int(columns[1], "the count", minimum=0, maximum=MAX_COUNT)
+    count = _parse_int(columns[1], "the count", minimum=0, maximum=MAX_RECORDS_OR_OPERATIONS)
     if count and (length := (bucket + 1) * block_size) > MAX_FIELD_BYTES:
         raise ValueError(f"its values have {length} bytes; the maximum is {MAX_FIELD_BYTES}")
     return bucket, count
@@ -103,7 +103,7 @@ def _parse_int(text: str, label: str, *, minimum: int, maximum: int) -> int:
 
 
 def _build_histogram(path: Path, block_size: int, counts: dict[int, int]) -> LengthHistogram:
-    if not 0 < sum(counts.values()) <= MAX_COUNT:
-        raise UsageError(f"{path}: its counts sum to {sum(counts.values())}; write 1 to {MAX_COUNT}")
+    if not 0 < sum(counts.values()) <= MAX_RECORDS_OR_OPERATIONS:
+        raise UsageError(f"{path}: its counts sum to {sum(counts.values())}; write 1 to {MAX_RECORDS_OR_OPERATIONS}")
     last = max(bucket for bucket, count in counts.items() if count)
     return LengthHistogram(block_size, tuple(counts.get(bucket, 0) for bucket in range(last + 1)))

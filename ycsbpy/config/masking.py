@@ -42,8 +42,8 @@ __all__ = [
     "register_secrets",
     "replace_control_chars",
     "resembles_secret_name",
-    "safe_text",
-    "sanitize_record_text",
+    "sanitize_for_output",
+    "sanitize_keys_and_values",
     "secret_fingerprint",
 ]
 
@@ -57,7 +57,7 @@ _NON_SECRET_NAME_PATTERN = re.compile(
     r"([._-](file|path|dir|type|kind|mode|method)|distribution)$|^(.*[._-])?(tokeni[sz]er?|secretary|require_auth)$",
     re.IGNORECASE,
 )
-_QUANTITY_NAME_PATTERN = re.compile(
+_NUMERIC_PROPERTY_NAME_PATTERN = re.compile(
     r"token[._-]?[a-z]|(password|secret|credential|key)s|(^|[._-])(per|max|min|num|n)[._-]"
     r"|((?<!ac)count|length|len|size|bytes|bits|rate|ttl|timeout|rounds|retries|share|fraction|proportion)$",
     re.IGNORECASE,
@@ -86,8 +86,8 @@ _PORT_AND_PATH_PATTERN = re.compile(r"[0-9]{2,5}/(?:[^@]*/|[^@]*[?&]\w+=[^@&]*)?
 _ASSIGNED_NAME_PATTERN = re.compile(r"""(?<![\w.-])(?P<name>[\w.-]++)(?: ?= ?|["']: ?(?=["']))""")
 _QUOTED_VALUE_PATTERN = r"""'((?>\\.|''|[^'\\])++)'|"((?>\\.|""|[^"\\])++)"|\{((?>\}\}|[^}])++)\}"""
 _URL_QUERY_VALUE_PATTERN = re.compile(r"([^&\s]+)")
-_VALUE_TO_SEMICOLON_PATTERN = re.compile(rf"{_QUOTED_VALUE_PATTERN}|([^;\n]+)")
-_VALUE_TO_SPACE_PATTERN = re.compile(rf"{_QUOTED_VALUE_PATTERN}|((?:\\ |\S)+)")
+_SEMICOLON_DELIMITED_VALUE_PATTERN = re.compile(rf"{_QUOTED_VALUE_PATTERN}|([^;\n]+)")
+_SPACE_DELIMITED_VALUE_PATTERN = re.compile(rf"{_QUOTED_VALUE_PATTERN}|((?:\\ |\S)+)")
 _AUTH_TOKEN_PATTERN = re.compile(r"\b(?:Bearer|Authorization: Basic) ([\w.~+/=-]{8,})")
 _AUTH_MECHANISM_PATTERN = re.compile(r"authMechanismProperties=([^&;\s]+)", re.IGNORECASE)
 _AUTH_PROPERTY_PATTERN = re.compile(r"(\w+)(?::|%3A)([^,]+)", re.IGNORECASE)
@@ -104,7 +104,7 @@ _MIN_SECRET_LENGTH = 4
 Shorter secrets would match unrelated text. They are masked only in context, as in ``password=abc`` or
 ``user:abc@host``.
 """
-_MIN_SUBSTRING_SECRET_LENGTH = 7
+_MIN_LENGTH_TO_MASK_INSIDE_WORDS = 7
 """The minimum length for masking a secret even inside a longer word."""
 
 _known_secrets: set[str] = set()
@@ -119,7 +119,7 @@ def is_secret(name: str, text: str = "") -> bool:
     """Return whether a property or flag appears to be a secret, judging by its name and, if given, its value."""
     if not _is_name_of_secret(name) or _BOOLEAN_VALUE_PATTERN.fullmatch(text.strip()):
         return False
-    return not (_QUANTITY_NAME_PATTERN.search(name) and _NUMERIC_VALUE_PATTERN.fullmatch(text.strip()))
+    return not (_NUMERIC_PROPERTY_NAME_PATTERN.search(name) and _NUMERIC_VALUE_PATTERN.fullmatch(text.strip()))
 
 
 @lru_cache(maxsize=1024)
@@ -154,7 +154,7 @@ def register_secrets(name: str, text: str, *, secret: bool = False) -> None:
     With ``secret``, the whole value is a secret regardless of the property's name.
     """
     spans = set(_secret_spans(text, name))
-    if _is_plain_name_property(name) and not secret:
+    if _is_non_address_property(name) and not secret:
         _known_non_secrets.update(
             text[begin:end]
             for begin, end in _password_spans(text, _ADDRESS_IN_TEXT_PATTERN)
@@ -210,15 +210,15 @@ def secret_fingerprint(secret: str) -> str:
     return hashlib.pbkdf2_hmac("sha256", secret.encode(errors="replace"), b"ycsbpy sweep", 20_000, 2).hex()
 
 
-def safe_text(text: str) -> str:
+def sanitize_for_output(text: str) -> str:
     """Mask secrets and replace terminal control characters in text from a driver, a server or a file."""
     return replace_control_chars(_mask_detected_secrets(_mask_known_secrets(text)))
 
 
-def sanitize_record_text(text: str) -> str:
+def sanitize_keys_and_values(text: str) -> str:
     """Mask registered secrets and replace control characters in text that contains database keys or values.
 
-    Unlike ``safe_text``, this does not mistake a key such as ``user:ann@example.com`` for credentials.
+    Unlike ``sanitize_for_output``, this does not mistake a key such as ``user:ann@example.com`` for credentials.
     """
     return replace_control_chars(_mask_known_secrets(text))
 
@@ -253,7 +253,9 @@ def _mask_known_secrets(text: str) -> str:
     for secret in sorted((secret for secret in tuple(_known_secrets) if secret in text), key=len, reverse=True):
         pattern = re.escape(secret)
         text = re.sub(
-            pattern if len(secret) >= _MIN_SUBSTRING_SECRET_LENGTH else rf"(?<![^\W_]){pattern}(?![^\W_])", MASK, text
+            pattern if len(secret) >= _MIN_LENGTH_TO_MASK_INSIDE_WORDS else rf"(?<![^\W_]){pattern}(?![^\W_])",
+            MASK,
+            text,
         )
     return text
 
@@ -298,7 +300,7 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
         yield from (one.span(2) for one in _AUTH_PROPERTY_PATTERN.finditer(text, *option.span(1)) if is_secret(one[1]))
     is_address = (
         bool(name)
-        and not _is_plain_name_property(name)
+        and not _is_non_address_property(name)
         and bool(_ADDRESS_NAME_PATTERN.search(name) or _SCHEME_OR_DSN_PATTERN.search(text))
     )
     for begin, end in _password_spans(text, _ADDRESS_IN_VALUE_PATTERN if is_address else _ADDRESS_IN_TEXT_PATTERN):
@@ -308,7 +310,7 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
             is_password = True
         else:
             is_password = not (
-                _is_plain_name_property(name)
+                _is_non_address_property(name)
                 or text[begin:end] in _known_non_secrets
                 or _IMAGE_TAG_OR_TIME_PATTERN.match(text, begin)
             )
@@ -316,7 +318,7 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
             yield begin, end
 
 
-def _is_plain_name_property(name: str) -> bool:
+def _is_non_address_property(name: str) -> bool:
     """Return whether a property is known not to hold a server address, such as ``label`` or ``keyprefix``.
 
     In these properties, a value like ``tikv:v8@prod`` should not be mistaken for ``user:password@host``.
@@ -331,9 +333,11 @@ def _secret_spans_in_assignments(text: str, is_hidden: Callable[[str, str], obje
     for name in _ASSIGNED_NAME_PATTERN.finditer(text):
         if name.start() >= end and is_hidden(name["name"], ""):
             before = text[max(0, name.start() - 2) : name.start()].rstrip()[-1:]
-            form = {"?": _URL_QUERY_VALUE_PATTERN, "&": _URL_QUERY_VALUE_PATTERN, ";": _VALUE_TO_SEMICOLON_PATTERN}.get(
-                before, _VALUE_TO_SPACE_PATTERN
-            )
+            form = {
+                "?": _URL_QUERY_VALUE_PATTERN,
+                "&": _URL_QUERY_VALUE_PATTERN,
+                ";": _SEMICOLON_DELIMITED_VALUE_PATTERN,
+            }.get(before, _SPACE_DELIMITED_VALUE_PATTERN)
             value = form.match(text, name.end())
             if value and is_hidden(name["name"], value[value.lastindex or 0]):
                 begin, end = value.span(value.lastindex or 0)

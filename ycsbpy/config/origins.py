@@ -10,7 +10,7 @@ from __future__ import annotations
 from enum import StrEnum, unique
 from typing import Self
 
-__all__ = ["FileOrigin", "Origin", "builtin_workload_of", "is_origin_one_of", "is_set_by_resumed_load"]
+__all__ = ["FileOrigin", "Origin", "builtin_workload_of", "is_origin_one_of", "is_setting_from_resumed_load"]
 
 
 @unique
@@ -26,18 +26,18 @@ class Origin(StrEnum):
     """The value is implied by the scheme of the database URL (the text before ``://``). Any user setting overrides
     it."""
     SCENARIO = "the scenario"
-    DEFAULT_BATCH_SIZE = "the size of the load"
+    DERIVED_FROM_LOAD_SIZE = "the size of the load"
     """A ``batch.size`` that was chosen automatically."""
-    DETECTED_SIZE = "the contents of the tables"
+    DETECTED_FROM_TABLES = "the contents of the tables"
     """The setting is a data size, which the workload script detected by inspecting the existing tables."""
-    PARTIAL_LOAD = "a load in parts"
+    MULTIPART_LOAD_DEFAULT = "a load in parts"
     """The setting was chosen automatically because the table is loaded in parts, by several ``ycsbpy load``
     commands."""
-    USER_TABLES = "your tables"
+    READ_FROM_EXISTING_TABLES = "your tables"
     """The setting was read from tables that the user had loaded before starting ``ycsbpy sweep``."""
     RESUME = "--resume"
     """A value that a resumed load restored from its checkpoint."""
-    RESUME_REWRITE = "--resume, which repeats records"
+    RESUME_REINSERTING_RECORDS = "--resume, which repeats records"
     """The setting (``insertcount``) was computed by ``load --resume``, and may cover records that already exist.
 
     The loading code checks for this enum member to find out that it may be inserting records for the second time.
@@ -67,9 +67,9 @@ def is_origin_one_of(origin: str, *members: Origin) -> bool:
     return isinstance(origin, Origin) and origin in members
 
 
-def is_set_by_resumed_load(origin: str) -> bool:
+def is_setting_from_resumed_load(origin: str) -> bool:
     """Return whether a setting's value was computed by ``load --resume``, which continues an interrupted load."""
-    return is_origin_one_of(origin, Origin.RESUME, Origin.RESUME_REWRITE)
+    return is_origin_one_of(origin, Origin.RESUME, Origin.RESUME_REINSERTING_RECORDS)
 
 
 def builtin_workload_of(origin: str) -> str:

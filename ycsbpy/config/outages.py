@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
-__all__ = ["load_retry_delays", "max_load_outage_seconds", "max_timed_run_outage_seconds"]
+__all__ = ["load_retry_delays", "max_load_outage_seconds", "max_run_outage_seconds"]
 
 _LOAD_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8)
 _MAX_LOAD_OUTAGE_S = 600.0
@@ -35,7 +35,7 @@ def max_load_outage_seconds(config: Config) -> float:
     return config.number("giveupafter")
 
 
-def max_timed_run_outage_seconds(config: Config) -> float:
+def max_run_outage_seconds(config: Config) -> float:
     """Return how many seconds a fixed-duration run waits for an unresponsive database before aborting; 0 for no limit.
 
     The limit is the property ``giveupafter``. Its default does not apply in go-ycsb compatibility mode. Nor does it

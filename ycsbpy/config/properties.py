@@ -27,9 +27,16 @@ from ycsbpy.config.values import Kind
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["MAX_COUNT", "MAX_FIELD_BYTES", "MAX_PRE_SPLIT_REGIONS", "PROPERTIES", "PROPERTY_TABLE", "find_property"]
+__all__ = [
+    "MAX_FIELD_BYTES",
+    "MAX_PRE_SPLIT_REGIONS",
+    "MAX_RECORDS_OR_OPERATIONS",
+    "PROPERTIES",
+    "PROPERTY_TABLE",
+    "find_property",
+]
 
-MAX_COUNT = 2**60
+MAX_RECORDS_OR_OPERATIONS = 2**60
 """The maximum number of records or operations. It is far below 2^64, so sums of counts cannot overflow."""
 MAX_FIELD_BYTES = 2**30
 """The maximum length of a value in bytes."""
@@ -64,7 +71,7 @@ def _define_count_property(
         section,
         _GO_AND_JAVA_YCSB,
         minimum=0,
-        maximum=MAX_COUNT,
+        maximum=MAX_RECORDS_OR_OPERATIONS,
         example=example,
         unset=unset,
         differs=differs,
@@ -95,7 +102,7 @@ def _define_ignored_property(
     return Property(name, kind, default, "", _OTHER_TOOLS_SECTION, tools, ignored=why, affects_result=False)
 
 
-_RECORD_PROPERTIES = (
+_DATASET_PROPERTIES = (
     Property(
         "ignoremanifest",
         Kind.BOOL,
@@ -726,7 +733,7 @@ _IGNORED_PROPERTIES = (
 )
 
 PROPERTIES: tuple[Property, ...] = (
-    *_RECORD_PROPERTIES,
+    *_DATASET_PROPERTIES,
     *_OPERATION_PROPERTIES,
     *_RUN_PROPERTIES,
     *MEASUREMENT_PROPERTIES,

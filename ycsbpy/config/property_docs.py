@@ -8,7 +8,7 @@ from ycsbpy.config.values import Kind, format_value
 __all__ = [
     "describe_allowed_values",
     "describe_support_in_other_tools",
-    "format_supporting_tools",
+    "format_ycsb_compatibility",
     "unsupported_values",
 ]
 
@@ -38,7 +38,7 @@ def describe_support_in_other_tools(entry: Property) -> str:
     return f"also in {' and '.join(tool.value for tool in entry.tools)}" if entry.tools else "only here"
 
 
-def format_supporting_tools(entry: Property) -> str:
+def format_ycsb_compatibility(entry: Property) -> str:
     """Return which other YCSB implementations have this property, such as "go-ycsb, YCSB", or "only here" if none
     does."""
     return ", ".join(tool.value for tool in Tool if tool in entry.tools) or "only here"

@@ -432,7 +432,7 @@ def _record_range(config: Config) -> tuple[int, int, int]:
 
     Zero counts are accepted here, because not every command needs records.
     """
-    recordcount, insertstart = config._total_load_count(), config.integer("insertstart")  # noqa: SLF001  ours
+    recordcount, insertstart = config._total_records_to_load(), config.integer("insertstart")  # noqa: SLF001  ours
     insertcount = config.optional_integer("insertcount")
     if recordcount == 0 and insertstart:
         start = _format_value_and_origin(config, "insertstart")

@@ -43,7 +43,7 @@ class Shard:
         """Return how many of the first ``total`` operations belong to this shard."""
         return (total - self.index + self.count - 1) // self.count
 
-    def job_operation_numbers(self, first: int, count: int) -> range:
+    def to_global_operation_numbers(self, first: int, count: int) -> range:
         """Convert ``count`` shard-local operation numbers, starting at ``first``, to their numbers in the whole job.
 
         For example, operations 0, 1 and 2 of shard 1/4 are operations 1, 5 and 9 of the job.

@@ -21,7 +21,7 @@ from ycsbpy.config.property_class import Section
 from ycsbpy.config.property_docs import (
     describe_allowed_values,
     describe_support_in_other_tools,
-    format_supporting_tools,
+    format_ycsb_compatibility,
     unsupported_values,
 )
 from ycsbpy.drivers.server_names import SERVERS
@@ -86,7 +86,7 @@ def properties_page() -> str:
     parts.append(f"## {Section.PEERS.value}\n")
     parts.append("Setting one of these to a value other than its default prints a warning.\n")
     rows = [
-        (_code(entry.name), _code(entry.default), entry.ignored, format_supporting_tools(entry)) for entry in ignored
+        (_code(entry.name), _code(entry.default), entry.ignored, format_ycsb_compatibility(entry)) for entry in ignored
     ]
     parts.append(_table(("Property", "Default", "Why it has no effect", "Known to"), rows))
     return "\n".join(parts)
@@ -158,7 +158,7 @@ def _page_row(entry: Property) -> tuple[str, str, str, str, str]:
         default,
         describe_allowed_values(entry, code=True),
         meaning,
-        format_supporting_tools(entry),
+        format_ycsb_compatibility(entry),
     )
 
 

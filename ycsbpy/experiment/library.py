@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config import Placed
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
 from ycsbpy.experiment.execute import run_sweep
 from ycsbpy.experiment.plan import SweepOptions, SweepPlan, parse_vary_option
@@ -71,7 +71,7 @@ def sweep(
 
     def notify(line: str) -> None:
         if not quiet:
-            sys.stderr.write(f"{safe_text(line)}\n")
+            sys.stderr.write(f"{sanitize_for_output(line)}\n")
 
     given = [files] if isinstance(files, str | Path | Scenario) else files
     fleet = None if workers is None else str(workers)

@@ -115,7 +115,9 @@ class SweepTables:
         names = sorted(lifecycle_for(config).declared_tables)
         line = f"using your {printable(', '.join(names), 400) or _describe_tables(case, config.text('table'))}"
         if size := {
-            name: text for name, text in config.everything().items() if config.origin(name) is Origin.USER_TABLES
+            name: text
+            for name, text in config.everything().items()
+            if config.origin(name) is Origin.READ_FROM_EXISTING_TABLES
         }:
             line += f" with {printable(variant_name(size), 400)}"
         self._notify(

@@ -16,7 +16,7 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
-from ycsbpy.config.json_lines import get_field_from_choices, get_field_of_type, parse_json_object
+from ycsbpy.config.json_lines import get_enum_field, get_field_of_type, parse_json_object
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import Outcome
@@ -128,8 +128,8 @@ def _parse_nanoseconds(line: dict[str, Any], name: str) -> int:
 
 def _parse_call(line: dict[str, Any]) -> HistoryCall | None:
     writes, outcome = (
-        get_field_from_choices(line, "kind", _IS_WRITE_BY_KIND),
-        get_field_from_choices(line, "outcome", _OUTCOME_BY_NAME),
+        get_enum_field(line, "kind", _IS_WRITE_BY_KIND),
+        get_enum_field(line, "outcome", _OUTCOME_BY_NAME),
     )
     if not writes and outcome not in (Outcome.OK, Outcome.NOT_FOUND):
         return None

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
 from ycsbpy.config.no_effect_warnings import no_effect_warning
-from ycsbpy.config.origins import is_set_by_resumed_load
+from ycsbpy.config.origins import is_setting_from_resumed_load
 from ycsbpy.drivers.capabilities import JobIntent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import require_async_driver
@@ -115,7 +115,7 @@ def summarize_job_for_driver(job: Job, warn: Notify, *, is_new: bool) -> JobInte
         max_record_bytes=settings.largest_record if settings else 0,
         warn=warn,
         max_key_bytes=_max_key_length(settings) if settings else 0,
-        resumes_load=is_set_by_resumed_load(job.config.origin("insertstart")),
+        resumes_load=is_setting_from_resumed_load(job.config.origin("insertstart")),
         verifies_data=job.needs_existing_data,
         database=job.database,
     )

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.outages import load_retry_delays, max_load_outage_seconds, max_timed_run_outage_seconds
+from ycsbpy.config.outages import load_retry_delays, max_load_outage_seconds, max_run_outage_seconds
 from ycsbpy.config.settings import RunSettings, allows_eviction
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
@@ -53,7 +53,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     if job.command == "load":
         measured = with_load_steps(_with_load_retries(measured, job), job.workload)
     elif settings.max_seconds or settings.stages:
-        measured = replace(measured, max_outage_s=max_timed_run_outage_seconds(job.config))
+        measured = replace(measured, max_outage_s=max_run_outage_seconds(job.config))
     if settings.stages:
         times = make_relative_schedule(measured)
         assert times is not None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.errors import (
     Interrupted,
     RunError,
@@ -80,7 +80,7 @@ class RunningJob:
     def warn(self, line: str) -> None:
         """Show a warning now, and keep it for the report."""
         self.warnings.append(line)
-        self.notify(f"warning: {safe_text(line)}")
+        self.notify(f"warning: {sanitize_for_output(line)}")
 
     def warn_once(self, line: str) -> None:
         """Show and record a warning, unless the same warning was already given."""

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from enum import StrEnum, auto
 from typing import TYPE_CHECKING, Self
 
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, ObjectiveMissed, RunError, YcsbpyError
 from ycsbpy.measure.diagnosis import EVICTIONS_RULE, RESTART_RULE
 
@@ -192,7 +192,7 @@ class Problem:
 
     def __post_init__(self) -> None:
         for name in ("title", "text"):  # they can quote drivers, servers and files
-            object.__setattr__(self, name, safe_text(getattr(self, name)))
+            object.__setattr__(self, name, sanitize_for_output(getattr(self, name)))
         object.__setattr__(self, "kind", str(self.kind) or self.title.lower().replace(" ", "_"))
         object.__setattr__(self, "cause", str(self.cause))
 

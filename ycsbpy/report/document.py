@@ -18,7 +18,14 @@ from importlib.metadata import PackageNotFoundError, version
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.input_files import MIB, file_name, read_json
-from ycsbpy.config.masking import MASK, mask_command_line, masked, register_secrets, replace_control_chars, safe_text
+from ycsbpy.config.masking import (
+    MASK,
+    mask_command_line,
+    masked,
+    register_secrets,
+    replace_control_chars,
+    sanitize_for_output,
+)
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import VersionedFormat
@@ -175,21 +182,26 @@ def _sanitize_fields(document: Document) -> dict[str, Any]:
         }
     if arguments := document.environment.get("arguments"):
         safe["environment"] = {**document.environment, "arguments": mask_command_line(arguments)}
-    safe["warnings"] = tuple(map(safe_text, document.warnings))
-    safe["proofs"] = tuple(map(safe_text, document.proofs))
-    safe["unchecked"] = safe_text(document.unchecked)
-    safe["events"] = tuple(replace(event, text=safe_text(event.text)) for event in document.events)
+    safe["warnings"] = tuple(map(sanitize_for_output, document.warnings))
+    safe["proofs"] = tuple(map(sanitize_for_output, document.proofs))
+    safe["unchecked"] = sanitize_for_output(document.unchecked)
+    safe["events"] = tuple(replace(event, text=sanitize_for_output(event.text)) for event in document.events)
     safe["phases"] = tuple(map(_sanitize_phase, document.phases))
     return safe
 
 
 def _sanitize_phase(phase: Summary) -> Summary:
-    errors = tuple(replace(one, error=safe_text(one.error), example=safe_text(one.example)) for one in phase.errors)
+    errors = tuple(
+        replace(one, error=sanitize_for_output(one.error), example=sanitize_for_output(one.example))
+        for one in phase.errors
+    )
     attempts = phase.attempts
     if attempts is not None:
-        attempts = replace(attempts, failed=added({safe_text(name): n} for name, n in attempts.failed.items()))
+        attempts = replace(
+            attempts, failed=added({sanitize_for_output(name): n} for name, n in attempts.failed.items())
+        )
     stores = {store: replace_control_chars(address) for store, address in phase.stores.items()}
-    example = safe_text(phase.integrity_example)
+    example = sanitize_for_output(phase.integrity_example)
     return replace(phase, errors=errors, attempts=attempts, stores=stores, integrity_example=example)
 
 

@@ -56,7 +56,8 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
         methods = phase.retries.wrap_async(methods, custom_kinds)
     clients = _CoroutineClients(phase, methods)
     tasks = [
-        clients.start_client_task(number) for number in plan.shard.job_operation_numbers(0, plan.active_client_count)
+        clients.start_client_task(number)
+        for number in plan.shard.to_global_operation_numbers(0, plan.active_client_count)
     ]
     watchdog = asyncio.create_task(clients.stop_at_deadline()) if phase.dispenser.schedule else None
 

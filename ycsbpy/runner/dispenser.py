@@ -77,7 +77,7 @@ class OperationDispenser(OperationDispenserBase):
         """
         if self.schedule is None:
             return ()
-        numbers = self.shard.job_operation_numbers(
+        numbers = self.shard.to_global_operation_numbers(
             self.operations_begun + self.dropped, self.count_unstarted().dropped - self.dropped
         )
         return self.schedule.overdue_wait_times(numbers, self.stopped_ns)

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.drivers.transient_errors import ALWAYS_RETRIED_ERRORS, TRANSIENT_ERRORS
 from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
@@ -158,7 +158,10 @@ class EngineCountsReader:
             for store_id, service, failed in engine.take_store_counts()
         }
         lost = [LostStore(*store) for store in engine.lost_stores()]
-        errors = [(kind, outcome, name, count, safe_text(text)) for kind, outcome, name, count, text in engine.errors()]
+        errors = [
+            (kind, outcome, name, count, sanitize_for_output(text))
+            for kind, outcome, name, count, text in engine.errors()
+        ]
         begun, violations, example = int(totals["begun"]), int(totals["violations"]), str(totals["violation"])
         return EngineCounts(
             begun, violations, example, errors, lost, stores, engine.take_latency_breakdown(), engine.take_key_sample()

@@ -204,7 +204,10 @@ class OperationPregenerator:
         plan, queue = self._plan, self.queue
         try:
             queue.generate_operations(
-                generate, plan.phase, plan.shard.job_operation_numbers(queue.count, count - queue.count), plan.batch > 1
+                generate,
+                plan.phase,
+                plan.shard.to_global_operation_numbers(queue.count, count - queue.count),
+                plan.batch > 1,
             )
         except _OrderDependentInsertsError:
             pass  # ``_unsupported_reason`` reports it
@@ -223,7 +226,7 @@ class OperationPregenerator:
         self._watch.late_ns += max(0, min(now_ns, deadline_ns or now_ns) - max(waiting_since_ns, due_ns))
 
     def _operation_number_at(self, index: int) -> int:
-        return self._plan.shard.job_operation_numbers(index, 1)[0]
+        return self._plan.shard.to_global_operation_numbers(index, 1)[0]
 
     # -- after the engine has ended
 

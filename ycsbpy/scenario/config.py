@@ -80,7 +80,7 @@ class ScenarioConfig(LoadConfig):
         return _with_computed_transaction_modes(traits.without_unused_steps(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
-        return is_origin_one_of(self.origin(name), Origin.SCENARIO, Origin.DEFAULT_BATCH_SIZE)
+        return is_origin_one_of(self.origin(name), Origin.SCENARIO, Origin.DERIVED_FROM_LOAD_SIZE)
 
     def table_properties(self) -> Sequence[str]:
         scenario = self.scenario
@@ -159,7 +159,7 @@ class ScenarioConfig(LoadConfig):
                 no_effect_warning("batch.size", "it is for the scenario's load")
             )
         if command == "load" and not self.was_set("batch.size"):
-            return config.with_value("batch.size", str(self.default_batch_size()), Origin.DEFAULT_BATCH_SIZE)
+            return config.with_value("batch.size", str(self.default_batch_size()), Origin.DERIVED_FROM_LOAD_SIZE)
         return config
 
     def make_workload(self, seed: int) -> ScenarioWorkload:

@@ -6,7 +6,7 @@ import textwrap
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
@@ -174,7 +174,7 @@ def _format_operation(operation: SimulatedOperation) -> Iterator[str]:
     if operation.needs_real_server:
         yield "  what follows depends on the server's responses"
     if operation.result.outcome:
-        yield f"  failed: {safe_text(operation.result.detail or operation.result.error)}"
+        yield f"  failed: {sanitize_for_output(operation.result.detail or operation.result.error)}"
 
 
 def _format_database_call(call: RecordedCall) -> list[str]:

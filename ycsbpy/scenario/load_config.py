@@ -6,7 +6,7 @@ from abc import abstractmethod
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.origins import Origin, is_set_by_resumed_load
+from ycsbpy.config.origins import Origin, is_setting_from_resumed_load
 from ycsbpy.errors import UsageError
 from ycsbpy.workload.registry import ConfigWithWorkload
 
@@ -72,7 +72,7 @@ class LoadConfig(ConfigWithWorkload):
 
     def has_explicit_batch_size(self) -> bool:
         """Whether the user or the scenario's properties have set ``batch.size``."""
-        return self.origin("batch.size") is not Origin.DEFAULT_BATCH_SIZE and not is_set_by_resumed_load(
+        return self.origin("batch.size") is not Origin.DERIVED_FROM_LOAD_SIZE and not is_setting_from_resumed_load(
             self.origin("batch.size")
         )
 
@@ -119,23 +119,23 @@ class LoadConfig(ConfigWithWorkload):
         return self.scenario._traits.table_size_detector is not None  # noqa: SLF001  ours
 
     def has_detected_table_size(self) -> bool:
-        return any(self.origin(name) is Origin.DETECTED_SIZE for name in self.settings)
+        return any(self.origin(name) is Origin.DETECTED_FROM_TABLES for name in self.settings)
 
     def is_resumed_load(self) -> bool:
-        return is_set_by_resumed_load(self.origin("insertstart"))
+        return is_setting_from_resumed_load(self.origin("insertstart"))
 
-    def _format_load_position(self, number: int) -> str:
+    def _format_record_number(self, number: int) -> str:
         if not self.has_sequential_steps:
-            return super()._format_load_position(number)
+            return super()._format_record_number(number)
         for step, numbers in self.load_step_ranges():
             if number in numbers:
                 index = number - numbers.start
                 return f"record {index:,} of {step.name}" if index else f"the first missing record of {step.name}"
         return "after_load"
 
-    def _total_load_count(self) -> int:
+    def _total_records_to_load(self) -> int:
         if not (steps := self.load_step_ranges()):
-            return super()._total_load_count()
+            return super()._total_records_to_load()
         return steps[-1].record_numbers.stop + int(self.has_after_load_hooks)
 
     def validate_load_settings(self) -> None:
@@ -145,7 +145,7 @@ class LoadConfig(ConfigWithWorkload):
         - The load's steps must run in order, but the records are divided among separate commands, as with ``--shard``.
           Unlike ``--workers``, separate commands cannot wait for each other between steps.
         """
-        if self.integer("recordcount") and not self._total_load_count():
+        if self.integer("recordcount") and not self._total_records_to_load():
             raise UsageError("each load step has the count 0, so there is nothing to load")
         if self.has_sequential_steps and (name := self.setting_that_limits_load_range()):
             reason = "the parts of this load would not wait for each other, which its steps and after_load need"
@@ -159,5 +159,10 @@ class LoadConfig(ConfigWithWorkload):
             return "shard"
         names = ("insertstart", "insertcount")
         return next(
-            (name for name in names if not self.is_default(name) and not is_set_by_resumed_load(self.origin(name))), ""
+            (
+                name
+                for name in names
+                if not self.is_default(name) and not is_setting_from_resumed_load(self.origin(name))
+            ),
+            "",
         )

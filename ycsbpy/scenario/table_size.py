@@ -43,6 +43,6 @@ async def with_detected_table_size(config: LoadConfig, driver: DriverBase) -> Co
     values = {name: format_value(value) for name, value in found.items() if name not in given}
     completed: Config = config
     for name, text in values.items():
-        completed = completed.with_value(name, text, Origin.DETECTED_SIZE)
+        completed = completed.with_value(name, text, Origin.DETECTED_FROM_TABLES)
     used = ", ".join(f"{name}={text}" for name, text in values.items())
     return completed.with_warning(f"using {used}, as found in the tables") if values else config

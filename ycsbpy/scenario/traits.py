@@ -106,7 +106,7 @@ def adjust_for_partial_load(config: LoadConfig) -> Config:
     values = {name: format_value(value) for name, value in declared.items() if not config.was_set(name)}
     adapted: Config = config
     for name, text in values.items():
-        adapted = adapted.with_value(name, text, Origin.PARTIAL_LOAD)
+        adapted = adapted.with_value(name, text, Origin.MULTIPART_LOAD_DEFAULT)
     used = ", ".join(f"{name}={text}" for name, text in values.items())
     return adapted.with_warning(f"a load in parts uses {used}; to keep the defaults, load with --workers")
 
@@ -117,7 +117,7 @@ def partial_load_parameters(config: Config) -> list[str]:
 
     The user did not choose these values, so it is no error if an existing table was loaded with different ones.
     """
-    return [name for name in config.settings if config.origin(name) is Origin.PARTIAL_LOAD]
+    return [name for name in config.settings if config.origin(name) is Origin.MULTIPART_LOAD_DEFAULT]
 
 
 def validation_warnings(config: LoadConfig, command: Command) -> list[str]:

@@ -198,7 +198,7 @@ class ScenarioWorkload(OperationChooser, Workload):
     def records(self) -> range:
         """The range of records to load, numbered consecutively across all load steps."""
         first, count = self.config.integer("insertstart"), self.config.optional_integer("insertcount")
-        return range(first, first + count if count else self.config._total_load_count())  # noqa: SLF001  ours
+        return range(first, first + count if count else self.config._total_records_to_load())  # noqa: SLF001  ours
 
     @property
     def load_uses_key_value_api(self) -> bool:

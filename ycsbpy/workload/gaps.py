@@ -6,7 +6,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -89,7 +89,9 @@ class RecordGaps:
     def exclude_range(self, records: range) -> RecordGaps:
         if not records:
             return self
-        return self.clip_to_range(range(records.start)) | self.clip_to_range(range(records.stop, MAX_COUNT))
+        return self.clip_to_range(range(records.start)) | self.clip_to_range(
+            range(records.stop, MAX_RECORDS_OR_OPERATIONS)
+        )
 
     def count_records_outside_gaps(self, records: range) -> int:
         """Count the records of a range that are outside all gaps."""

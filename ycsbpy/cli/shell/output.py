@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cli.shell.language import COMMANDS, escape_bytes, quote_bytes
 from ycsbpy.cli.terminal.columns import format_columns
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -82,7 +82,7 @@ def format_result_json(command: str, table: str, key: bytes, result: Result) -> 
             for record_key, row in zip(keys, result.rows, strict=True)
         ]
     if result.error:
-        payload |= {"error": safe_text(result.error), "detail": safe_text(result.detail)}
+        payload |= {"error": sanitize_for_output(result.error), "detail": sanitize_for_output(result.detail)}
     line = json.dumps(payload, ensure_ascii=False)
     return "".join(char if char.isprintable() else json.dumps(char)[1:-1] for char in line)
 

@@ -16,7 +16,7 @@ from ycsbpy.cli.shell.language import (
     quote_bytes,
 )
 from ycsbpy.cli.shell.output import format_record, format_records, format_result_json, help_lines
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.rowcodec import table_prefix
 from ycsbpy.errors import DriverError, RunError, UsageError, did_you_mean
@@ -126,7 +126,7 @@ class Shell:
 
     def _raise_if_failed(self, method: str, key: bytes, result: Result) -> None:
         what = f"{method} {quote_bytes(key)}"
-        why = ": ".join(safe_text(part) for part in (result.error, " ".join(result.detail.split())) if part)
+        why = ": ".join(sanitize_for_output(part) for part in (result.error, " ".join(result.detail.split())) if part)
         match result.outcome:
             case Outcome.FAILED:
                 raise RunError(f"{what}: failed: {why}")

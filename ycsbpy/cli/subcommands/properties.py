@@ -13,7 +13,7 @@ import click
 from ycsbpy.cli.completion import completers
 from ycsbpy.cli.terminal.columns import format_columns
 from ycsbpy.config.properties import PROPERTIES, find_property
-from ycsbpy.config.property_docs import describe_allowed_values, format_supporting_tools, unsupported_values
+from ycsbpy.config.property_docs import describe_allowed_values, format_ycsb_compatibility, unsupported_values
 from ycsbpy.errors import UsageError, did_you_mean
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ def properties(name: str | None, search: str | None, as_json: bool) -> None:
         click.echo("\n".join(format_property_list(entries, min(MAX_LINE_WIDTH, shutil.get_terminal_size().columns))))
     else:
         rows = [
-            (entry.name, _format_default(entry), format_supporting_tools(entry), _first_sentence(entry))
+            (entry.name, _format_default(entry), format_ycsb_compatibility(entry), _first_sentence(entry))
             for entry in entries
         ]
         click.echo("\n".join(format_columns(("Property", "Default", "Known to", "Meaning"), rows)))
@@ -104,7 +104,7 @@ def _format_details(entry: Property) -> list[str]:
         ("default", f"unset: {entry.unset}" if entry.default is None else _format_default(entry)),
         ("why", entry.differs),
         ("flag", entry.flag),
-        ("known to", format_supporting_tools(entry)),
+        ("known to", format_ycsb_compatibility(entry)),
         ("not yet", ", ".join(unsupported_values(entry))),
         ("refused", " ".join(refusal.sentence for refusal in entry.refused)),
         ("no effect", entry.ignored),

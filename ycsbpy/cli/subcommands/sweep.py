@@ -21,7 +21,7 @@ from ycsbpy.cli.flags.options import (
 )
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.terminal.signals import exit_immediately
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.experiment.data_plan import SweepDatasetPlanner
 from ycsbpy.experiment.execute import run_sweep
 from ycsbpy.experiment.folder import SweepFolder
@@ -54,7 +54,7 @@ class _SweepProgressPrinter(NullObserver):
         self._printed_warnings: set[str] = set()
 
     def notify(self, text: str) -> None:
-        text = echo.wrap_for_terminal(safe_text(text), sys.stderr)
+        text = echo.wrap_for_terminal(sanitize_for_output(text), sys.stderr)
         with suppress(OSError):  # a closed terminal must not abort the sweep
             if self.line is None:
                 click.echo(text, err=True)

@@ -17,7 +17,7 @@ from ycsbpy.cli.terminal import echo
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config.builtin_workloads import is_scenario_script
 from ycsbpy.config.database_url import is_url
-from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_names
 from ycsbpy.errors import NotSupportedError, UsageError
@@ -43,7 +43,12 @@ _PHASE_BY_NAME = {"load": Phase.LOAD, "run": Phase.RUN}
     "--phase", type=click.Choice(list(_PHASE_BY_NAME)), default="run", show_default=True, help="Phase to print."
 )
 @click.option(
-    "--from", "first", type=click.IntRange(0, MAX_COUNT), default=0, metavar="I", help="First operation, from 0."
+    "--from",
+    "first",
+    type=click.IntRange(0, MAX_RECORDS_OR_OPERATIONS),
+    default=0,
+    metavar="I",
+    help="First operation, from 0.",
 )
 @click.option(
     "--count",

@@ -32,19 +32,19 @@ class CliError(click.ClickException):
         self.exit_code = error.exit_code  # type: ignore[misc]  # click declares it as a class attribute
 
     def show(self, file: IO[Any] | None = None) -> None:
-        from ycsbpy.config.masking import safe_text
+        from ycsbpy.config.masking import sanitize_for_output
 
         stream = file or sys.stderr
-        click.echo(wrap_for_terminal(f"ycsbpy: {safe_text(self.message)}", stream), file=stream)
+        click.echo(wrap_for_terminal(f"ycsbpy: {sanitize_for_output(self.message)}", stream), file=stream)
 
 
 class CliUsageError(click.UsageError):
     """A click usage error whose message is sanitized and wrapped. It is printed after the command's usage line."""
 
     def __init__(self, error: click.UsageError) -> None:
-        from ycsbpy.config.masking import safe_text
+        from ycsbpy.config.masking import sanitize_for_output
 
-        line = wrap_for_terminal(f"Error: {safe_text(error.format_message())}", sys.stderr)
+        line = wrap_for_terminal(f"Error: {sanitize_for_output(error.format_message())}", sys.stderr)
         super().__init__(line.removeprefix("Error: "), error.ctx)
 
 
@@ -72,13 +72,13 @@ def _wrap_line(line: str, width: int) -> str:
 
 def notify(text: str) -> None:
     """Print a message on standard error."""
-    from ycsbpy.config.masking import safe_text
+    from ycsbpy.config.masking import sanitize_for_output
 
-    click.echo(wrap_for_terminal(safe_text(text), sys.stderr), err=True)
+    click.echo(wrap_for_terminal(sanitize_for_output(text), sys.stderr), err=True)
 
 
 def print_result(text: str) -> None:
     """Print a result to standard output, masking known secrets but not record keys that merely resemble credentials."""
-    from ycsbpy.config.masking import sanitize_record_text
+    from ycsbpy.config.masking import sanitize_keys_and_values
 
-    click.echo(wrap_for_terminal(sanitize_record_text(text), sys.stdout))
+    click.echo(wrap_for_terminal(sanitize_keys_and_values(text), sys.stdout))

@@ -12,7 +12,7 @@ import click
 
 from ycsbpy.cli.terminal.echo import wrap_for_terminal
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import Latency
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import (
@@ -97,7 +97,7 @@ class ResultPrinter(ABC):
 
     def notify(self, text: str) -> None:
         """Print a message to standard error."""
-        text = safe_text(text)
+        text = sanitize_for_output(text)
         self._printed_messages.add(text.removeprefix(_WARNING_PREFIX))
         if self._live_line is not None:
             self._live_line.print(wrap_for_terminal(text, sys.stderr), whole=True)
@@ -145,7 +145,7 @@ class ResultPrinter(ABC):
 
     def _is_on_screen(self, warning: object) -> bool:
         """Return whether the warning was already printed during the run."""
-        return safe_text(str(warning)) in self._printed_messages
+        return sanitize_for_output(str(warning)) in self._printed_messages
 
     def _print_stdout(self, text: str) -> None:
         """Print to standard output. On a terminal, the text appears above the live progress line."""
@@ -179,7 +179,7 @@ class HumanReadablePrinter(ResultPrinter):
 
     def _is_on_screen(self, warning: object) -> bool:
         """Return whether the warning was printed during the run and has not scrolled off the screen."""
-        text = safe_text(str(warning))
+        text = sanitize_for_output(str(warning))
         return text in self._printed_messages and self._lines_since_message.get(text, 0) < _ASSUMED_SCREEN_LINES
 
     def print_result(self, document: Document) -> None:
@@ -189,7 +189,7 @@ class HumanReadablePrinter(ResultPrinter):
             properties = format_properties(self._job.display_properties(include_defaults=True))
             click.echo("\n".join(properties))
         problems = [one for one in document.headlines if one.exit_code or not self._is_on_screen(one)]
-        known = set(map(safe_text, self._job.warnings))
+        known = set(map(sanitize_for_output, self._job.warnings))
         warnings = [
             text for text in non_problem_warnings(document) if text not in known and not self._is_on_screen(text)
         ]

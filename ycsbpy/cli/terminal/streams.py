@@ -131,9 +131,9 @@ def _show_traceback(_kind: object, error: BaseException, _traceback: object) -> 
     """Print an uncaught exception with secrets masked, because a driver's exception may contain a password."""
     import traceback
 
-    from ycsbpy.config.masking import safe_text
+    from ycsbpy.config.masking import sanitize_for_output
 
-    sys.stderr.write(safe_text("".join(traceback.format_exception(error))))
+    sys.stderr.write(sanitize_for_output("".join(traceback.format_exception(error))))
 
 
 def _reopen_closed_streams() -> None:

@@ -7,7 +7,7 @@ from abc import ABC, abstractmethod
 from collections import deque
 from typing import Generic, TypeVar
 
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.engine_adapter import NeedsPythonError
@@ -24,7 +24,7 @@ _MIN_POOL_SIZE = 8
 
 def one_line_message(error: BaseException) -> str:
     """Return an exception's message on one line, with secrets redacted."""
-    return safe_text(" ".join(str(error).split())) or type(error).__name__
+    return sanitize_for_output(" ".join(str(error).split())) or type(error).__name__
 
 
 class Connector(ABC, Generic[C]):

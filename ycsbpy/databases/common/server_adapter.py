@@ -7,7 +7,7 @@ from abc import abstractmethod
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.drivers.engine_adapter import EngineAdapter
@@ -194,7 +194,7 @@ class ServerAdapter(EngineAdapter):
         result, after = self.classify_error(code, message), _KEEP_CONNECTION
         if result is None:
             result, after = (
-                Result(Outcome.UNKNOWN, error="connection_lost", detail=safe_text(message)),
+                Result(Outcome.UNKNOWN, error="connection_lost", detail=sanitize_for_output(message)),
                 _CLOSE_CONNECTION,
             )
         elif self.reconnects.is_failover_error(result) or result.error in self.failover_errors:

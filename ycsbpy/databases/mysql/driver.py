@@ -14,7 +14,7 @@ from asyncmy.constants import CLIENT, ER
 from asyncmy.errors import MySQLError
 
 from ycsbpy.config.database_url import drop_empty_values
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import Origin, is_origin_one_of
 from ycsbpy.config.property_class import Property, Tool
@@ -267,7 +267,9 @@ class _MysqlDialect(Dialect):
         cause = error.__cause__
         if isinstance(cause, OSError):
             return cause.strerror or super().error_message(cause)
-        return safe_text(" ".join(str(error.args[-1]).split())) if error.args else super().error_message(error)
+        return (
+            sanitize_for_output(" ".join(str(error.args[-1]).split())) if error.args else super().error_message(error)
+        )
 
     def classify_error(self, error: Exception) -> Result | None:
         sqlstate = getattr(error, "sqlstate", None)
@@ -276,7 +278,7 @@ class _MysqlDialect(Dialect):
         return self.error_result(error.args[0], sqlstate, str(error.args[-1]))
 
     def error_result(self, number: int, sqlstate: str, message: str) -> Result | None:
-        detail = safe_text(" ".join(message.split()))
+        detail = sanitize_for_output(" ".join(message.split()))
         if number in _FAILOVER_ERRORS:
             return Result(Outcome.FAILED, error=_FAILOVER_ERRORS[number], detail=detail)
         if sqlstate.startswith("08") or number in _DISCONNECT_ERROR_CODES:
@@ -293,7 +295,7 @@ class _MysqlDialect(Dialect):
         self.apply_server_info(self._version, {})
         assert isinstance(connection, MysqlConnection)
         connection.server_label = self.server_label_at(connection.host, connection.port)  # the label may now say TiDB
-        return product_and_version(safe_text(self._version))
+        return product_and_version(sanitize_for_output(self._version))
 
     async def fetch_server_limits(self, connection: SqlConnection) -> None:
         self.apply_server_info(

@@ -16,7 +16,7 @@ from urllib.parse import parse_qsl
 from asyncmy.constants import ER
 from asyncmy.errors import MySQLError
 
-from ycsbpy.config.masking import masked, safe_text
+from ycsbpy.config.masking import masked, sanitize_for_output
 from ycsbpy.config.values import printable
 from ycsbpy.databases.mysql.connection import int_or_zero, query_text_rows
 from ycsbpy.databases.mysql.session_setup import MODES_THAT_CHANGE_VALUES
@@ -94,7 +94,7 @@ class SessionVariable(NamedTuple):
         return min(seconds, _MAX_STALENESS_WAIT_S)
 
     def build_error(self, reason: str) -> PropertyError:
-        return PropertyError(_PROPERTY_PREFIX + printable(self.name), safe_text(reason), self.origin)
+        return PropertyError(_PROPERTY_PREFIX + printable(self.name), sanitize_for_output(reason), self.origin)
 
 
 def session_variables(config: Config) -> list[SessionVariable]:

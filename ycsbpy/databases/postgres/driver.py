@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 import asyncpg
 
 from ycsbpy.config.database_url import drop_empty_values
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.postgres.cancel import PostgresAbandonedCall
 from ycsbpy.databases.postgres.counters import FLUSH_STATS_SQL, read_postgres_stats
@@ -241,7 +241,9 @@ class PostgresDialect(Dialect):
         kind = asyncpg.PostgresError.get_message_class_for_sqlstate(sqlstate)
         name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", kind.__name__.removesuffix("Error")).lower()
         outcome = Outcome.FAILED if proves_not_applied(sqlstate) else Outcome.UNKNOWN
-        return Result(outcome, error=_ERROR_NAMES.get(sqlstate, name), detail=safe_text(" ".join(message.split())))
+        return Result(
+            outcome, error=_ERROR_NAMES.get(sqlstate, name), detail=sanitize_for_output(" ".join(message.split()))
+        )
 
     async def detect_server(self, connection: SqlConnection) -> str:
         assert isinstance(connection, _Connection)
@@ -255,7 +257,7 @@ class PostgresDialect(Dialect):
         self._has_pages = not self._is_cockroach and b"-YB-" not in version
         if self._is_cockroach:
             self.max_statement_bytes = 16 * 2**20
-        return product_and_version(safe_text(version.decode(errors="replace")))
+        return product_and_version(sanitize_for_output(version.decode(errors="replace")))
 
     async def _has_dedicated_session(self, connection: SqlConnection) -> bool:
         """Return whether the proxy in front of the server gives each client a dedicated session."""
@@ -449,7 +451,7 @@ class PostgresDriver(SqlDriver):
 
     def describe(self) -> Mapping[str, str]:
         session = describe_timeouts(self.dialect.settings.startup_parameters.get("options", ""))
-        return {**super().describe(), **drop_empty_values(session=safe_text(session))}
+        return {**super().describe(), **drop_empty_values(session=sanitize_for_output(session))}
 
     async def read_server_stats(self) -> ServerStatsSnapshot:
         def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from hiredis import ReplyError
 
 from ycsbpy._native.channels import RedisChannel
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.connections import Connector, SharedConnection, one_line_message
 from ycsbpy.databases.common.wire import Wire
 from ycsbpy.databases.redis.connection import RedisConnector
@@ -102,7 +102,7 @@ class _ChannelConnector(Connector[RedisChannel]):
 
     def lost(self, error: str, detail: str, was_sent: bool, /) -> StatementError:
         outcome = Outcome.UNKNOWN if was_sent else Outcome.FAILED
-        return StatementError(outcome, error, safe_text(detail), is_script_error=error == "result_too_large")
+        return StatementError(outcome, error, sanitize_for_output(detail), is_script_error=error == "result_too_large")
 
 
 def to_statement_error(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> StatementError:

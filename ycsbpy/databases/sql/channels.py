@@ -11,7 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlChannel
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.connections import Connector
 from ycsbpy.databases.common.wire import Wire
@@ -210,7 +210,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
     def lost(self, error: str, detail: str, is_reversible: bool, /) -> StatementError:
         """Build the exception for a statement whose connection was lost or closed."""
         outcome = Outcome.FAILED if is_reversible else Outcome.UNKNOWN
-        return StatementError(outcome, error, safe_text(detail), is_script_error=error == "result_too_large")
+        return StatementError(outcome, error, sanitize_for_output(detail), is_script_error=error == "result_too_large")
 
     def outside_of_transaction(self) -> StatementError:
         detail = "a statement has ended the transaction early; leave that to ycsbpy, and change no schema in it"

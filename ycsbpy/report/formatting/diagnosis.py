@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import printable
 from ycsbpy.measure.diagnosis import (
     CLIENT_WAIT_COMPONENTS,
@@ -100,7 +100,7 @@ def format_diagnosis(summary: Summary) -> list[tuple[str, str]]:
     lines = [*_format_diagnosis_intro(summary), *map(str, select_findings_to_show(summary))]
     if gap := describe_missing_diagnosis_data(summary):
         lines.append(f"Not measured: {gap}.")
-    return [("Why", safe_text(line)) for line in lines if line]
+    return [("Why", sanitize_for_output(line)) for line in lines if line]
 
 
 def describe_missing_diagnosis_data(summary: Summary) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.masking import safe_text
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.ops import READING_KINDS
 from ycsbpy.report.formatting.caveats import format_truncated_list
 
@@ -69,11 +69,11 @@ def _only_leader_syncs(setup: Setup) -> bool:
 def describe_table_layout(setup: Setup | None) -> str:
     """Describe the table's sharding, indexes or engine: ``sharded by a hashed _id``. Empty for ycsbpy's default
     table."""
-    return safe_text(setup.layout or "") if setup else ""
+    return sanitize_for_output(setup.layout or "") if setup else ""
 
 
 def format_settings(settings: Mapping[str, str]) -> str:
-    return safe_text(", ".join(f"{name}={value}" for name, value in settings.items()))
+    return sanitize_for_output(", ".join(f"{name}={value}" for name, value in settings.items()))
 
 
 def durability_mismatch_warning(runs: Iterable[tuple[str, Setup | None]]) -> str:

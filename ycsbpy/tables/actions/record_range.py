@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.errors import RunError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.tables.checks.before_run import are_misses_allowed
@@ -48,7 +48,7 @@ Beyond this limit, the run treats such records as absent."""
 async def find_end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
     """Return the table's highest record number plus one, searching upward from ``known_count``. This takes only a few
     reads if no records were added."""
-    if known_count + _TABLE_GROWTH_PROBE_COUNT > MAX_COUNT or not any(
+    if known_count + _TABLE_GROWTH_PROBE_COUNT > MAX_RECORDS_OR_OPERATIONS or not any(
         await records_exist(driver, workload, range(known_count, known_count + _TABLE_GROWTH_PROBE_COUNT))
     ):
         return known_count

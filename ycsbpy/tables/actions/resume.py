@@ -56,7 +56,7 @@ async def resume_config(driver: Driver | SyncDriver, table: Table, config: Confi
     stored = read_checkpoints(table, config)
     parts = [part for part in stored.values() if part is not None]
     await lifecycle_for(config).check_load_can_resume(table, config)
-    matching_parts = [part for part in parts if part.recordcount == config._total_load_count()]  # noqa: SLF001  ours
+    matching_parts = [part for part in parts if part.recordcount == config._total_records_to_load()]  # noqa: SLF001  ours
     if not matching_parts:  # machines that share a load may each have their own recordcount
         manifest.apply_stored_properties(
             config, {"recordcount": manifest.properties["recordcount"]}, _OMIT_SETTING_ADVICE
@@ -91,7 +91,7 @@ def _config_from_resume_point(
     if resume_point.may_rewrite_records and not config.boolean("force"):
         if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
             raise _resume_error(config, f"was loaded with the seed {table.manifest.seed}; {_OMIT_SETTING_ADVICE}")
-        continued = continued.with_value("insertcount", str(this_part.end - first), Origin.RESUME_REWRITE)
+        continued = continued.with_value("insertcount", str(this_part.end - first), Origin.RESUME_REINSERTING_RECORDS)
     return continued.with_warning(_LOAD_RESTART_WARNING) if this_part.first == first < start else continued
 
 

@@ -52,7 +52,7 @@ class ShardLoadRange(NamedTuple):
             shard=shard.index,
             shards=shard.count,
             batch=settings.batch,
-            recordcount=config._total_load_count(),  # noqa: SLF001  ours
+            recordcount=config._total_records_to_load(),  # noqa: SLF001  ours
         )
 
     def record_at_offset(self, offset: int) -> int:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -80,7 +80,7 @@ class PossiblyLostRanges:
 
 
 def _parse_ranges(pairs: Iterable[Sequence[int]]) -> list[range]:
-    return [range(start, stop) for start, stop in pairs if 0 <= start <= stop <= MAX_COUNT + 1]
+    return [range(start, stop) for start, stop in pairs if 0 <= start <= stop <= MAX_RECORDS_OR_OPERATIONS + 1]
 
 
 def _merge_ranges_to_max_count(ranges: Sequence[range]) -> Sequence[range]:

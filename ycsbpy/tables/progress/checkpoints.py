@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.origins import is_set_by_resumed_load
+from ycsbpy.config.origins import is_setting_from_resumed_load
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import VersionedFormat
@@ -157,7 +157,7 @@ class Checkpointer(NullObserver):
         """Save the load's settings and starting position in the table's metadata, and delete outdated metadata."""
         table, config, part = self._table, self._config, self.load_range
         old, new, parts = table.manifest, Manifest.from_config(config, seed), read_checkpoints(table, config)
-        if is_set_by_resumed_load(config.origin("insertstart")):
+        if is_setting_from_resumed_load(config.origin("insertstart")):
             self.previously_loaded = range(
                 _first_written_record([each for each in parts.values() if each], part.first), part.first
             )

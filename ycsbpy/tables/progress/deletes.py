@@ -12,7 +12,7 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import OpKind
@@ -77,9 +77,9 @@ class DeletedRanges:
         return [part for part in (*parts, range(start, records.stop)) if part]
 
     def first_undeleted_record(self, start: int) -> int:
-        return self.undeleted_subranges(range(start, MAX_COUNT + 1))[0].start
+        return self.undeleted_subranges(range(start, MAX_RECORDS_OR_OPERATIONS + 1))[0].start
 
-    def in_doubt_message(self, records: range = range(MAX_COUNT)) -> str:
+    def in_doubt_message(self, records: range = range(MAX_RECORDS_OR_OPERATIONS)) -> str:
         """Return a message that counts the ``records`` which a killed run may have deleted; empty if there are none."""
         count = sum(
             len(range(max(one.start, records.start), min(one.stop, records.stop))) for one in self.possibly_deleted
@@ -171,7 +171,7 @@ def _parse_deleted_ranges(
 
 
 def _parse_record_number(value: object) -> int:
-    if type(value) is not int or not 0 <= value <= MAX_COUNT:
+    if type(value) is not int or not 0 <= value <= MAX_RECORDS_OR_OPERATIONS:
         raise ValueError(value)
     return value
 
@@ -219,7 +219,10 @@ class _DeleteTracker:
     async def save_progress(self) -> None:
         self._update_next_to_delete()
         done = max(initial_record_range(self._workload).start, self._next_to_delete - self._in_flight)
-        likely = min(MAX_COUNT, 2 * self._in_flight + _MAX_UNRECORDED_DELETE_SECONDS * self._max_deletes_per_interval)
+        likely = min(
+            MAX_RECORDS_OR_OPERATIONS,
+            2 * self._in_flight + _MAX_UNRECORDED_DELETE_SECONDS * self._max_deletes_per_interval,
+        )
         await self._write_deleted_ranges(done, _UnfinishedDeleteProgress(done, self._in_flight, likely))
 
     async def save_final_ranges(self, driver: Driver | SyncDriver) -> None:

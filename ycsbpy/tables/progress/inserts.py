@@ -18,7 +18,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.workload import OperationSource
-from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import OpKind
@@ -133,7 +133,7 @@ def _parse_shard_state(shard: int, stored: dict[str, Any]) -> _ShardInsertState:
 
 
 def _parse_record_number(value: object) -> int:
-    if type(value) is not int or not 0 <= value <= MAX_COUNT:
+    if type(value) is not int or not 0 <= value <= MAX_RECORDS_OR_OPERATIONS:
         raise ValueError(value)
     return value
 
@@ -204,7 +204,7 @@ async def read_unacknowledged_inserts(driver: Driver | SyncDriver, table: Table 
     acknowledged_end = await find_end_of_inserted_range(
         driver, table, workload, loaded or initial_record_range(workload).stop
     )
-    end = MAX_COUNT
+    end = MAX_RECORDS_OR_OPERATIONS
     if rests := [
         entry.pending.record for entry in entries if entry.pending is not None and entry.pending.numbering.shards > 1
     ]:
@@ -218,7 +218,7 @@ async def resolve_unacknowledged_inserts(
     driver: Driver | SyncDriver,
     workload: CoreWorkload,
     records: range,
-    max_reads: int = MAX_COUNT,
+    max_reads: int = MAX_RECORDS_OR_OPERATIONS,
     notify: Callable[[str], None] = lambda _: None,
 ) -> RecordGaps:
     """Return the ranges within ``records`` that readers must skip, because their inserts were never acknowledged.

@@ -14,7 +14,7 @@ import asyncio
 import threading
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
@@ -61,7 +61,7 @@ async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, s
 
     A stub server for tests may return a record for every key. In that case, return ``start``.
     """
-    if await _record_exists(driver, workload, MAX_COUNT):  # no run inserts this record
+    if await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):  # no run inserts this record
         return start
     free = start
     if isinstance(workload, CoreWorkload):
@@ -80,7 +80,7 @@ async def _bisect_end_of_records(driver: Driver | SyncDriver, workload: Workload
     """Binary-search for the first unused record number from ``start`` on, assuming that records are numbered without
     gaps."""
     step = 1
-    while start + step < MAX_COUNT and await _record_exists(driver, workload, start + step - 1):
+    while start + step < MAX_RECORDS_OR_OPERATIONS and await _record_exists(driver, workload, start + step - 1):
         step *= 2
     low, high = start + step // 2, start + step - 1  # records below low exist, high does not
     while low < high:
@@ -111,7 +111,11 @@ async def first_existing_record(
     near = sorted(
         {(size - 1) * step // _READS_PER_SEARCH_ROUND for step in range(_READS_PER_SEARCH_ROUND + 1)} | {size}
     )
-    far = range(size, min(MAX_COUNT - start, size * (1 + rounds * _READS_PER_SEARCH_ROUND // 2)), max(1, size // 2))
+    far = range(
+        size,
+        min(MAX_RECORDS_OR_OPERATIONS - start, size * (1 + rounds * _READS_PER_SEARCH_ROUND // 2)),
+        max(1, size // 2),
+    )
     low = 0
     for offsets in (
         near,

@@ -16,7 +16,7 @@ import math
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.json_lines import field_error, get_field_from_choices, get_field_of_type, parse_json_object
+from ycsbpy.config.json_lines import field_error, get_enum_field, get_field_of_type, parse_json_object
 from ycsbpy.config.settings import MAX_ROW_BYTES
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import OpKind
@@ -92,7 +92,7 @@ class JsonLinesFormat(LineFormat):
         if type(version) is not int or not 1 <= version <= _TRACE_FILE_FORMAT.version:
             version = _TRACE_FILE_FORMAT.check_version(members, f"{self._file}:{number}")
         is_legacy_latin1 = version == 1 and "number" in members and line.isascii()
-        kind = get_field_from_choices(members, "kind", _KIND_BY_NAME)
+        kind = get_enum_field(members, "kind", _KIND_BY_NAME)
         key = validate_key(_encode_text(get_field_of_type(members, "key", (str,), "a string"), is_legacy_latin1))
         size = _parse_int(members, "size", MAX_ROW_BYTES) if "size" in members else None
         ttl = _parse_int(members, "ttl", MAX_TTL) if "ttl" in members else None
